@@ -61,8 +61,19 @@ impl Value {
 
     /// Returns a map, sorted by key. If keys are equal, the last entry counts.
     pub fn map(entries: impl IntoIterator<Item = (Self, Self)>) -> Self {
-        let sorted: std::collections::BTreeMap<_, _> = entries.into_iter().collect();
-        Self::Map(sorted.into_iter().collect())
+        Self::map_of(entries.into_iter().collect())
+    }
+
+    fn map_of(mut entries: Vec<(Self, Self)>) -> Self {
+        entries.sort_by(|one, other| one.0.cmp(&other.0));
+        entries.dedup_by(|later, kept| {
+            let is_same_key = later.0 == kept.0;
+            if is_same_key {
+                std::mem::swap(later, kept);
+            }
+            is_same_key
+        });
+        Self::Map(entries.into())
     }
 
     /// Returns whether this is [`Value::Nil`].

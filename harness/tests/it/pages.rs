@@ -115,7 +115,7 @@ fn the_page_has_an_example_of_every_format() {
     for block in blocks(HISTORIES) {
         if data.contains(&block.language) {
             let name = block.name.unwrap();
-            let loaded = load(&folder.path().join(name), None, BuildOptions::default());
+            let loaded = load(folder.path().join(name), None, BuildOptions::default());
             formats.insert(loaded.expect(name).format);
         }
     }

@@ -155,13 +155,16 @@ pub struct Loaded {
 
 /// Loads the history of a file.
 ///
+/// All readers are generic, as this function is, so only programs that read histories compile them.
+///
 /// # Errors
 /// As [`read_history`], and when the file cannot be opened.
 pub fn load(
-    path: &Path,
+    path: impl AsRef<Path>,
     format: Option<Format>,
     options: BuildOptions,
 ) -> Result<Loaded, LoadError> {
+    let path = path.as_ref();
     let file = File::open(path).map_err(|source| LoadError::Open {
         path: path.to_owned(),
         source,

@@ -24,7 +24,7 @@ fn every_history_of_the_corpus_loads_and_is_listed() {
             readme.contains(&format!("| `{file}` |")),
             "{file} is not in README.md"
         );
-        let loaded = load(&folder.join(file), None, BuildOptions::default());
+        let loaded = load(folder.join(file), None, BuildOptions::default());
         let loaded = loaded.unwrap_or_else(|error| panic!("{file}: {error}"));
         assert_eq!(loaded.truncated.is_some(), file.contains("torn"), "{file}");
         assert!(

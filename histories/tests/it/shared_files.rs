@@ -34,7 +34,7 @@ fn every_history_loads_in_the_format_that_its_content_tells() {
             "json" => Format::JepsenJson,
             other => other.parse().unwrap(),
         };
-        let loaded = load(&folder.join(file), None, BuildOptions::default());
+        let loaded = load(folder.join(file), None, BuildOptions::default());
         let loaded = loaded.unwrap_or_else(|error| panic!("{file}: {error}"));
         assert_eq!(
             (loaded.format, loaded.truncated),
