@@ -10,7 +10,8 @@
 
 use rustc_hash::FxHashMap;
 use tribunal_histories::{
-    BuildOptions, EventRecord, History, Kind, Order, Outcome, Process, ProcessReuse, Value, ValueId,
+    BuildOptions, EventRecord, History, Kind, Order, Outcome, Process, ProcessReuse, SortByIndex,
+    Value, ValueId,
 };
 
 use crate::entry::CheckerEntry;
@@ -34,7 +35,7 @@ struct Findings {
 impl Findings {
     /// Returns the initial value, and the position of the operation that found it.
     fn first(&mut self) -> Option<(Value, usize)> {
-        self.found.sort_unstable_by_key(|(returned, ..)| *returned);
+        self.found.order_by_key(|(returned, ..)| *returned);
         let is_early =
             |begun: Option<&usize>, returned: usize| begun.is_some_and(|begun| *begun < returned);
         for (returned, value, invoked) in &self.found {

@@ -28,9 +28,11 @@ pub mod recorder;
 mod renamings;
 mod role;
 pub mod rule;
+mod sort;
 pub mod sorted;
 pub mod stats;
 pub mod symmetry;
+#[cfg(feature = "synthetic")]
 pub mod synthetic;
 pub mod times;
 mod timestamp;
@@ -57,9 +59,12 @@ pub use quorum::Quorum;
 pub use recorder::{InFlight, Recorder};
 pub use renamings::{Fingerprints, Renamings};
 pub use rule::RuleBroken;
+#[doc(hidden)]
+pub use sort::SortByIndex;
 pub use sorted::{SortedMap, SortedSet};
 pub use stats::{OutcomeCounts, Statistics};
 pub use symmetry::{ByNode, Renaming, Unordered, fingerprint};
+#[cfg(feature = "synthetic")]
 pub use synthetic::{Invalid, Synthesis, SyntheticModel};
 pub use times::EqualTimes;
 pub use trace::{Trace, TraceEnd, TraceError, TraceHeader, TraceLine};

@@ -13,6 +13,8 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
 
+use tribunal_histories::SortByIndex;
+
 use crate::model::Call;
 
 /// A set of operations in flight, one bit for each.
@@ -126,7 +128,7 @@ pub(super) fn complete<R: Round>(
         next = round.extend(&branch);
     }
 
-    done.sort_by_key(|(cost, _)| *cost);
+    done.order_by_key(|(cost, _)| *cost);
     let mut best: Vec<R::Branch> = Vec::new();
     for (_, branch) in done {
         if best.len() == width {

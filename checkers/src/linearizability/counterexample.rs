@@ -4,7 +4,7 @@
 //! both finds 3. These three are the core: without any one of them there is an order. The history up to the return of
 //! the read is the shortest prefix that has none.
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 use super::brute_force::{EveryOrder, try_every_order};
 use super::impossible_sums::WrongSum;
@@ -39,7 +39,7 @@ impl Judge<'_> {
         decided: Option<usize>,
     ) -> (Result<Core, Disagreement>, u64) {
         // The partition whose failure was noticed first usually fails first.
-        stuck.sort_by_key(|one| one.position);
+        stuck.order_by_key(|one| one.position);
         let mut stuck = stuck.into_iter();
         let first = stuck.next().expect("some partition is stuck");
         let parts = matches!(&first.reason, Reason::Search { operations, .. }

@@ -15,7 +15,7 @@
 //! these two alone. The time is proportional to the total length of all reads.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, GrowingSetOp};
@@ -109,7 +109,7 @@ impl<'a> GrowingSet<'a> {
             let element = number(&mut set, element);
             set.on_elements[element].push((*call, op));
         }
-        set.reads.sort_by_key(|(_, elements)| elements.len());
+        set.reads.order_by_key(|(_, elements)| elements.len());
         Some(set).filter(|set| !set.reads.is_empty())
     }
 

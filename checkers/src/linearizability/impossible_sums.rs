@@ -11,6 +11,8 @@
 
 use rustc_hash::FxHashMap;
 
+use tribunal_histories::SortByIndex;
+
 use super::sums::{Effect, Sums};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};
@@ -40,7 +42,7 @@ pub(super) fn find(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<WrongSum> {
         })
         .collect();
     // Of all wrong reads, the one that returned first tells how early the history fails.
-    reads.sort_unstable_by_key(|(returned, ..)| *returned);
+    reads.order_by_key(|(returned, ..)| *returned);
 
     let accounts = (0..sums.least.len()).map(|account| Account::of(&sums, account));
     let accounts: Vec<_> = accounts.collect();
@@ -112,7 +114,7 @@ impl Account {
             return true;
         }
         let mut others: Vec<_> = others.into_iter().collect();
-        others.sort_unstable();
+        others.order();
         adds_up(missing, &others)
     }
 
@@ -139,7 +141,7 @@ impl Account {
         }
 
         sure.push(read.invoked());
-        sure.sort_unstable();
+        sure.order();
         sure
     }
 }

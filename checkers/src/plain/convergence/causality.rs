@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_histories::{Process, SortedMap, Value};
+use tribunal_histories::{Process, SortByIndex, SortedMap, Value};
 
 use super::{ConvergenceOp, Op};
 
@@ -45,7 +45,7 @@ pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> SortedMap<
         moments.extend(op.operation.returned.map(|returned| (returned, op)));
     }
 
-    moments.sort_unstable_by_key(|(position, _)| *position);
+    moments.order_by_key(|(position, _)| *position);
     let authors = authors(ops);
     let mut known: SortedMap<Process, Past> = SortedMap::new();
     let mut pasts: SortedMap<usize, Past> = SortedMap::new();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_histories::NodeId;
+use tribunal_histories::{NodeId, SortByIndex};
 
 use super::family::PickNodes;
 use super::fault::{Capability, DiskLoss, Fault, PacketRates};
@@ -175,7 +175,7 @@ fn crash(round: &mut RoundContext<'_>, target: PickNodes, loss: DiskLoss) -> Pla
         (at_us, Fault::Restart { nodes })
     };
     let mut restarts: Plan = nodes.iter().map(restart).collect();
-    restarts.sort();
+    restarts.order();
     restarts.insert(0, (0, Fault::Kill { nodes, loss }));
     restarts
 }
@@ -340,7 +340,7 @@ pub(super) const LEADERS_HALF: Variant =
     Variant::new("halves", "the leader is in the smaller half", |round| {
         let leaders = round.context.leaders.clone();
         let mut nodes = round.shuffled();
-        nodes.sort_by_key(|node| !leaders.contains(node));
+        nodes.order_by_key(|node| !leaders.contains(node));
         let half = (nodes.len().saturating_sub(1) / 2).max(1);
         let grudge = Grudge::between(&nodes, |at, from| (at < half) != (from < half));
         round.lasting(Fault::Partition(grudge), Fault::Heal)

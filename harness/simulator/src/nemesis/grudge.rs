@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::{NodeId, SortByIndex, SortedMap};
 
 /// For each node, the nodes whose packets it drops. So a link can be cut in one direction only.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -79,7 +79,7 @@ impl Grudge {
     /// Returns the groups if the grudge is complete, or `None` if it is not, or if too few nodes are named to tell.
     fn groups(&self) -> Option<Vec<Vec<NodeId>>> {
         let mut groups: Vec<_> = self.cuts().into_values().collect();
-        groups.sort();
+        groups.order();
         (*self == Self::complete(&groups)).then_some(groups)
     }
 }

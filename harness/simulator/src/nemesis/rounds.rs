@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use tribunal_histories::{NodeId, NodeSet, SortedSet};
+use tribunal_histories::{NodeId, NodeSet, SortByIndex, SortedSet};
 
 use super::families::PRIMARIES;
 use super::patience::{Choice, TICK_US, Turns};
@@ -43,7 +43,7 @@ impl Nemesis {
     /// them.
     pub fn scripted(faults: impl IntoIterator<Item = (u64, Fault)>) -> Self {
         let mut plan: Vec<(u64, Fault)> = faults.into_iter().collect();
-        plan.sort_by_key(|(at_us, _)| *at_us);
+        plan.order_by_key(|(at_us, _)| *at_us);
         Self::of([Lane {
             plan: plan.into(),
             ..Lane::default()

@@ -1,6 +1,6 @@
 //! The conclusion of a sweep: the answer, why it is not better, and what it is based on.
 
-use tribunal_histories::{SortedMap, SortedSet};
+use tribunal_histories::{SortByIndex, SortedMap, SortedSet};
 
 use serde::Serialize;
 use tribunal_checkers::{Answer, CheckerEntry};
@@ -261,7 +261,7 @@ impl Conclusion {
         let operations = self.totals.operations;
         let (all, ok) = (grouped(operations.total()), grouped(operations.ok));
         let mut faults: Vec<_> = evidence::harm(&self.totals).into_iter().collect();
-        faults.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        faults.order_by_key(|(_, count)| std::cmp::Reverse(*count));
         let faults = faults
             .iter()
             .map(|(name, count)| format!("{name} {}", grouped(*count)));
@@ -421,7 +421,7 @@ fn listed(counts: &SortedMap<&'static str, u64>) -> String {
     }
     let mut parts: Vec<_> = counts.iter().collect();
     // RI2 comes before RI10: sort by the letters, then by the number.
-    parts.sort_by_key(|(name, _)| {
+    parts.order_by_key(|(name, _)| {
         let digits = name.find(|letter: char| letter.is_ascii_digit());
         let (letters, number) = name.split_at(digits.unwrap_or(name.len()));
         (letters, number.parse::<u32>().unwrap_or_default())

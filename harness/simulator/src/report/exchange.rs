@@ -11,6 +11,8 @@
 
 use std::ops::Range;
 
+use tribunal_histories::SortByIndex;
+
 use super::operation::shortened;
 use super::story::Story;
 
@@ -123,7 +125,7 @@ impl Exchange {
             [Some(asked.at), answered]
         });
         let mut steps: Vec<_> = [self.begins].into_iter().chain(ends.flatten()).collect();
-        steps.sort_unstable();
+        steps.order();
         steps.dedup();
         steps
     }
@@ -246,7 +248,7 @@ fn asked(
     let last = last.or_else(|| all.iter().max_by_key(|one| one.sent));
     let last = last.map(|one| one.kind.clone());
     all.retain(|one| Some(&one.kind) == last.as_ref());
-    all.sort_by_key(|one| one.node);
+    all.order_by_key(|one| one.node);
     all
 }
 

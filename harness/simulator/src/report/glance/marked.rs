@@ -2,7 +2,7 @@
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
-use tribunal_histories::{History, Operation};
+use tribunal_histories::{History, Operation, SortByIndex};
 
 use super::super::culprits::{culprits, wrong_answer};
 use super::super::headline::decisive;
@@ -40,7 +40,7 @@ impl MarkedOperations {
         let others = all.filter(|invoked| wrong.is_none_or(|wrong| wrong.invoked != *invoked));
         let others = others.filter_map(|invoked| history.operation(invoked));
         let mut operations: Vec<_> = others.take(most - 1).chain(wrong).collect();
-        operations.sort_unstable_by_key(|operation| operation.invoked);
+        operations.order_by_key(|operation| operation.invoked);
         Self { operations, wrong }
     }
 

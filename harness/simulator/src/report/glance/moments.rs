@@ -1,6 +1,6 @@
 //! Selects the moments of a failure that are listed, one on each line.
 
-use tribunal_histories::{History, Operation, Outcome, SortedSet};
+use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedSet};
 
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
 use super::marked::MarkedOperations;
@@ -79,10 +79,10 @@ pub(super) fn of_steps(failure: &FailureSteps<'_>) -> Vec<Moment> {
     }
 
     // Among equally important moments, the later ones say more.
-    moments.sort_by_key(|(importance, moment)| (*importance, std::cmp::Reverse(moment.number)));
+    moments.order_by_key(|(importance, moment)| (*importance, std::cmp::Reverse(moment.number)));
     moments.truncate(MOMENTS_MAX);
     let mut moments: Vec<_> = moments.into_iter().map(|(_, moment)| moment).collect();
-    moments.sort_by_key(|moment| moment.number);
+    moments.order_by_key(|moment| moment.number);
     moments
 }
 
@@ -96,7 +96,7 @@ fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
     });
     let moments = waits.chain(steps.iter().map(|step| failure.happening(*step)));
     let mut moments: Vec<_> = moments.take(MOMENTS_MAX).collect();
-    moments.sort_by_key(|moment| moment.number);
+    moments.order_by_key(|moment| moment.number);
     moments
 }
 

@@ -5,6 +5,8 @@
 
 use maud::{Markup, PreEscaped, html};
 
+use tribunal_histories::SortByIndex;
+
 use super::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene};
 use crate::report::{shortened, wrapped};
 
@@ -181,7 +183,7 @@ impl Drawing<'_> {
             .iter()
             .partition(|bar| matches!(bar.look, BarLook::Leads | BarLook::Fault));
         let mut arrows: Vec<_> = arrows.iter().collect();
-        arrows.sort_by_key(|arrow| arrow.look);
+        arrows.order_by_key(|arrow| arrow.look);
         html! {
             @for lane in 0..lanes.len() {
                 line.lane x1=(round(self.x(0))) x2=(self.layout.width - MARGIN) y1=(self.y(lane)) y2=(self.y(lane)) {}
@@ -276,7 +278,7 @@ impl Drawing<'_> {
             .iter()
             .filter(|bar| bar.lane == lane)
             .collect();
-        bars.sort_by_key(|bar| bar.from);
+        bars.order_by_key(|bar| bar.from);
         let letters = (self.layout.width - 2.0 * MARGIN) / (self.layout.font * LETTER);
         let mut room = (letters as usize).saturating_sub(name.chars().count());
         let mut labels = Vec::new();

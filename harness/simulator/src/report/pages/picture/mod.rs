@@ -17,7 +17,9 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
-use tribunal_histories::{History, Operation, OutcomeCounts, SortedMap, Value, ValueId};
+use tribunal_histories::{
+    History, Operation, OutcomeCounts, SortByIndex, SortedMap, Value, ValueId,
+};
 
 use super::{Glance, culprits, load, page as pages, scene, shortened};
 use crate::quantity::{counted, grouped};
@@ -283,7 +285,7 @@ impl DrawnObject {
         };
         let mut others: Vec<_> = of_keys.into_iter().map(object).collect();
         others.retain(|other| other.key.as_ref() != Some(own));
-        others.sort_by_key(|other| Reverse(other.operations.len()));
+        others.order_by_key(|other| Reverse(other.operations.len()));
         others
     }
 }
