@@ -1,18 +1,41 @@
 //! The search as stateright's explorer shows it in a browser, with each property by its name.
 
 use stateright::{Model, Path, Property};
+use tribunal_protocols::Step;
+use tribunal_protocols::cluster::Setup;
 
-use super::Draw;
+use super::begin::QuestionError;
+use super::config::{SearchConfig, search_of};
 use super::found::steps_of;
-use super::runner::SearchAction;
+use super::runner::{ActionKind, SearchAction};
 use super::search::{NOT_LIVE, Search, WRONG_HISTORY};
 use super::state::SearchState;
 
+/// A function that draws the steps to a state as SVG. The text names the model of the clients' history.
+pub type Draw = Box<dyn Fn(&Setup, &str, &[Step]) -> Option<String> + Send + Sync>;
+
+/// Serves stateright's explorer to browsers until the process ends. It computes each state when somebody opens it, and
+/// draws the steps that lead there.
+///
+/// # Errors
+/// Fails if the protocol does not have an operation, or if a step of [`Budget::begin`] is not possible.
+pub fn serve(
+    question: SearchConfig,
+    address: std::net::SocketAddr,
+    draw: Draw,
+) -> Result<(), QuestionError> {
+    // People want to see both orders of two actions.
+    let mut search = search_of(question)?;
+    search.reductions.order = false;
+    Explorer { search, draw }.checker().serve(address);
+    Ok(())
+}
+
 /// A search with each property listed by itself. To ask each costs time in every state, so a search without a browser
 /// asks for one property only.
-pub(super) struct Explorer {
-    pub(super) search: Search,
-    pub(super) draw: Draw,
+struct Explorer {
+    search: Search,
+    draw: Draw,
 }
 
 type Condition = fn(&Explorer, &SearchState) -> bool;
@@ -57,7 +80,7 @@ impl Model for Explorer {
     type Action = SearchAction;
 
     fn init_states(&self) -> Vec<SearchState> {
-        self.search.init_states()
+        vec![self.search.start()]
     }
 
     fn actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
@@ -65,11 +88,15 @@ impl Model for Explorer {
     }
 
     fn next_state(&self, state: &SearchState, action: SearchAction) -> Option<SearchState> {
-        self.search.next_state(state, action)
+        self.search.next_state(state, &action)
     }
 
     fn format_action(&self, action: &SearchAction) -> String {
-        self.search.format_action(action)
+        match &action.kind {
+            ActionKind::Step(step) if action.participants.is_empty() => step.to_string(),
+            ActionKind::Step(step) => format!("{step}, with {}", action.participants),
+            ActionKind::Lose(packet) => format!("lose {packet}"),
+        }
     }
 
     fn as_svg(&self, path: Path<SearchState, SearchAction>) -> Option<String> {

@@ -12,6 +12,8 @@
 //! To visit `c`, a thread takes the actions from the start again, and keeps the path `start a c`. For `d` it takes one
 //! action from `a`, and for `e` two from the start. A level is sorted by parents, so most states cost one action.
 //!
+//! The states of a narrow level are kept, which saves that action.
+//!
 //! On one thread, states are found in the same order as by stateright.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,7 +21,6 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 
 use rustc_hash::FxHashSet;
-use stateright::Model;
 
 use super::Progress;
 use super::bounds::Limits;
@@ -31,6 +32,9 @@ use super::state::SearchState;
 /// The number of states of a level that a thread takes at a time.
 const CHUNK: usize = 512;
 
+/// The most states of a level whose children are kept: some tens of megabytes. Tests have levels of both kinds.
+const NARROW_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
+
 /// The fingerprints are split, so that threads rarely wait for each other, and a table that grows is small.
 const SHARDS: usize = 256;
 
@@ -41,6 +45,14 @@ struct Link {
     parent: u32,
     /// The index of the action, among the needed actions of that state.
     action: u32,
+}
+
+/// New states in the order in which they were found.
+#[derive(Default)]
+struct Children {
+    links: Vec<Link>,
+    /// The state of each link, if the level above is narrow. Otherwise none.
+    kept: Vec<SearchState>,
 }
 
 /// A path from the start to a state: each state, and the action that was taken there.
@@ -84,7 +96,7 @@ impl<'a> Shared<'a> {
     fn new(search: &'a Search) -> Self {
         let shared = Self {
             search,
-            start: search.init_states().remove(0),
+            start: search.start(),
             seen: (0..SHARDS).map(|_| Mutex::default()).collect(),
             distinct: AtomicUsize::new(0),
             generated: AtomicUsize::new(0),
@@ -125,19 +137,22 @@ impl<'a> Shared<'a> {
         }
 
         let mut levels = Vec::new();
-        let mut level = vec![Link::default()];
-        while !level.is_empty() && !self.is_over() {
-            levels.push(level);
+        let mut level = Children {
+            links: vec![Link::default()],
+            kept: Vec::new(),
+        };
+        while !level.links.is_empty() && !self.is_over() {
+            levels.push(level.links);
             self.depth.store(levels.len(), Ordering::Relaxed);
-            level = self.next_level(&levels, threads);
+            level = self.next_level(&levels, &level.kept, threads);
         }
     }
 
     /// Visits the states of the last level. Returns the new states that they lead to, sorted by parents.
-    fn next_level(&self, levels: &[Vec<Link>], threads: usize) -> Vec<Link> {
+    fn next_level(&self, levels: &[Vec<Link>], kept: &[SearchState], threads: usize) -> Children {
         let states = levels.last().map_or(0, Vec::len);
         let chunks = (0..states.div_ceil(CHUNK)).map(|_| OnceLock::new());
-        let chunks: Vec<OnceLock<Vec<Link>>> = chunks.collect();
+        let chunks: Vec<OnceLock<Children>> = chunks.collect();
         let taken = AtomicUsize::new(0);
 
         let work = || {
@@ -147,17 +162,30 @@ impl<'a> Shared<'a> {
                 if chunk >= chunks.len() || self.is_over() {
                     return;
                 }
-                let mut children = Vec::new();
+                let mut children = Children::default();
                 for index in chunk * CHUNK..states.min((chunk + 1) * CHUNK) {
-                    visitor.visit(index, &mut children);
+                    match kept.get(index) {
+                        Some(state) => visitor.visit(index, state, &mut children),
+                        None => {
+                            let state = visitor.rebuild(levels.len() - 1, index);
+                            visitor.visit(index, &state, &mut children);
+                        }
+                    }
                 }
                 chunks[chunk].get_or_init(|| children);
             }
         };
-        thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+        thread::scope(|scope| {
+            (1..threads.min(chunks.len())).for_each(|_| drop(scope.spawn(work)));
+            work();
+        });
 
-        let chunks = chunks.into_iter().filter_map(OnceLock::into_inner);
-        chunks.flatten().collect()
+        let mut level = Children::default();
+        for chunk in chunks.into_iter().filter_map(OnceLock::into_inner) {
+            level.links.extend(chunk.links);
+            level.kept.extend(chunk.kept);
+        }
+        level
     }
 }
 
@@ -188,28 +216,32 @@ impl<'a> Visitor<'a> {
     }
 
     /// Takes each action of a state of the last level, and adds the states that are new.
-    fn visit(&mut self, index: usize, children: &mut Vec<Link>) {
+    fn visit(&mut self, index: usize, state: &SearchState, children: &mut Children) {
         let search = self.shared.search;
-        let state = self.rebuild(self.levels.len() - 1, index);
+        let is_narrow = self.levels[self.levels.len() - 1].len() <= NARROW_MAX;
         let mut actions = Vec::new();
-        search.actions(&state, &mut actions);
+        search.actions(state, &mut actions);
 
         let parent = u32::try_from(index).expect("a level has fewer than 2^32 states");
         for (number, action) in (0..).zip(actions) {
-            let next = search.next_state(&state, action.clone());
+            let next = search.next_state(state, &action);
             let Some(next) = next.filter(|next| self.shared.insert(next)) else {
                 continue;
             };
             if !search.is_nothing_wrong(&next) {
+                // A state that was kept has no ancestors on the path yet.
+                let state = self.rebuild(self.levels.len() - 1, index);
                 let mut path = self.path_to(index);
                 path.extend([(state, Some(action)), (next, None)]);
                 self.shared.counterexample.get_or_init(|| path);
                 return;
             }
-            children.push(Link {
+
+            children.links.push(Link {
                 parent,
                 action: number,
             });
+            children.kept.extend(is_narrow.then_some(next));
         }
     }
 

@@ -1,13 +1,12 @@
-//! The model that stateright searches: its first state, the actions of a state, and the state after an action.
+//! The model that is searched: its first state, the actions of a state, and the state after an action.
 //!
-//! stateright is asked about one property, [`NOTHING_WRONG`]. Ours are judged when a state is made, because most of
-//! them look at what changed, and a state with a violation has no further actions.
+//! Properties are judged when a state is made, because most of them look at what changed. A state with a violation has
+//! no further actions.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
-use stateright::{Model, Property};
 use tribunal_histories::{
     BuildOptions, History, Kind, NodeSet, Renaming, Renamings, SortedMap, fingerprint,
 };
@@ -105,9 +104,6 @@ pub(super) struct Search {
     pub(super) endless: AtomicU64,
 }
 
-/// The one property that stateright checks.
-pub(super) const NOTHING_WRONG: &str = "nothing wrong";
-
 /// What a cluster violates that does not answer though no further fault happens.
 pub const NOT_LIVE: &str = "liveness";
 
@@ -117,11 +113,9 @@ pub const WRONG_HISTORY: &str = "linearizability";
 /// The most renamings that are tried for a state. More would cost more time than the merged states save.
 const RENAMINGS_MAX: usize = 24;
 
-impl Model for Search {
-    type State = SearchState;
-    type Action = SearchAction;
-
-    fn init_states(&self) -> Vec<SearchState> {
+impl Search {
+    /// Returns the first state.
+    pub(super) fn start(&self) -> SearchState {
         let mut checkers = CheckerState {
             monitor: (!self.properties.is_empty()).then(|| Monitor::new(&self.properties)),
             ..CheckerState::default()
@@ -135,10 +129,11 @@ impl Model for Search {
         let (cluster, used) = (self.initial.cluster.clone(), BudgetUsed::default());
         let mut start = SearchState::new(cluster, checkers, used, None, &self.renamings);
         start.violation = violation;
-        vec![start]
+        start
     }
 
-    fn actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
+    /// Visits a state: adds its actions, unless the search ends there.
+    pub(super) fn actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
         self.visited.fetch_add(1, Ordering::Relaxed);
         self.cost.visit();
         if Arc::strong_count(&state.alive) > self.waiting_max {
@@ -159,24 +154,15 @@ impl Model for Search {
         self.add_needed_actions(state, actions);
     }
 
-    fn next_state(&self, state: &SearchState, action: SearchAction) -> Option<SearchState> {
-        self.take(state, &action, true)
+    /// Takes an action for the first time, and counts it.
+    pub(super) fn next_state(
+        &self,
+        state: &SearchState,
+        action: &SearchAction,
+    ) -> Option<SearchState> {
+        self.take(state, action, true)
     }
 
-    fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always(NOTHING_WRONG, Self::is_nothing_wrong)]
-    }
-
-    fn format_action(&self, action: &SearchAction) -> String {
-        match &action.kind {
-            ActionKind::Step(step) if action.participants.is_empty() => step.to_string(),
-            ActionKind::Step(step) => format!("{step}, with {}", action.participants),
-            ActionKind::Lose(packet) => format!("lose {packet}"),
-        }
-    }
-}
-
-impl Search {
     /// Adds the actions of a state, without those whose other order is searched.
     pub(super) fn add_needed_actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
         self.add_actions(state, actions);

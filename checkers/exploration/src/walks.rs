@@ -12,7 +12,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use rustc_hash::FxHashSet;
-use stateright::Model;
 use tribunal_histories::fingerprint;
 use tribunal_protocols::Step;
 
@@ -140,10 +139,10 @@ fn progress(search: &Search, shared: &SharedProgress) -> Progress {
 
 /// Returns the states of a walk, each with the action that follows.
 fn path_of(search: &Search, actions: &[SearchAction]) -> Vec<(SearchState, Option<SearchAction>)> {
-    let mut state = search.init_states().remove(0);
+    let mut state = search.start();
     let mut path = Vec::with_capacity(actions.len() + 1);
     for action in actions {
-        let next = search.next_state(&state, action.clone());
+        let next = search.next_state(&state, action);
         let next = next.expect("an action that was taken once can be taken again");
         path.push((state, Some(action.clone())));
         state = next;
@@ -155,7 +154,7 @@ fn path_of(search: &Search, actions: &[SearchAction]) -> Vec<(SearchState, Optio
 impl RandomWalker<'_> {
     fn run(mut self) {
         let start = WalkPosition {
-            state: self.search.init_states().remove(0),
+            state: self.search.start(),
             actions: ActionList::default(),
             length: 0,
             probes: 0,
@@ -232,7 +231,7 @@ impl RandomWalker<'_> {
 
             let index = self.draw(drawn_from.len() as u64) as usize;
             let action = drawn_from.swap_remove(index);
-            if let Some(next) = self.search.next_state(state, action.clone()) {
+            if let Some(next) = self.search.next_state(state, &action) {
                 return Some((action, next));
             }
         }

@@ -1,23 +1,19 @@
 //! Explores a protocol, and turns a counterexample into a trace that can be replayed.
 
-use std::net::SocketAddr;
-
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_exploration::{
     Budget, Cut, Limits, Progress, QuestionError, Reductions, SearchConfig, Strategy, explore,
 };
 use tribunal_histories::Trace;
+use tribunal_protocols::Bugs;
 use tribunal_protocols::any::{AnyConfig, Implementation};
 use tribunal_protocols::cluster::{Setup, SyncMode};
-use tribunal_protocols::{Bugs, Step};
 
-use crate::investigate::narrate;
 use crate::judge::LINEARIZABILITY;
 use crate::plan::with_fields;
 use crate::quantity::grouped;
 use crate::replay::{ReplayError, record, replay};
-use crate::report::Story;
 use crate::runner::NoSteps;
 use crate::shrink::shrink;
 
@@ -223,17 +219,18 @@ pub fn inquire(
 }
 
 /// Serves the states to a browser, each with a drawing of the steps that lead to it.
+#[cfg(feature = "stateright")]
 pub fn serve(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
-    address: SocketAddr,
-    draw: fn(&Story) -> String,
+    address: std::net::SocketAddr,
+    draw: fn(&crate::report::Story) -> String,
 ) -> Result<(), ExploreError> {
     let config = search_config(protocol, request)?;
     let limits = tribunal_checkers::Limits::default();
-    let draw = move |setup: &Setup, model: &str, steps: &[Step]| {
+    let draw = move |setup: &Setup, model: &str, steps: &[_]| {
         let (trace, _) = record(setup, steps, model, None, limits);
-        let (_, _, story) = narrate(protocol, &trace, limits).ok()?;
+        let (_, _, story) = crate::investigate::narrate(protocol, &trace, limits).ok()?;
         Some(draw(&story))
     };
     Ok(tribunal_exploration::serve(

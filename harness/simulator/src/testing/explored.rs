@@ -98,6 +98,12 @@ pub fn explore_opaque<A: Actor>() -> Explore<A> {
 #[derive(Clone, Debug)]
 pub struct Operations(Result<Vec<Command>, NotACommand>);
 
+impl From<&String> for Operations {
+    fn from(text: &String) -> Self {
+        text.as_str().into()
+    }
+}
+
 impl From<&str> for Operations {
     fn from(text: &str) -> Self {
         Self(text.split(';').map(str::parse).collect())

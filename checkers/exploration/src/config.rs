@@ -1,0 +1,137 @@
+//! What to search, and the model that is built from it.
+
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{OnceLock, RwLock};
+
+use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_checkers::transactions::{LISTS, REGISTERS};
+use tribunal_protocols::cluster::Setup;
+
+use super::answered::AnsweredOperations;
+use super::begin::{InitialState, QuestionError};
+use super::bounds::{Budget, Limits, Reductions, Strategy};
+use super::cost::Cost;
+use super::coverage::Coverage;
+use super::runner::ActionRunner;
+use super::search::{self, KnownAnswers, Search, WRONG_HISTORY};
+use super::trace_bounds::TraceBounds;
+
+/// What to search, and how.
+#[derive(Clone, Debug)]
+pub struct SearchConfig {
+    /// The cluster.
+    pub setup: Setup,
+    /// What clients do and what may go wrong.
+    pub budget: Budget,
+    /// The bounds of a search around a known failure, which replace the budget.
+    pub trace_bounds: Option<TraceBounds>,
+    /// What may be left out because it makes no difference.
+    pub reductions: Reductions,
+    /// The properties that are judged.
+    pub properties: Vec<&'static PropertyInfo>,
+    /// The limits at which the search gives up.
+    pub limits: Limits,
+    /// The order in which states are visited.
+    pub strategy: Strategy,
+    /// The number of threads. With one, the counterexample of a breadth-first search is as short as possible.
+    pub threads: usize,
+    /// The name of the model that judges the clients' history.
+    pub model: String,
+}
+
+impl SearchConfig {
+    /// Returns a search of every state within a budget: breadth-first, with all reductions and all properties of the
+    /// protocol.
+    pub fn of(setup: Setup, budget: Budget) -> Self {
+        let protocol = setup.protocol;
+        let mut operations = budget.operations.iter().flatten();
+        let appends = operations
+            .clone()
+            .any(|operation| operation.contains("append "));
+
+        // `txn append x 1, r x` is judged as transactions on lists, and `append x 1` alone as a list that is
+        // linearizable.
+        let model = match operations.any(|operation| operation.starts_with("txn ")) {
+            true if appends => LISTS,
+            true => REGISTERS,
+            false if appends => "list-append",
+            false => protocol.model(),
+        };
+
+        Self {
+            setup,
+            budget,
+            trace_bounds: None,
+            reductions: Reductions::ALL,
+            properties: properties_for(protocol.name()).unwrap_or_default().to_vec(),
+            limits: Limits::default(),
+            strategy: Strategy::BreadthFirst,
+            threads: 1,
+            model: model.to_owned(),
+        }
+    }
+}
+
+/// Builds the model that is searched.
+pub(super) fn search_of(question: SearchConfig) -> Result<Search, QuestionError> {
+    let protocol = question.setup.protocol;
+    let request = |operation: &String| {
+        let unknown = || QuestionError::Operation {
+            protocol: protocol.name(),
+            operation: operation.clone(),
+        };
+        protocol.request(operation).ok_or_else(unknown)
+    };
+    let finally = question.budget.finally.as_ref().map(request).transpose()?;
+    let clients = question.budget.operations.iter();
+    let requests: Vec<Vec<_>> = clients
+        .map(|operations| operations.iter().map(request).collect())
+        .collect::<Result<_, _>>()?;
+    let trace_bounds = question.trace_bounds;
+    let budget = question.budget;
+    let mut reductions = question.reductions;
+    // Random walks gain nothing from this reduction. And a search around a known failure ends at the first violation,
+    // which may lie on the order that is left out.
+    reductions.order &=
+        trace_bounds.is_none() && !matches!(question.strategy, Strategy::RandomWalks { .. });
+    let renamings = search::renamings(
+        &question.setup,
+        &budget,
+        &requests,
+        trace_bounds.as_ref(),
+        reductions,
+    );
+    let initial = InitialState::of(&question.setup, &budget)?;
+    let answered = AnsweredOperations::none_of(budget.operations.iter().map(Vec::len));
+
+    Ok(Search {
+        runner: ActionRunner::of(protocol, &budget, reductions),
+        initial,
+        setup: question.setup,
+        budget,
+        limits: question.limits,
+        reductions,
+        requests,
+        judges_history: trace_bounds
+            .as_ref()
+            .is_none_or(|bounds| bounds.violated == WRONG_HISTORY),
+        trace_bounds,
+        renamings,
+        coverage: Coverage::of(protocol.name(), &question.properties),
+        answered,
+        cost: Cost::default(),
+        properties: question.properties,
+        model: question.model,
+        verdicts: KnownAnswers::default(),
+        misfit: OnceLock::new(),
+        finally,
+        endings: KnownAnswers::default(),
+        kinds: RwLock::default(),
+        waiting_max: usize::MAX,
+        is_too_wide: AtomicBool::new(false),
+        stopped: AtomicBool::new(false),
+        visited: AtomicU64::new(0),
+        beyond_depth: AtomicU64::new(0),
+        endless: AtomicU64::new(0),
+    })
+}
