@@ -29,6 +29,7 @@ pub use linearizability::follow::{Follow, FollowError, Follower, Violation};
 pub use meanings::Meanings;
 pub use model::{FailedCas, NilRead, Semantics};
 pub use spec::{Recorder, Spec};
+#[cfg(feature = "properties")]
 pub use tribunal_properties as properties;
 pub use turns::with_turn;
 pub use verdict::{

@@ -9,24 +9,41 @@
 //! [`PropertyInfo`] that lists and reports print. To add one, write the file, its line in the `mod.rs` beside it, and
 //! sequences in `sequences/`, some that keep the property and some that break it.
 
+#![cfg_attr(
+    not(feature = "protocols"),
+    allow(
+        dead_code,
+        reason = "some helpers serve only the properties of our protocols"
+    )
+)]
+
 pub mod committed;
 pub mod context;
 pub mod diagnostic;
+#[cfg(feature = "protocols")]
 pub mod gossip;
+#[cfg(feature = "protocols")]
 mod kept;
+#[cfg(feature = "protocols")]
 pub mod membership;
 pub mod monitor;
+#[cfg(feature = "protocols")]
 pub mod multi_paxos;
+#[cfg(feature = "protocols")]
 pub mod paxos;
+#[cfg(feature = "protocols")]
 pub mod primary_backup;
 mod property;
+#[cfg(feature = "protocols")]
 pub mod raft;
 #[cfg(test)]
 mod script;
 #[cfg(test)]
 mod sequence;
 pub mod states;
+#[cfg(feature = "protocols")]
 pub mod two_phase_commit;
+#[cfg(feature = "protocols")]
 pub mod zab;
 
 use tribunal_histories::Additions;
@@ -35,6 +52,7 @@ pub use committed::{Commit, Committed};
 pub use context::{PreviousView, StepContext};
 pub use diagnostic::DiagnosticOnly;
 pub use monitor::{Monitor, PropertyCoverage};
+#[cfg(feature = "protocols")]
 use property::Memoryless;
 pub use property::{Boxed, Property, PropertyInfo, Violation};
 pub use states::States;
@@ -61,6 +79,7 @@ pub fn register(properties: Vec<Family>) {
 }
 
 /// The properties of every protocol of this workspace, one line each.
+#[cfg(feature = "protocols")]
 const FAMILIES: &[Family] = &[
     ("raft", raft::PROPERTIES),
     ("paxos", paxos::PROPERTIES),
@@ -71,6 +90,9 @@ const FAMILIES: &[Family] = &[
     ("membership", membership::PROPERTIES),
     ("zab", zab::PROPERTIES),
 ];
+
+#[cfg(not(feature = "protocols"))]
+const FAMILIES: &[Family] = &[];
 
 #[cfg(test)]
 mod tests {
