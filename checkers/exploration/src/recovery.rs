@@ -75,7 +75,8 @@ pub fn recovery(cluster: &Cluster, request: &AnyDatum) -> Recovery {
     last
 }
 
-/// Judges the clients' history together with what every node answers if no further fault happens.
+/// Judges the clients' history together with what the cluster answers if no further fault happens. If nodes answer for
+/// themselves, every node is asked.
 ///
 /// # Errors
 /// Fails if some node does not answer.
@@ -212,10 +213,15 @@ impl<'a> HealedCluster<'a> {
         Recovery::Endless
     }
 
-    /// Asks one node after another, each by a client of its own, and returns what the clients saw.
+    /// Asks one node after another, each by a client of its own, and returns what the clients saw. A request
+    /// that only a leader answers is made once.
     fn ask_every_node(mut self) -> Result<Vec<EventRecord>, Recovery> {
-        for node in self.cluster.nodes() {
-            self.asked = Some(node);
+        let asked: Vec<_> = match self.cluster.protocol().is_local(self.request) {
+            true => self.cluster.nodes().map(Some).collect(),
+            false => vec![None],
+        };
+        for node in asked {
+            self.asked = node;
             let recovery = self.run();
             if !matches!(recovery, Recovery::Answered { .. }) {
                 return Err(recovery);

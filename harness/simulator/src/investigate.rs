@@ -17,10 +17,11 @@ use tribunal_protocols::any::Implementation;
 use crate::command;
 use crate::judge::{LIVENESS, Outcomes, takes_time};
 use crate::nearest::{STATES_MAX, shorten, until};
+use crate::no_return::point_of_no_return;
 use crate::plan::Plan;
 use crate::replay::{ReplayError, Replayed, replay};
 use crate::report::{
-    Finding, RunRecord, Shrinking, SmallerRun, Story, changes, heading, listed, row,
+    Finding, NO_RETURN, RunRecord, Shrinking, SmallerRun, Story, changes, heading, listed, row,
 };
 use crate::runner::runner;
 use crate::shrink::shrink;
@@ -211,6 +212,12 @@ pub fn narrate(
         table.push(row(report, &changes));
         story.add(report, changes);
     })?;
+
+    story.no_return = point_of_no_return(protocol, trace);
+    if let Some(step) = story.no_return {
+        // The table begins with its heading.
+        table[1 + step] += &format!("   ✗ {NO_RETURN}");
+    }
     Ok((replayed, table, story))
 }
 

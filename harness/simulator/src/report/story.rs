@@ -13,6 +13,9 @@ pub const DOWN: &str = "down";
 /// How many facts of a node are shown.
 const FACTS_MAX: usize = 16;
 
+/// What reports say of the [step](Story::no_return) after which a run could not go right.
+pub(crate) const NO_RETURN: &str = "no way back";
+
 /// The steps of a failure, for drawing.
 #[derive(Clone, Debug, Default)]
 pub struct Story {
@@ -26,6 +29,8 @@ pub struct Story {
     pub more: usize,
     /// The faults of the history, if each of their events is a step. A trace has only what faults did, such as crashes.
     pub faults: Vec<FaultSpan>,
+    /// The index of the step after which the run could not go right any more, if one was found.
+    pub no_return: Option<usize>,
     /// The terms of the protocol, if it is one of ours.
     pub(super) words: Option<&'static FamilyWords>,
 }

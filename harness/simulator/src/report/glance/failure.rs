@@ -8,6 +8,7 @@ use super::Moment;
 use super::marked::MarkedOperations;
 use super::parts::{Turn, turns};
 use crate::report::fault_spans::FaultSpan;
+use crate::report::headline::Headline;
 use crate::report::operation::{asked, shortened};
 use crate::report::standstill::Standstill;
 use crate::report::story::{Story, StoryStep};
@@ -59,6 +60,16 @@ impl<'a> FailureSteps<'a> {
         let violated = || story.steps.iter().position(|step| step.is_wrong);
         failure.wrong = answered.or_else(violated).unwrap_or(failure.wrong);
         failure
+    }
+
+    /// Adds to a headline about a wrong answer which node gave it.
+    pub(super) fn with_node(&self, mut headline: Headline) -> Headline {
+        let from = self.marked.wrong.and(self.story.steps[self.wrong].from);
+        let name = from.and_then(|(line, _)| self.story.lines[..self.story.nodes].get(line));
+        if let Some(name) = name.filter(|name| !headline.what.contains(*name)) {
+            headline.what += &format!(", at {name}");
+        }
+        headline
     }
 
     /// Returns the step in which an event happened.

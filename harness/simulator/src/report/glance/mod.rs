@@ -85,7 +85,7 @@ impl Glance {
         };
         let failure = FailureSteps::new(story, history, &marked, standstill.as_ref());
         Self {
-            headline,
+            headline: failure.with_node(headline),
             because: because::because(&failure),
             moments: moments::of_steps(&failure),
             all: story.steps.len() + story.more,

@@ -7,6 +7,7 @@ use super::marked::MarkedOperations;
 use super::parts::Part;
 use super::scene::client;
 use crate::report::operation::{answered, asked, shortened, whole};
+use crate::report::story::NO_RETURN;
 use crate::report::words::numbered;
 
 /// How many moments are listed at most.
@@ -60,10 +61,39 @@ pub(super) fn of_history(history: &History, marked: &MarkedOperations) -> Vec<Mo
 
 /// Returns the steps that matter, for a failure with steps.
 pub(super) fn of_steps(failure: &FailureSteps<'_>) -> Vec<Moment> {
-    if let Some(standstill) = failure.standstill {
-        return of_standstill(failure, &standstill.steps);
+    let mut moments = match failure.standstill {
+        Some(standstill) => of_standstill(failure, &standstill.steps),
+        None => of_violation(failure),
+    };
+    if let Some(step) = failure.story.no_return {
+        mark_no_return(failure, step, &mut moments);
+    }
+    moments
+}
+
+/// Marks the step after which the run could not go right, and adds it if it is not listed.
+fn mark_no_return(failure: &FailureSteps<'_>, step: usize, moments: &mut Vec<Moment>) {
+    let place = moments.partition_point(|moment| moment.number <= step);
+    if moments
+        .get(place)
+        .is_none_or(|moment| moment.number != step + 1)
+    {
+        let moment = failure
+            .change(step)
+            .unwrap_or_else(|| failure.happening(step));
+        moments.insert(place, moment);
     }
 
+    let moment = &mut moments[place];
+    moment.what = format!(
+        "{}: {NO_RETURN}",
+        shortened(&moment.what, WHAT_MAX - NO_RETURN.len() - 2)
+    );
+    moment.is_wrong = true;
+}
+
+/// Returns the steps that led to a wrong answer, or to the violation of a property.
+fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
     let mut moments = of_operations(failure);
     let mut turns = of_turns(failure);
     if failure.marked.wrong.is_none() {

@@ -10,6 +10,7 @@ use tribunal_histories::SortedMap;
 use super::page::data;
 use super::{DOWN, Story, StoryStep};
 use crate::quantity::grouped;
+use crate::report::NO_RETURN;
 
 /// The height of a step, which is also the distance between two lines.
 const ROW: usize = 24;
@@ -62,9 +63,11 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Markup {
                     ol {
                         @for one in &shown {
                             @let (place, step) = one;
-                            li class=[step.is_wrong.then_some("wrong")] data-events=(events(one)) {
+                            @let is_no_return = story.no_return == Some(*place);
+                            li class=[(step.is_wrong || is_no_return).then_some("wrong")] data-events=(events(one)) {
                                 b { (place + 1) } " " (step.name)
                                 @if !step.changes.is_empty() { " " i { "⇒ " (step.changes.join(", ")) } }
+                                @if is_no_return { ": " (NO_RETURN) }
                             }
                         }
                     }
