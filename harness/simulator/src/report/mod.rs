@@ -8,6 +8,7 @@ mod fault_spans;
 mod finding;
 mod glance;
 mod headline;
+mod ignored;
 mod narrative;
 mod operation;
 #[doc(hidden)]
@@ -27,4 +28,5 @@ pub use headline::Headline;
 pub use narrative::{changes, heading, listed, row};
 pub use operation::{plain, shortened, step, whole};
 pub use paragraph::wrapped;
+pub(crate) use story::NO_RETURN;
 pub use story::{DOWN, Standing, Story, StoryStep};

@@ -9,6 +9,7 @@ use std::ops::Range;
 use tribunal_histories::{History, Kind, Operation, Role};
 
 use super::exchange::{Exchange, listed};
+use super::ignored::Ignored;
 use super::story::{Standing, Story};
 use super::words::numbered;
 
@@ -32,6 +33,16 @@ impl Standstill {
         if story.steps.last()?.standings.is_empty() {
             return None;
         }
+        if let Some(Ignored {
+            operation,
+            what,
+            steps,
+        }) = Ignored::of(story, history)
+        {
+            let waits = Some(operation);
+            return Some(Self { what, steps, waits });
+        }
+
         let late = answered_late(history);
         let (steps, since) = silence(story, history, late.as_ref());
         // If an operation was answered late, the answer came at the end of these steps.
