@@ -75,6 +75,9 @@ pub fn of_run(plan: &Plan, runtime: &str, length: &str, seed: u64) -> String {
     if plan.stay_down {
         parts.push("--stay-down".to_owned());
     }
+    if plan.is_guided {
+        parts.push("--aimed".to_owned());
+    }
     if !plan.properties {
         parts.push("--properties off".to_owned());
     }

@@ -9,6 +9,7 @@ use tribunal_checkers::properties::PropertyInfo;
 use tribunal_histories::{Digest, NodeId};
 
 use crate::coverage::Demands;
+use crate::guide::Situations;
 use crate::investigation::{Case, Investigation};
 use crate::judge::Outcomes;
 use crate::report::{Finding, RunRecord, Shrinking, Story};
@@ -110,8 +111,23 @@ pub trait Experiment: Clone + Send + Sync {
         &[]
     }
 
+    /// Returns the names of the protocol's probes.
+    fn probes(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
     /// Runs a seed. With `record`, the outcome includes a trace.
     fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes;
+
+    /// Returns whether the seeds of this plan are chosen by what earlier runs have reached; see [`guide`](crate::guide).
+    fn is_guided(&self) -> bool {
+        false
+    }
+
+    /// Runs a seed. If the plan is guided, also returns the situations that nodes were in.
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
+        (self.run(seed, false, stop), Situations::default())
+    }
 
     /// Returns the experiment that runs this seed a second time, for one of `every` seeds. Both runs must be equal,
     /// even if another runtime makes the second one.

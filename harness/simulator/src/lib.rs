@@ -23,12 +23,14 @@ pub mod deadline;
 pub mod experiment;
 pub mod explore;
 pub mod generator;
+pub mod guide;
 pub mod investigate;
 mod investigation;
 pub mod judge;
 #[doc(hidden)]
 pub mod nearest;
 pub mod nemesis;
+mod no_return;
 pub mod orchestrator;
 pub mod plan;
 #[doc(hidden)]

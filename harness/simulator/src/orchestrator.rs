@@ -20,7 +20,7 @@ pub struct Orchestrator {
     interpreter: Interpreter,
     /// The generator of the final operations, until these begin.
     final_generator: Option<Box<dyn Generator>>,
-    nemesis: Nemesis,
+    pub(crate) nemesis: Nemesis,
     watch: CoverageWatch,
 }
 
@@ -154,13 +154,19 @@ pub trait Orchestrated {
         }
     }
 
-    /// Ends all faults and begins the final operations, even if others were still to come.
-    fn end_faults(&mut self) -> Result<(), Self::Error> {
+    /// Ends all faults. Clients go on with their operations.
+    fn heal(&mut self) -> Result<(), Self::Error> {
         let context = self.nemesis_context();
         for fault in self.orchestrator().nemesis.heal(&context) {
             inject(self, fault, &context, false)?;
         }
         self.healed();
+        Ok(())
+    }
+
+    /// Ends all faults and begins the final operations, even if others were still to come.
+    fn end_faults(&mut self) -> Result<(), Self::Error> {
+        self.heal()?;
 
         let orchestrator = self.orchestrator();
         orchestrator.watch.healed();

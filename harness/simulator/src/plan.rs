@@ -17,7 +17,8 @@ use tribunal_protocols::registry::Protocol;
 
 use crate::conditions::Conditions;
 use crate::draw::{Domain, Draw};
-use crate::nemesis::{self, Capability, LeftOut, MissingCapability, Nemesis, Selection};
+use crate::guide::{Part, Recipe};
+use crate::nemesis::{self, Capability, LeftOut, MissingCapability, Nemesis, Selection, Strikes};
 use crate::runtime::sim::Choice::{self, Latency, Pct, Random};
 use crate::runtime::sim::{Pace, Settings};
 use crate::workload;
@@ -112,6 +113,8 @@ pub struct Plan {
     pub conditions: Conditions,
     /// True for a plan that only some seeds draw; see [`drawn`](Self::drawn).
     pub is_drawn: bool,
+    /// True if seeds are [recipes](Recipe), and nodes are also hit in the situations that these name.
+    pub is_guided: bool,
 }
 
 impl Plan {
@@ -121,6 +124,24 @@ impl Plan {
             nodes: self.nodes,
             ..self.options
         }
+    }
+
+    /// Returns the options of the workload for a seed, and after how many operations all faults end.
+    ///
+    /// Most guided runs are short, so that more of them fit in a second. And their faults end early, so that the cluster
+    /// has to answer writes again, and not only the final reads.
+    pub(crate) fn length(&self, seed: u64) -> (workload::Options, Option<u64>) {
+        let mut options = self.workload_options();
+        if !self.is_guided {
+            return (options, None);
+        }
+
+        let mut draw = Draw::keyed(self.seed_of(Part::Network, seed), Domain::Swarm, 0, 8);
+        let with_faults = options.operations.div_ceil(5) * draw.pick(&[1, 2, 2, 4]);
+        options.operations = options
+            .operations
+            .min(with_faults + options.operations.div_ceil(10));
+        (options, Some(with_faults as u64))
     }
 
     /// Returns the default plan: five nodes, random faults, the default runtime, and limits that no ordinary run
@@ -145,6 +166,7 @@ impl Plan {
             requires_coverage: false,
             conditions: Conditions::default(),
             is_drawn: false,
+            is_guided: false,
         }
     }
 
@@ -179,10 +201,19 @@ impl Plan {
         Ok(Arc::unwrap_or_clone(config))
     }
 
+    /// Returns the seed from which a part of a run is drawn. That is the run's own seed, unless it is guided.
+    fn seed_of(&self, part: Part, seed: u64) -> u64 {
+        match (self.is_guided, part) {
+            (false, _) => seed,
+            (true, Part::Timing) => Recipe(seed).unaimed(),
+            (true, _) => Recipe(seed).part(part),
+        }
+    }
+
     /// Varies the default configuration for a seed.
     fn vary(&self, usual: &AnyConfig, seed: u64) -> Result<AnyConfig, serde_json::Error> {
         let config = usual.with_bugs(self.bugs);
-        let mut draw = Draw::keyed(seed, Domain::Swarm, 0, 2);
+        let mut draw = Draw::keyed(self.seed_of(Part::Configuration, seed), Domain::Swarm, 0, 2);
         let config = match self.nemesis {
             Selection::Swarm => config.varied(&mut |bound| draw.below(bound)),
             _ => config,
@@ -204,10 +235,12 @@ impl Plan {
         let wipe = protocol.survives_lost_disks().then_some(Wipe);
         let usual = [Clock, Disk, Kill, Late, Packet, Partition, Pause];
         let capabilities = usual.into_iter().chain(wipe).collect();
-        let nemesis = self
-            .nemesis
-            .nemesis(&capabilities, nemesis::Pace::default(), seed)?;
+        let seeds = [Part::Faults, Part::Timing].map(|part| self.seed_of(part, seed));
+        let pace = nemesis::Pace::default();
+        let nemesis = self.nemesis.nemesis_of(&capabilities, pace, seeds)?;
 
+        let may_use = |family: &str| self.is_guided && self.nemesis.has(family, &capabilities);
+        let nemesis = nemesis.striking(Strikes::of(Recipe(seed), may_use));
         let nemesis = nemesis.without(self.faults_left_out(protocol));
         Ok(nemesis.leaving_down(self.nodes_that_stay_down(protocol, seed)))
     }
@@ -219,7 +252,7 @@ impl Plan {
             return NodeSet::EMPTY;
         };
         let mut nodes: Vec<_> = NodeId::all(self.nodes).collect();
-        Draw::keyed(seed, Domain::Swarm, 0, 5).shuffle(&mut nodes);
+        Draw::keyed(self.seed_of(Part::Timing, seed), Domain::Swarm, 0, 5).shuffle(&mut nodes);
 
         let mut down = NodeSet::EMPTY;
         for node in nodes {
@@ -246,7 +279,7 @@ impl Plan {
     /// Returns the settings for a run. `patience_us` is how long a cluster with this configuration may take to answer.
     pub fn settings(&self, seed: u64, patience_us: u64) -> Settings {
         let patience_us = self.patience_us.unwrap_or(patience_us);
-        let mut draw = Draw::keyed(seed, Domain::Swarm, 0, 3);
+        let mut draw = Draw::keyed(self.seed_of(Part::Network, seed), Domain::Swarm, 0, 3);
         let choice = match self.schedule.choices {
             [only] => *only,
             several => *draw.pick(several),
@@ -263,7 +296,7 @@ impl Plan {
         };
 
         Settings {
-            seed,
+            seed: self.seed_of(Part::Timing, seed),
             choice,
             latency_us: (slowest_us / 10, slowest_us),
             sync_us: (slowest_sync_us / 10, slowest_sync_us),

@@ -7,6 +7,7 @@ use tribunal_protocols::cluster::{Setup, SyncMode};
 
 use crate::conditions::Conditions;
 use crate::generator::{Generator, phases, sleep};
+use crate::guide::Situations;
 use crate::judge::{
     Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
 };
@@ -17,7 +18,7 @@ use crate::runtime::sim::{
     self, End, RunObserver, Scheduler, Settings, Simulation, USUAL_US, Unanswered,
 };
 
-/// Runs a seed of a plan.
+/// Runs a seed of a plan. If it is guided, also returns the situations that nodes were in.
 ///
 /// # Panics
 /// If the plan is impossible, for example because of its faults. [Check](crate::runner::Runner::check) it first.
@@ -27,17 +28,18 @@ pub(crate) fn run(
     seed: u64,
     record: bool,
     stop: &dyn Fn() -> bool,
-) -> Outcomes {
+) -> (Outcomes, Situations) {
     let config = plan.configuration(protocol, seed);
     let config = config.expect("the plan was checked");
     let settings = plan.settings(seed, config.patience_us());
 
-    let workload = plan.workload.workload(&plan.workload_options());
+    let (options, calm_after) = plan.length(seed);
+    let workload = plan.workload.workload(&options);
     let orchestrator = Orchestrator::new(
         workload.generator,
         with_time_to_agree(plan, workload.final_generator),
         plan.options.concurrency,
-        seed,
+        settings.seed,
         plan.nemesis(protocol, seed).expect("the plan was checked"),
     );
 
@@ -46,9 +48,15 @@ pub(crate) fn run(
     cluster.pace = plan.pace();
     cluster.observer = RunObserver::of(protocol.name(), plan.properties);
     cluster.observer.watched.conditions = plan.conditions.clone();
+    cluster.situations = plan
+        .is_guided
+        .then(|| Situations::new(setup.config.trusts_clocks()));
+    (cluster.calm_after, cluster.optional) = (calm_after, plan.workload.optional);
 
-    let (cluster, end) = sim::run(cluster, plan.driver, stop);
-    judge(plan, &setup, cluster, end, stop)
+    let (mut cluster, end) = sim::run(cluster, plan.driver, stop);
+    let situations = cluster.situations.take().unwrap_or_default();
+    let outcomes = judge(plan, &setup, cluster, end, stop);
+    (Outcomes { seed, ..outcomes }, situations)
 }
 
 /// Returns the final operations of a run. If the nodes have to agree eventually, they have time for it.

@@ -22,6 +22,7 @@ use tribunal_checkers::Answer;
 
 use crate::draw::{Domain, Draw};
 use crate::experiment::{Experiment, Pace};
+use crate::guide::{Guide, Situations, Turn};
 use crate::judge::Outcomes;
 use crate::totals::Totals;
 
@@ -133,6 +134,7 @@ struct SweepState<'a, P> {
     plans: &'a [P],
     options: &'a Options,
     interrupted: &'a AtomicBool,
+    guide: Guide,
     /// How many runs have begun.
     begun: AtomicU64,
     /// True once no further run may begin.
@@ -145,11 +147,23 @@ const TICK: Duration = Duration::from_millis(50);
 /// The stack of a worker. It is large because checkers may recurse deeply.
 const STACK_BYTES: usize = 16 << 20;
 
+/// How many runs the [guide](crate::guide) chooses for each seed. Together they take four times as long as the seed's
+/// own run.
+const GUIDED_RUNS: usize = 8;
+
 /// Returns how many runs each seed has: one for each plan, and one for all those from which it
-/// [draws](Experiment::is_drawn).
+/// [draws](Experiment::is_drawn), or several if these are guided.
 pub fn runs_per_seed<P: Experiment>(plans: &[P]) -> usize {
-    let fixed = plans.iter().filter(|plan| !plan.is_drawn()).count();
-    fixed + usize::from(fixed < plans.len())
+    let (fixed, drawn) = split(plans);
+    fixed.len()
+        + drawn
+            .first()
+            .map_or(0, |plan| if plan.is_guided() { GUIDED_RUNS } else { 1 })
+}
+
+/// Returns the plans with which every seed runs, and those from which it draws.
+fn split<P: Experiment>(plans: &[P]) -> (&[P], &[P]) {
+    plans.split_at(plans.partition_point(|plan| !plan.is_drawn()))
 }
 
 /// Runs every seed with every plan, and shows each run that ends to `watch`. Plans from which seeds draw come last.
@@ -170,6 +184,7 @@ pub fn sweep<P: Experiment, E>(
         plans,
         options,
         interrupted,
+        guide: Guide::new(options.seeds.start, split(plans).1.len()),
         begun: AtomicU64::new(0),
         closed: AtomicBool::new(false),
     };
@@ -201,8 +216,8 @@ pub fn sweep<P: Experiment, E>(
 pub const WORKER: &str = "worker";
 
 impl<P: Experiment> SweepState<'_, P> {
-    /// Returns the next run to begin, if there is one.
-    fn next_run(&self) -> Option<Run> {
+    /// Returns the next run to begin, if there is one, with its turn if the guide has chosen it.
+    fn next_run(&self) -> Option<(Run, Option<Turn>)> {
         if self.closed.load(Ordering::Relaxed) || self.interrupted.load(Ordering::Relaxed) {
             return None;
         }
@@ -210,25 +225,41 @@ impl<P: Experiment> SweepState<'_, P> {
         let runs = runs_per_seed(self.plans) as u64;
         let seed = self.options.seeds.start.saturating_add(begun / runs);
         let plan = (begun % runs) as usize;
+        if seed >= self.options.seeds.end {
+            return None;
+        }
 
-        let plan = match self.plans.get(plan).is_some_and(P::is_drawn) {
-            true => plan + Draw::keyed(seed, Domain::Swarm, 0, 4).index(self.plans.len() - plan),
-            false => plan,
+        let (fixed, drawn) = split(self.plans);
+        let mut turn = None;
+        let (plan, seed) = if plan < fixed.len() {
+            (plan, seed)
+        } else if drawn[0].is_guided() {
+            let (plan, recipe) = turn.insert(self.guide.begin()).choice;
+            (fixed.len() + plan, recipe.0)
+        } else {
+            let mut draw = Draw::keyed(seed, Domain::Swarm, 0, 4);
+            (fixed.len() + draw.index(drawn.len()), seed)
         };
-        (seed < self.options.seeds.end).then_some(Run { seed, plan })
+        Some((Run { seed, plan }, turn))
     }
 }
 
 /// Runs one seed after another.
 fn work<P: Experiment>(shared: &SweepState<'_, P>, sender: &SyncSender<Message>) {
-    while let Some(run) = shared.next_run() {
+    while let Some((run, turn)) = shared.next_run() {
+        // If nobody listens any more, the run ends at once. It cannot be left out, because others may wait for its turn.
         let overdue = Arc::new(AtomicBool::new(false));
         if sender.send(Message::Began(overdue.clone())).is_err() {
-            return;
+            overdue.store(true, Ordering::Relaxed);
         }
         let stop = || shared.interrupted.load(Ordering::Relaxed) || overdue.load(Ordering::Relaxed);
         let plan = &shared.plans[run.plan];
-        let ended = attempt(plan, run, shared.options.twice_every, &stop);
+        let (ended, reached) = attempt(plan, run, shared.options.twice_every, &stop);
+        if let Some(turn) = turn {
+            let events = ended.outcomes.as_ref().map_or(0, |ran| ran.tally.events);
+            shared.guide.finish(turn, reached, events);
+        }
+
         // The worker ends the sweep itself. Otherwise, it would begin another run before the caller's thread has seen
         // this one.
         if shared.options.ends_with(&ended) {
@@ -241,16 +272,24 @@ fn work<P: Experiment>(shared: &SweepState<'_, P>, sender: &SyncSender<Message>)
 }
 
 /// Runs a seed, and repeats it if it is one of those that run twice.
-fn attempt<P: Experiment>(plan: &P, run: Run, twice_every: u64, stop: &dyn Fn() -> bool) -> Ended {
+fn attempt<P: Experiment>(
+    plan: &P,
+    run: Run,
+    twice_every: u64,
+    stop: &dyn Fn() -> bool,
+) -> (Ended, Situations) {
     let once = |plan: &P| {
-        catch_unwind(AssertUnwindSafe(|| plan.run(run.seed, false, stop)))
+        catch_unwind(AssertUnwindSafe(|| plan.run_guided(run.seed, stop)))
             .map_err(|payload| panic_message(&*payload))
     };
 
-    let outcomes = once(plan);
+    let (outcomes, reached) = match once(plan) {
+        Ok((outcomes, reached)) => (Ok(outcomes), reached),
+        Err(message) => (Err(message), Situations::default()),
+    };
     let repeated = outcomes.as_ref().ok().and_then(|first| {
         let again = plan.second(run.seed, twice_every)?;
-        let same = once(&again.experiment).is_ok_and(|second| {
+        let same = once(&again.experiment).is_ok_and(|(second, _)| {
             (second.digest, &second.violated) == (first.digest, &first.violated)
         });
         let on_other_runtime = again.on_other_runtime;
@@ -261,11 +300,12 @@ fn attempt<P: Experiment>(plan: &P, run: Run, twice_every: u64, stop: &dyn Fn() 
         })
     });
 
-    Ended {
+    let ended = Ended {
         run,
         outcomes: outcomes.map(Box::new),
         repeated,
-    }
+    };
+    (ended, reached)
 }
 
 fn panic_message(payload: &(dyn Any + Send)) -> String {

@@ -30,6 +30,7 @@ mod patience;
 mod rounds;
 mod scheduled;
 mod selection;
+mod strikes;
 
 pub use context::{NemesisContext, Progress};
 pub use families::{FAMILIES, WITHOUT_COPIES};
@@ -47,6 +48,7 @@ pub use rounds::Nemesis;
 pub(crate) use rounds::NextFault;
 pub use scheduled::{ScheduledRound, Target};
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
+pub(crate) use strikes::Strikes;
 
 #[cfg(test)]
 mod tests;

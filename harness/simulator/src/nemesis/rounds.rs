@@ -7,7 +7,7 @@ use tribunal_histories::{NodeId, NodeSet, SortByIndex, SortedSet};
 use super::families::PRIMARIES;
 use super::patience::{Choice, TICK_US, Turns};
 use super::scheduled::{ScheduledRound, exactly};
-use super::{DiskLoss, Fault, LeftOut, NemesisContext, Pace, RoundContext, Variant};
+use super::{DiskLoss, Fault, LeftOut, NemesisContext, Pace, RoundContext, Strikes, Variant};
 use crate::draw::{Domain, Draw};
 
 /// What a nemesis answers.
@@ -29,6 +29,10 @@ pub struct Nemesis {
     /// The nodes that stay down when all other faults end.
     stay_down: NodeSet,
     leader_rounds: LeaderRounds,
+    /// The faults of a guided run that wait for a situation, and not for a time.
+    strikes: Option<Strikes>,
+    /// The remaining faults of the last strike.
+    strike: Lane,
 }
 
 /// How many rounds were meant for the leader, and in how many of these a leader was known.
@@ -74,6 +78,25 @@ impl Nemesis {
         Self { stay_down, ..self }
     }
 
+    /// Adds the strikes of a guided run.
+    #[must_use]
+    pub(crate) fn striking(self, strikes: Option<Strikes>) -> Self {
+        Self { strikes, ..self }
+    }
+
+    /// Returns whether a node in this situation is to be [hit](Self::strike).
+    pub(crate) fn is_strike_due(&mut self, situation: u64, now_us: u64) -> bool {
+        let strikes = self.strikes.as_mut();
+        strikes.is_some_and(|strikes| strikes.is_due(situation, now_us))
+    }
+
+    /// Plans the faults that hit a node. They come from [`next`](Self::next).
+    pub(crate) fn strike(&mut self, node: NodeId, context: &NemesisContext) {
+        if let Some(strikes) = &mut self.strikes {
+            self.strike.plan.extend(strikes.plan(node, context));
+        }
+    }
+
     /// Returns whether faults are prolonged until the other nodes have continued.
     pub(crate) fn is_patient(&self) -> bool {
         self.lanes.iter().any(|lane| lane.turns.is_some())
@@ -82,7 +105,7 @@ impl Nemesis {
     /// Returns the fault to inject now, or when to ask again.
     pub(crate) fn next(&mut self, context: &NemesisContext) -> NextFault {
         let mut earliest_us: Option<u64> = None;
-        for lane in &mut self.lanes {
+        for lane in self.lanes.iter_mut().chain([&mut self.strike]) {
             match lane.next(context, self.left_out, &mut self.leader_rounds) {
                 NextFault::Inject(fault) => {
                     self.remedies.remove(&fault);
@@ -101,11 +124,13 @@ impl Nemesis {
     /// injected for that, in order.
     pub(crate) fn heal(&mut self, context: &NemesisContext) -> Vec<Fault> {
         self.lanes.clear();
+        (self.strikes, self.strike) = (None, Lane::default());
         // A node that has lost its disk recovers only with the help of the others.
         let stay_down = match context.recovering.is_empty() {
             true => self.stay_down,
             false => NodeSet::EMPTY,
         };
+        self.stay_down = stay_down;
         let (down, up): (BTreeSet<_>, BTreeSet<_>) =
             NodeId::all(context.nodes).partition(|node| stay_down.contains(*node));
 

@@ -223,6 +223,27 @@ impl Selection {
         pace: Pace,
         seed: u64,
     ) -> Result<Nemesis, MissingCapability> {
+        self.nemesis_of(capabilities, pace, [seed, seed])
+    }
+
+    /// Returns whether a run may have every variant of this family.
+    pub(crate) fn has(&self, name: &str, capabilities: &BTreeSet<Capability>) -> bool {
+        let is_it =
+            |family: &Family| family.name == name && family.ensure_possible(capabilities).is_ok();
+        match self {
+            Self::None => false,
+            Self::All | Self::Swarm => FAMILIES.iter().any(is_it),
+            Self::Families(families) => families.iter().copied().any(is_it),
+        }
+    }
+
+    /// Returns a nemesis whose families, variants and pace follow from one seed, and whose rounds from another.
+    pub(crate) fn nemesis_of(
+        &self,
+        capabilities: &BTreeSet<Capability>,
+        pace: Pace,
+        [swarm, seed]: [u64; 2],
+    ) -> Result<Nemesis, MissingCapability> {
         let possible = || {
             let families = all_families();
             families.filter(|family| family.ensure_possible(capabilities).is_ok())
@@ -246,11 +267,11 @@ impl Selection {
                 let (late, others): (Vec<&Family>, Vec<&Family>) =
                     possible().partition(|family| family.name == LATE.name);
                 let late = late.into_iter().filter(|family| {
-                    Draw::keyed(seed, Domain::Swarm, key(family), 0).below(2) == 0
+                    Draw::keyed(swarm, Domain::Swarm, key(family), 0).below(2) == 0
                 });
-                let subset = Draw::keyed(seed, Domain::Swarm, 0, 0).subset(others);
+                let subset = Draw::keyed(swarm, Domain::Swarm, 0, 0).subset(others);
                 let families = subset.into_iter().chain(late);
-                Nemesis::of(families.map(|family| swarmed(family, seed, pace)))
+                Nemesis::of(families.map(|family| swarmed(family, [swarm, seed], pace)))
             }
         })
     }
@@ -305,8 +326,8 @@ impl Selection {
 }
 
 /// Draws some of a family's variants and a pace, for a seed of the swarm.
-fn swarmed(family: &'static Family, seed: u64, pace: Pace) -> Lane {
-    let mut draw = Draw::keyed(seed, Domain::Swarm, key(family), 1);
+fn swarmed(family: &'static Family, [swarm, seed]: [u64; 2], pace: Pace) -> Lane {
+    let mut draw = Draw::keyed(swarm, Domain::Swarm, key(family), 1);
     let variants = draw.subset(family.variants);
     // Times are between a quarter and twice their usual length, so half of the seeds have more faults than usual.
     let mut scaled = |(shortest, longest): (u64, u64)| {

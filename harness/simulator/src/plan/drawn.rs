@@ -1,6 +1,6 @@
 //! Lists plans from which seeds draw, so that everything that a protocol promises is tried without being asked for.
 //!
-//! For example, `tribunal simulate raft --seeds 0..100` makes two runs of each seed. The first always has the default
+//! For example, `tribunal simulate raft --learn off` makes two runs of each seed. The first always has the default
 //! workload, and the second has a plan that the seed draws:
 //!
 //! | seed | first run | second run |
@@ -33,11 +33,12 @@ impl Plan {
         }
 
         let mut plans = Vec::new();
-        let is_promised = |name: &&&str| !protocol.not_promised().contains(*name);
-        for name in runner.workloads.iter().filter(is_promised) {
+        for name in runner.workloads {
             let workload =
                 crate::workload::Entry::find(name).expect("a protocol's workloads exist");
-            for nodes in sizes {
+            // What gossip does not promise of a cluster still holds of a single node.
+            let is_promised = !protocol.not_promised().contains(name);
+            for nodes in sizes.iter().filter(|nodes| is_promised || **nodes == 1) {
                 plans.extend(variants.iter().map(|(set, stay_down)| Self {
                     workload,
                     nodes: *nodes,
@@ -73,6 +74,16 @@ impl Plan {
         plans
     }
 
+    /// Returns this plan as one of those among which the [guide](crate::guide) chooses.
+    #[must_use]
+    pub fn guided(&self) -> Self {
+        Self {
+            is_drawn: true,
+            is_guided: true,
+            ..self.clone()
+        }
+    }
+
     /// Returns the flags that this plan needs besides those of the command, if seeds draw it.
     pub(super) fn drawn_flags(&self) -> String {
         if !self.is_drawn {
@@ -84,8 +95,9 @@ impl Plan {
             .map(|(name, value)| format!(" --set {name}={value}"));
         let set: String = set.collect();
         let stay_down = if self.stay_down { " --stay-down" } else { "" };
+        let aimed = if self.is_guided { " --aimed" } else { "" };
         format!(
-            "--workload {} --nodes {}{set}{stay_down} ",
+            "--workload {} --nodes {}{set}{stay_down}{aimed} ",
             self.workload.name, self.nodes
         )
     }
@@ -162,5 +174,29 @@ mod tests {
         assert_eq!(alone, runs(3));
         let drawn: SortedSet<_> = alone.iter().map(|run| run.plan).collect();
         assert!(drawn.len() > 3, "{drawn:?}");
+    }
+
+    #[test]
+    fn the_guide_chooses_the_same_runs_on_any_number_of_threads() {
+        let mut plans = plans_of("raft");
+        let guided = plans.split_off(1);
+        plans.extend(guided.iter().map(Plan::guided));
+        let runs = |jobs| {
+            let options = Options {
+                jobs,
+                ..Options::of(0..8, Duration::from_secs(60))
+            };
+            let mut runs = SortedSet::new();
+            let never = AtomicBool::new(false);
+            let Ok(_) = sweep(&plans, &options, &never, |ended, _| {
+                runs.insert((ended.run, ended.outcomes.as_ref().unwrap().digest));
+                Ok::<_, std::convert::Infallible>(())
+            });
+            runs
+        };
+
+        let alone = runs(1);
+        assert_eq!(alone.len(), 72);
+        assert_eq!(alone, runs(5));
     }
 }

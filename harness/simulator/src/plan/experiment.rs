@@ -5,11 +5,12 @@ use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use super::{Driver, Plan};
 use crate::coverage::{Demands, TRIES};
 use crate::experiment::{DeterminismCheck, Experiment, Pace};
+use crate::guide::Situations;
 use crate::investigate::{Case, Investigation, investigate};
 use crate::judge::Outcomes;
 use crate::nemesis::{LeftOut, Selection};
 use crate::runner::runner;
-use crate::{command, workload};
+use crate::{command, run, workload};
 
 impl Experiment for Plan {
     const IS_OURS: bool = true;
@@ -81,8 +82,23 @@ impl Experiment for Plan {
         }
     }
 
+    fn probes(&self) -> Vec<&'static str> {
+        self.protocol.probes.to_vec()
+    }
+
     fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
         runner(self.protocol).run(self, seed, record, stop)
+    }
+
+    fn is_guided(&self) -> bool {
+        self.is_guided
+    }
+
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
+        match runner(self.protocol).protocol() {
+            Some(protocol) => run::run(protocol, self, seed, false, stop),
+            None => (self.run(seed, false, stop), Situations::default()),
+        }
     }
 
     /// Alternates between the same runtime and the other one.

@@ -16,6 +16,9 @@ use crate::totals::Totals;
 /// From this many runs of a plan on, the report mentions what none of them has shown.
 const MANY_RUNS: u64 = 50;
 
+/// From this many runs on, even the short answer mentions it.
+const THOROUGH_RUNS: u64 = 2_000;
+
 /// Returns the word for an answer, in capital letters.
 pub fn word(answer: Answer) -> &'static str {
     match answer {
@@ -91,7 +94,7 @@ impl Conclusion {
         let requires_coverage = plans.iter().any(E::requires_coverage);
         // After only ten runs, it is normal that a rare branch was not taken, so nothing is said about it.
         let untested =
-            match requires_coverage || totals.runs >= MANY_RUNS * runs_per_seed(plans) as u64 {
+            match requires_coverage || totals.runs >= MANY_RUNS * fixed(plans).count() as u64 {
                 true => evidence::untested(plans, &totals),
                 false => Vec::new(),
             };
@@ -119,6 +122,9 @@ impl Conclusion {
             reasons.extend(untested.iter().map(|(_, reason)| reason.clone()));
         }
         let mut untested: Vec<_> = untested.into_iter().map(|(name, _)| name).collect();
+        if totals.runs >= THOROUGH_RUNS {
+            untested.extend(evidence::unreached(plans, &totals));
+        }
         untested.extend(accepted.iter().map(|gap| gap.text.clone()));
 
         let answer = match totals.answer() {
@@ -238,7 +244,8 @@ impl Conclusion {
         }
 
         facts.extend(self.left_out.clone().map(|left_out| ("left out", left_out)));
-        if self.answer != Answer::Invalid && !self.accepted.is_empty() {
+        let is_notable = self.totals.runs >= THOROUGH_RUNS && !self.untested.is_empty();
+        if self.answer != Answer::Invalid && (is_notable || !self.accepted.is_empty()) {
             facts.push(("untested", self.untested.join(", ")));
         }
         facts

@@ -78,6 +78,24 @@ pub(super) fn untested<E: Experiment>(plans: &[E], totals: &Totals) -> Vec<(Stri
     properties.chain(probes).collect()
 }
 
+/// Returns the probes of the protocol that no run hit. Only guided runs are expected to reach all.
+pub(super) fn unreached<E: Experiment>(plans: &[E], totals: &Totals) -> Vec<String> {
+    let guided = plans
+        .iter()
+        .find(|plan| plan.is_drawn() && plan.is_guided());
+    let probes = guided.map(E::probes).unwrap_or_default().into_iter();
+    // A probe that has the name of one of the workload is counted with that.
+    let of_workload = |name| {
+        totals
+            .probes
+            .iter()
+            .any(|((_, probe), runs)| *probe == name && *runs > 0)
+    };
+    let unreached =
+        probes.filter(|probe| !totals.notes.contains_key(probe) && !of_workload(*probe));
+    unreached.map(|probe| format!("“{probe}”")).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -19,6 +19,8 @@ pub(super) const ENTRY: Entry = Entry {
         probe::succeeded("a table was read", "read"),
     ],
     evidence: &[&["join", "remove", "take"], &["read"]],
+    // No member can remove a node that has never joined.
+    optional: &["remove"],
     changes_members: true,
     operations,
     settles_us: 5_000_000,

@@ -72,6 +72,8 @@ pub struct Entry {
     pub evidence: &'static [&'static [&'static str]],
     /// Operations that should succeed now and then. If one never does, it was not tested.
     pub expected: &'static [&'static str],
+    /// Operations that even a cluster without faults need not answer.
+    pub optional: &'static [&'static str],
     /// True if clients remove members from the cluster. Removed nodes continue as if they were members.
     pub changes_members: bool,
     /// Makes the operations, without a pace or an end.
@@ -99,6 +101,7 @@ pub(super) const USUAL: Entry = Entry {
     probes: &[],
     evidence: &[],
     expected: &[],
+    optional: &[],
     changes_members: false,
     operations: |_| seq([]),
     keys: |_| vec![Value::Nil],

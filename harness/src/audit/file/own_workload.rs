@@ -105,6 +105,7 @@ impl WorkloadTable {
             probes: &[],
             evidence: &[],
             expected: &[],
+            optional: &[],
             changes_members: false,
             operations: |_| seq([]),
             keys: |_| Vec::new(),

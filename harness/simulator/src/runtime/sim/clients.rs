@@ -18,7 +18,7 @@ use tribunal_protocols::cluster::{Body, Packet};
 use tribunal_protocols::contract::{ClientId, Reply};
 use tribunal_protocols::{Address, Step};
 
-use super::simulation::{SimEvent, Simulation, Unanswered};
+use super::simulation::{End, SimEvent, Simulation, Unanswered};
 use crate::draw::{Domain, Draw};
 use crate::generator::Invocation;
 use crate::orchestrator::{Ask, Orchestrated};
@@ -31,6 +31,8 @@ struct OpenOperation {
     began_ns: u64,
     /// The number of the operation in the run, from 1.
     token: u64,
+    /// True if it began after all faults had ended, so that the cluster must answer it.
+    is_final: bool,
     /// How often it was sent again.
     attempt: u32,
     /// How often in a row a node has redirected it.
@@ -56,9 +58,8 @@ pub(super) struct SimClients {
     tokens: u64,
     /// When the generator will be asked next.
     next_ask_ns: Option<u64>,
-    /// How many operations had begun when all faults ended. Later ones are final. `None` before that.
-    healed_after: Option<u64>,
-    healed_at_ns: u64,
+    /// When all faults ended. Operations that begin later are final.
+    healed_at_ns: Option<u64>,
     /// True once a final operation was answered.
     is_answered: bool,
 }
@@ -74,13 +75,7 @@ impl SimClients {
 
     /// Makes all operations final that begin from now on.
     pub(super) fn healed(&mut self, now_ns: u64) {
-        self.healed_after = Some(self.tokens);
-        self.healed_at_ns = now_ns;
-    }
-
-    /// Returns whether an operation is final, so that the cluster must answer it.
-    fn is_final(&self, token: u64) -> bool {
-        self.healed_after.is_some_and(|before| token > before)
+        self.healed_at_ns.get_or_insert(now_ns);
     }
 
     /// Returns the operations in flight, each with its thread.
@@ -93,6 +88,14 @@ impl SimClients {
 impl Simulation {
     /// Invokes the operations that are due, and schedules the next question to the generator.
     pub(super) fn invoke_operations(&mut self) {
+        if self
+            .calm_after
+            .take_if(|after| self.clients.tokens >= *after)
+            .is_some()
+        {
+            let Ok(()) = self.heal();
+        }
+
         let Ok(ask) = self.invoke_due();
         match ask {
             Ask::Later(Some(until_us)) => {
@@ -119,12 +122,12 @@ impl Simulation {
     /// that wait for a long timer and do many other things meanwhile: they may need more time.
     pub(super) fn give_up_all(&mut self, events: u64) {
         let clients = &self.clients;
-        if self.queue.now_ns() < clients.healed_at_ns + self.long_timers_ns() {
+        if self.queue.now_ns() < clients.healed_at_ns.unwrap_or(0) + self.long_timers_ns() {
             return;
         }
 
         let in_flight = clients.in_flight().map(|(_, operation)| operation);
-        let unanswered = in_flight.filter(|operation| clients.is_final(operation.token));
+        let unanswered = in_flight.filter(|operation| operation.is_final);
         if let Some(first) = unanswered.min_by_key(|operation| operation.token)
             && !clients.is_answered
         {
@@ -144,6 +147,8 @@ impl Simulation {
 
         self.clients.tokens += 1;
         let token = self.clients.tokens;
+        let is_final =
+            self.clients.healed_at_ns.is_some() && !self.optional.contains(&call.function);
         let client = &mut self.clients.threads[thread];
         // After an operation ended in `info`, the thread continues as a new process, whose sequence numbers begin
         // again.
@@ -157,14 +162,15 @@ impl Simulation {
             request,
             began_ns: self.queue.now_ns(),
             token,
+            is_final,
             attempt: 0,
             redirects: 0,
         });
 
         // A client that gives up after the faults shows that the cluster is not live. So clients wait much longer then.
-        let timeout_us = match self.clients.healed_after {
-            None => self.settings.operation_timeout_us,
-            Some(_) => self.settings.liveness_us,
+        let timeout_us = match is_final {
+            false => self.settings.operation_timeout_us,
+            true => self.settings.liveness_us,
         };
         self.queue
             .push(timeout_us * 1_000, SimEvent::GiveUp { token });
@@ -281,13 +287,17 @@ impl Simulation {
         };
         let process = operation.process;
 
-        if self.clients.is_final(token) {
+        if operation.is_final {
             let until_ns = operation.began_ns + self.long_timers_ns();
             if self.queue.now_ns() < until_ns {
                 return self.queue.push_at(until_ns, SimEvent::GiveUp { token });
             }
             let unanswered = Unanswered::of(&operation.request, process, None);
             self.unanswered.get_or_insert(unanswered);
+            // A guided run has many final operations, and the others would show nothing more.
+            if self.situations.is_some() {
+                self.end = Some(End::Endless);
+            }
         }
 
         self.record(Step::GiveUp { client: process });
@@ -299,7 +309,7 @@ impl Simulation {
         let client = &mut self.clients.threads[thread];
         client.leader = node;
         let operation = client.in_flight.take().expect("it is in flight");
-        self.clients.is_answered |= kind != Kind::Info && self.clients.is_final(operation.token);
+        self.clients.is_answered |= kind != Kind::Info && operation.is_final;
 
         let (protocol, result) = (self.protocol, Some(value.clone()));
         self.record_event(protocol.client_event(

@@ -118,7 +118,10 @@ impl Simulation {
         if let Some(until_us) = until_us {
             let at_ns = self.pace.slowed(until_us) * 1_000;
             let at_ns = at_ns.max(self.queue.now_ns() + 1);
-            self.queue.push_at(at_ns, SimEvent::NextFault);
+            // After a strike, the nemesis is asked out of turn, and may name a time for which an event is waiting.
+            if self.next_fault_ns.replace(at_ns) != Some(at_ns) {
+                self.queue.push_at(at_ns, SimEvent::NextFault);
+            }
         }
     }
 

@@ -7,6 +7,7 @@
 mod clients;
 mod event_queue;
 mod faults;
+mod guided;
 mod network;
 mod node_clock;
 mod pace;

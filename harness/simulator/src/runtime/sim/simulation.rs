@@ -26,6 +26,7 @@ use super::run_observer::RunObserver;
 use super::sim_node::{ArmedTimer, SimNode};
 use super::standstill::Standstill;
 use crate::draw::{Domain, Draw};
+use crate::guide::Situations;
 use crate::orchestrator::Orchestrator;
 use crate::runtime::env::HostTurn;
 
@@ -98,7 +99,8 @@ pub enum End {
     /// The run reached its limit of events, so some operations were left out. Then all faults ended, and all final
     /// operations were tried.
     EventsMax,
-    /// The run reached its limit of events, and after that too many more to complete the final operations.
+    /// The run reached its limit of events, and after that too many more to complete the final operations. Or it is
+    /// guided, and one of them was not answered.
     Endless,
     /// This node took one turn after another without any time passing.
     Standstill(NodeId),
@@ -199,6 +201,14 @@ pub struct Simulation {
     turn_ns: u64,
     /// The longest duration of any timer so far.
     pub(super) longest_timer_us: u64,
+    /// The situations that nodes were in, if the run is guided.
+    pub(crate) situations: Option<Situations>,
+    /// After how many operations all faults end, if that is before the final ones.
+    pub(crate) calm_after: Option<u64>,
+    /// The operations that need not be answered even then.
+    pub(crate) optional: &'static [&'static str],
+    /// When the nemesis will be asked next.
+    pub(super) next_fault_ns: Option<u64>,
 }
 
 /// After a run was cut short, within how many events the cluster must answer the final operations (or within
@@ -260,6 +270,10 @@ impl Simulation {
             standstill: Standstill::default(),
             turn_ns: 0,
             longest_timer_us: 0,
+            situations: None,
+            calm_after: None,
+            optional: &[],
+            next_fault_ns: None,
             settings,
         };
 
@@ -380,6 +394,7 @@ impl Simulation {
     /// of it.
     fn input(&mut self, node: NodeId, input: AnyInput) -> HostTurn {
         self.begin_turn(node);
+        self.note_input(&input);
         let pending_crash = self.sim_nodes[node.index()].pending_crash.take();
         let step = match &input {
             // Nearly all steps are deliveries. They are recorded without building a `Step`.
@@ -539,6 +554,7 @@ impl Scheduler for Simulation {
 
     fn perform(&mut self, node: NodeId, cause: Cause, actions: &mut Vec<Action>) {
         self.record_clock(node);
+        self.note_actions(node, cause, actions);
         let mut sent = std::mem::take(&mut self.sent);
         for action in actions.drain(..) {
             match action {

@@ -1,0 +1,177 @@
+//! Faults that hit a node right after a certain kind of step.
+//!
+//! For example, a follower resolves a conflict in its log in one of ten thousand steps. A crash at a random time almost
+//! never comes before that write is synced. A strike that is aimed at this [situation](crate::guide::Situations) does.
+
+use std::collections::BTreeSet;
+
+use tribunal_histories::NodeId;
+
+use super::{DiskLoss, Fault, Grudge, NemesisContext, Plan};
+use crate::draw::{Domain, Draw};
+use crate::guide::{Part, Recipe};
+
+/// A way to hit a node: the family that it belongs to, and its faults.
+type Strike = (&'static str, fn(&mut Target<'_>) -> Plan);
+
+const STRIKES: &[Strike] = &[
+    ("kill", |at| at.crash([at.node], DiskLoss::Nothing, 1_000)),
+    ("disk", |at| {
+        let loss = at.loss();
+        at.crash([at.node], loss, 1_000)
+    }),
+    ("disk", |at| {
+        let loss = at.loss();
+        at.crash([at.node], loss, at.duration_us)
+    }),
+    ("disk", |at| {
+        let loss = at.loss();
+        at.crash(NodeId::all(at.context.nodes), loss, 1_000)
+    }),
+    ("wipe", |at| at.crash([at.node], DiskLoss::Disk, 1_000)),
+    ("partition", |at| at.cut_off(&[at.node])),
+    ("partition", |at| {
+        let other = at.other();
+        at.cut_off(&[at.node, other])
+    }),
+    ("partition", |at| {
+        let leader = at.leader();
+        at.cut_off(&[leader])
+    }),
+    ("kill", |at| {
+        let leader = at.leader();
+        at.crash([leader], DiskLoss::Nothing, at.duration_us)
+    }),
+    ("pause", |at| {
+        let nodes = || BTreeSet::from([at.node]);
+        at.lasting(
+            Fault::Pause { nodes: nodes() },
+            Fault::Resume { nodes: nodes() },
+        )
+    }),
+    // The timers of another node fire at once, so it begins an election.
+    ("clock", |at| {
+        let (nodes, ahead_us) = (BTreeSet::from([at.other()]), 512_000);
+        vec![(0, Fault::ClockBump { nodes, ahead_us })]
+    }),
+    ("disk", |at| {
+        let (nodes, delay_us) = (BTreeSet::from([at.node]), 100_000);
+        at.lasting(Fault::DiskSlow { nodes, delay_us }, Fault::DiskFast)
+    }),
+];
+
+/// Decides in which situations nodes are hit, and how.
+#[derive(Clone, Debug)]
+pub(crate) struct Strikes {
+    recipe: Recipe,
+    /// The strikes of this run.
+    kinds: Vec<Strike>,
+    /// How often a node was in one of the situations.
+    count: u64,
+    /// The end of the last strike. Until then, there is no other.
+    busy_until_us: u64,
+}
+
+impl Strikes {
+    /// Returns the strikes of a recipe, as far as their families may be used. Returns `None` if none may.
+    pub(crate) fn of(recipe: Recipe, may_use: impl Fn(&str) -> bool) -> Option<Self> {
+        let mut kinds: Vec<Strike> = STRIKES.to_vec();
+        kinds.retain(|(family, _)| may_use(family));
+
+        let mut draw = Draw::keyed(recipe.part(Part::Strikes), Domain::Swarm, 0, 6);
+        draw.shuffle(&mut kinds);
+        kinds.truncate(*draw.pick(&[1, 2, 4, STRIKES.len()]));
+        (!kinds.is_empty()).then_some(Self {
+            recipe,
+            kinds,
+            count: 0,
+            busy_until_us: 0,
+        })
+    }
+
+    /// Returns whether a node in this situation is hit now.
+    pub(crate) fn is_due(&mut self, situation: u64, now_us: u64) -> bool {
+        let is_aim = |part| self.recipe.with(part, situation) == self.recipe;
+        if !(is_aim(Part::Aim) || is_aim(Part::SecondAim)) || now_us < self.busy_until_us {
+            return false;
+        }
+        self.count += 1;
+        self.count == 1 || self.draw().chance(500_000)
+    }
+
+    /// Plans the faults that hit a node, with their times since the start of the run.
+    pub(crate) fn plan(&mut self, node: NodeId, context: &NemesisContext) -> Plan {
+        let mut draw = self.draw().fork(0);
+        let (_, strike) = *draw.pick(&self.kinds);
+        // What the node has just sent is lost in a cut, unless the cut comes a little later.
+        let begin_us = context.time_us + draw.pick(&[0, 0, 1_000, 10_000]);
+        let duration_us = draw.between(20_000, 500_000);
+
+        let mut plan = strike(&mut Target {
+            node,
+            context,
+            draw,
+            duration_us,
+        });
+        plan.iter_mut().for_each(|(at_us, _)| *at_us += begin_us);
+        self.busy_until_us = plan
+            .last()
+            .map_or(0, |(at_us, _)| *at_us)
+            .max(begin_us + 20_000);
+        plan
+    }
+
+    fn draw(&self) -> Draw {
+        Draw::keyed(self.recipe.0, Domain::Nemesis, 0, self.count)
+    }
+}
+
+/// The node that is hit.
+struct Target<'a> {
+    node: NodeId,
+    context: &'a NemesisContext,
+    draw: Draw,
+    duration_us: u64,
+}
+
+impl Target<'_> {
+    /// Picks another node, if there is one.
+    fn other(&mut self) -> NodeId {
+        let nodes = self.context.nodes;
+        NodeId::from_index((self.node.index() + 1 + self.draw.index(nodes - 1)) % nodes)
+    }
+
+    /// Picks a leader, or another node if there is none.
+    fn leader(&mut self) -> NodeId {
+        match self.context.leaders.is_empty() {
+            true => self.other(),
+            false => *self.draw.pick(&self.context.leaders),
+        }
+    }
+
+    fn loss(&mut self) -> DiskLoss {
+        use DiskLoss::{All, Reorder, Suffix, Torn};
+        *self.draw.pick(&[All, Suffix, Torn, Reorder])
+    }
+
+    fn lasting(&self, fault: Fault, remedy: Fault) -> Plan {
+        vec![(0, fault), (self.duration_us, remedy)]
+    }
+
+    fn crash(&self, nodes: impl IntoIterator<Item = NodeId>, loss: DiskLoss, down_us: u64) -> Plan {
+        let nodes: BTreeSet<_> = nodes.into_iter().collect();
+        let restart = Fault::Restart {
+            nodes: nodes.clone(),
+        };
+        // A kill may wait for the node's next step. Then the first restart comes too early.
+        let again = (down_us + 50_000, restart.clone());
+        vec![(0, Fault::Kill { nodes, loss }), (down_us, restart), again]
+    }
+
+    fn cut_off(&self, apart: &[NodeId]) -> Plan {
+        let nodes: Vec<_> = NodeId::all(self.context.nodes).collect();
+        let is_apart = |index: usize| apart.contains(&nodes[index]);
+        let grudge = Grudge::between(&nodes, |at, from| is_apart(at) != is_apart(from));
+        self.lasting(Fault::Partition(grudge), Fault::Heal)
+    }
+}
