@@ -46,8 +46,8 @@ pub(crate) struct PlanArgs {
     nodes: u8,
 
     /// The workload, or several, separated by commas: see `tribunal list workloads`. With `any`, each seed runs with the
-    /// protocol's first workload, and again with a workload, a number of nodes and an option that it draws [default: the
-    /// protocol's first; `any` if no seeds are named]
+    /// protocol's first workload, and further runs draw a workload, a number of nodes and an option [default: `any`, but
+    /// the protocol's first with `--seed S` or `--seeds A..B`]
     #[arg(long, value_name = "NAMES", env = "TRIBUNAL_WORKLOAD")]
     #[arg(value_delimiter = ',')]
     workload: Vec<String>,
@@ -61,6 +61,15 @@ pub(crate) struct PlanArgs {
     #[arg(long, env = "TRIBUNAL_STAY_DOWN")]
     #[arg(value_parser = clap::builder::BoolishValueParser::new())]
     stay_down: bool,
+
+    /// Whether to add eight guided runs to each seed. They vary earlier runs that reached something rare, and aim faults
+    /// at it [default: on with `--workload any`]
+    #[arg(long, value_name = "WHETHER", env = "TRIBUNAL_LEARN")]
+    learn: Option<OnOff>,
+
+    /// Read seeds as those of guided runs, which also name the steps at which faults are aimed: to see such a run again
+    #[arg(long, hide_short_help = true)]
+    aimed: bool,
 
     /// How the next event is chosen: swarm, latency, random, pct: see `tribunal list schedules`
     #[arg(long, value_name = "NAME", default_value = "swarm")]
@@ -190,6 +199,7 @@ impl PlanArgs {
                 options,
                 nemesis: self.nemesis.clone(),
                 stay_down: self.stay_down,
+                is_guided: self.aimed,
                 schedule: self.schedule,
                 driver: driver(self.runtime)?,
                 properties: self.properties == OnOff::On,
@@ -233,15 +243,27 @@ impl PlanArgs {
             [name] => name == ANY,
             _ => false,
         };
-        if !draws || self.is_live() {
+        if self.is_live() {
             return Vec::new();
         }
+
         let nodes = [usize::from(self.nodes)];
         let sizes = match resolved.is_default("nodes") {
             true => &SIZES[..],
             false => &nodes,
         };
-        plans.iter().flat_map(|plan| plan.drawn(sizes)).collect()
+        let drawn = plans
+            .iter()
+            .filter(|_| draws)
+            .flat_map(|plan| plan.drawn(sizes));
+        let drawn: Vec<_> = drawn.collect();
+
+        // The guide needs the steps of nodes, which a system that only runs as a whole does not show.
+        let has_steps = runner(plans[0].protocol).protocol().is_some();
+        match has_steps && self.learn.map_or(draws, |learn| learn == OnOff::On) {
+            true => plans.iter().chain(&drawn).map(Plan::guided).collect(),
+            false => drawn,
+        }
     }
 }
 
@@ -304,5 +326,9 @@ fn described_drawn(plans: &[Plan]) -> String {
         true => String::new(),
         false => format!(", some with {set}"),
     };
-    format!("; and each seed again with one of {workloads}, on {sizes} nodes{set}")
+    let further = match drawn().any(|plan| plan.is_guided) {
+        true => "guided runs with",
+        false => "each seed again with one of",
+    };
+    format!("; and {further} {workloads}, on {sizes} nodes{set}")
 }

@@ -32,9 +32,13 @@ impl SeedArgs {
         self.seed.is_none() && self.seeds.is_none() && self.budget.is_none()
     }
 
-    /// Returns whether the user has said which seeds to run.
+    /// Returns whether the user has said exactly which seeds to run. `--seeds 0..` only says where to begin.
     pub(crate) fn names_seeds(&self) -> bool {
-        self.seed.is_some() || self.seeds.is_some()
+        self.seed.is_some()
+            || self
+                .seeds
+                .as_ref()
+                .is_some_and(|seeds| seeds.end < u64::MAX)
     }
 
     /// Returns the seeds to run. If the user names none, these are the first `usual` seeds.

@@ -153,11 +153,19 @@ impl<'a> SweepCommand<'a> {
         self.compare(plans, options.twice_every, &sweep.totals);
         let accepted = &self.answer.accept_untested;
         let conclusion = Conclusion::accepting(accepted, plans, what, sweep, asked);
-        let any = match plans.iter().any(E::is_drawn) {
+        // With named seeds, nothing is drawn unless the command says so.
+        let drawn = plans.iter().filter(|plan| plan.is_drawn()).count();
+        let any = match drawn > plans.len() - drawn {
             true => format!("--workload {ANY} "),
             false => String::new(),
         };
-        let next = next_seeds(range, conclusion.totals.runs);
+        let next = next_seeds(
+            range,
+            conclusion
+                .totals
+                .runs
+                .div_ceil(sweep::runs_per_seed(plans) as u64),
+        );
         let next = again::with_seeds(&format!("{any}{next}"));
         let exit = self.conclude(&conclusion, &findings, next);
 

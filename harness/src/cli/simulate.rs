@@ -10,11 +10,10 @@ use crate::{quantity, sweep};
 
 const EXAMPLES: &str = "\
 Examples:
-  tribunal simulate                                     200 runs of Raft under a swarm of faults
+  tribunal simulate                                     270 runs of Raft under a swarm of faults
   tribunal simulate --workload kv,append --seeds 0..2000
   tribunal simulate --seed 0x5f3a                       one run
-  tribunal simulate --workload any --seeds 0.. --budget 10m
-                                                        everything that Raft can do, for ten minutes
+  tribunal simulate --seeds 0.. --budget 10m            everything that Raft can do, for ten minutes
   tribunal simulate --bugs RD1 --expect invalid         a canary: this bug must be found
   tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s
                                                         real processes, killed and restarted for a minute";
@@ -58,6 +57,11 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     };
     let names_seeds = args.seeds.names_seeds();
     plans.extend(args.plan.drawn(&plans, names_seeds, resolved));
+    // Guided runs are short, so more of them take the same time.
+    let usual = match plans.iter().any(|plan| plan.is_drawn && plan.is_guided) {
+        true => 270,
+        false => usual,
+    };
     let usual = usual / sweep::runs_per_seed(&plans) as u64;
     let options = sweep::Options {
         jobs: jobs(args.jobs.or(jobs_usual)),
