@@ -6,7 +6,8 @@
 //! Equal elements are interchangeable, so only their number matters. As for
 //! [unique values](super::priority_queue), the values are judged in ascending order, and only smaller elements keep an
 //! element from being taken out. Insertions take effect as late as they can, and removals as early, so that as few
-//! elements as possible are there at any time. Of several removals, the one that returns first comes first.
+//! elements as possible are there at any time. Of several removals, the one that returns first comes first. An insertion
+//! and a removal that overlap become a pair only when one of them returns, because a better partner may come until then.
 //!
 //! Crashed insertions are used only for removals that find nothing else. If smaller elements are there all the time until
 //! a removal returns, a crashed removal has to take one out before. Then everything is judged again. A wrong choice
@@ -36,6 +37,9 @@ struct OfValue {
 }
 
 type Span = (u32, u32, u32);
+
+/// An operation in flight: the moment before which it must take effect, its invocation, and its first moment.
+type Pending = (u32, u32, u32);
 
 /// A removal that has no moment before this one, although it may be possible if a smaller element leaves.
 struct Blocked(u32);
@@ -74,8 +78,9 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
         }
     }
 
-    // The values of which crashed removals have to take an element, each with the moment before which that has to happen.
-    let mut due: Vec<(u32, u32)> = Vec::new();
+    // The values of which crashed removals have to take an element, each after the moment before which that has to
+    // happen, and the one since which the element has been there. Before that, one would be taken that others need.
+    let mut due: Vec<(u32, u32, u32)> = Vec::new();
     for _ in 0..=looked_max / positions.len().max(1) {
         let assigned = assigned(&due, &crashed)?;
         let mut round = Round {
@@ -83,6 +88,7 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
             placed: Vec::new(),
             puts: Vec::new(),
             presence: SortedMap::new(),
+            shortage: None,
         };
         match round.run(&values, &nothing, &assigned) {
             Ok(()) => {
@@ -90,10 +96,14 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
                 return Some(by_moment(&round.placed, round.free.len()));
             }
             Err(Some(Blocked(deadline))) => {
-                let mut there = round.presence.iter();
-                let is_there = |(from, until): &(u32, u32)| *from < deadline && deadline <= *until;
-                let (value, _) = there.find(|(_, spans)| spans.iter().any(is_there))?;
-                due.push((deadline, *value));
+                // An element that nobody is seen to remove stays long. Others are there only by chance.
+                let is_there = |(from, until): &&(u32, u32)| *from < deadline && deadline <= *until;
+                let there = round
+                    .presence
+                    .iter()
+                    .filter_map(|(value, spans)| Some((*value, *spans.iter().find(is_there)?)));
+                let (value, (since, _)) = there.max_by_key(|(_, (from, until))| until - from)?;
+                due.push((deadline, since, value));
             }
             Err(None) => return None,
         }
@@ -103,13 +113,13 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
 
 /// Assigns a crashed removal to each value in need: the earlier the deadline, the earlier the removal. Returns `None` if
 /// there are too few.
-fn assigned(due: &[(u32, u32)], crashed: &[(u32, u32)]) -> Option<Vec<(u32, Span)>> {
+fn assigned(due: &[(u32, u32, u32)], crashed: &[(u32, u32)]) -> Option<Vec<(u32, Span)>> {
     let mut due = due.to_vec();
     due.sort_unstable();
     let mut crashed = crashed.iter();
-    let assigned = due.into_iter().map(|(deadline, value)| {
+    let assigned = due.into_iter().map(|(deadline, since, value)| {
         let (from, invoked) = crashed.next().filter(|(from, _)| *from < deadline)?;
-        Some((value, (*from, deadline, *invoked)))
+        Some((value, (since.max(*from), deadline, *invoked)))
     });
     assigned.collect()
 }
@@ -123,6 +133,9 @@ struct Round {
     /// Insertions that come last at their moments.
     puts: Vec<(u32, u32)>,
     presence: Presence,
+    /// Set when the crashed insertions of a value have run out: the first removal that used one although an element
+    /// was there by its return, if there is such a removal.
+    shortage: Option<Option<Blocked>>,
 }
 
 impl Round {
@@ -150,7 +163,9 @@ impl Round {
             }
             self.placed.push((moment, *operation));
         }
-        Ok(())
+
+        // A shortage counts last. An element that blocks a later removal may also have caused it.
+        self.shortage.take().map_or(Ok(()), Err)
     }
 
     /// Places the operations on one value, and returns when elements of it are there.
@@ -179,20 +194,26 @@ impl Round {
         for (moment, is_begin, is_put, other, operation) in events {
             self.serve(&mut line, moment);
             line.now = moment;
+            let own = (moment, operation, other);
             match (is_begin, is_put) {
-                (true, true) => _ = line.flying.insert((other, operation)),
-                (true, false) => _ = line.waiting.insert((other, operation)),
-                (false, true) => {
-                    if line.flying.remove(&(moment, operation)) {
-                        self.puts.push((moment - 1, operation));
-                        line.add(moment);
+                (true, true) => _ = line.flying.insert((other, operation, moment)),
+                (true, false) => _ = line.waiting.insert((other, operation, moment)),
+                (false, true) if line.flying.remove(&own) => {
+                    match self.partner(&mut line.waiting, own) {
+                        Some((at, removal)) => self.placed.extend([(at, operation), (at, removal)]),
+                        None => {
+                            self.puts.push((moment - 1, operation));
+                            line.add(moment);
+                        }
                     }
                 }
-                (false, false) => {
-                    if line.waiting.remove(&(moment, operation)) {
-                        self.rescue(&mut line, (other, moment, operation))?;
-                    }
-                }
+                (false, false) if line.waiting.remove(&own) => match self
+                    .partner(&mut line.flying, own)
+                {
+                    Some((at, insertion)) => self.placed.extend([(at, insertion), (at, operation)]),
+                    None => self.rescue(&mut line, (other, moment, operation))?,
+                },
+                (false, _) => {}
             }
         }
         self.serve(&mut line, self.free.end());
@@ -202,23 +223,32 @@ impl Round {
         Ok(line.there)
     }
 
+    /// Finds a partner for an operation that returns: of the insertions or removals in flight with which it shares a
+    /// free moment, the one that returns first. Returns that moment and the partner.
+    fn partner(
+        &mut self,
+        others: &mut BTreeSet<Pending>,
+        (until, _, from): Pending,
+    ) -> Option<(u32, u32)> {
+        let mut shared = others
+            .iter()
+            .map(|other| (self.free.find(from.max(other.2)), *other));
+        let (moment, other) = shared.find(|(moment, _)| *moment < until)?;
+        others.remove(&other);
+        Some((moment, other.1))
+    }
+
     /// Lets waiting removals take effect at the free moments before the given one, as long as there are elements.
     fn serve(&mut self, line: &mut Line, until: u32) {
-        while let Some(removal) = line.waiting.first().copied()
-            && (line.count > 0 || !line.flying.is_empty())
-        {
+        while line.count > 0 && !line.waiting.is_empty() {
             let moment = self.free.find(line.now);
             if moment >= until {
                 return;
             }
             line.now = moment;
-            if line.count > 0 {
-                line.take(moment);
-            } else if let Some((_, insertion)) = line.flying.pop_first() {
-                self.placed.push((moment, insertion));
-            }
-            self.placed.push((moment, removal.1));
-            line.waiting.remove(&removal);
+            line.take(moment);
+            self.placed
+                .extend(line.waiting.pop_first().map(|removal| (moment, removal.1)));
         }
     }
 
@@ -228,16 +258,22 @@ impl Round {
         if self.free.find(from) >= until {
             return Err(Some(Blocked(until)));
         }
-        let Some((begun, insertion)) = line.crashed.pop_first() else {
-            let has_some = line.count > 0 || !line.flying.is_empty();
-            return Err(has_some.then_some(Blocked(until)));
-        };
-        let moment = self.free.find(from.max(begun));
-        if moment >= until {
-            return Err(None);
+
+        if line.count > 0 || !line.flying.is_empty() {
+            line.first_blocked.get_or_insert(until);
         }
-        self.placed
-            .extend([(moment, insertion), (moment, operation)]);
+        let first = line
+            .crashed
+            .first()
+            .map(|(begun, insertion)| (self.free.find(from.max(*begun)), *insertion));
+        match first.filter(|(moment, _)| *moment < until) {
+            Some((moment, insertion)) => {
+                line.crashed.pop_first();
+                self.placed
+                    .extend([(moment, insertion), (moment, operation)]);
+            }
+            None => _ = self.shortage.get_or_insert(line.first_blocked.map(Blocked)),
+        }
         Ok(())
     }
 }
@@ -251,11 +287,13 @@ struct Line {
     since: u32,
     /// When some were there before.
     there: Vec<(u32, u32)>,
-    /// Insertions in flight that have not taken effect, and removals, by the moments before which they must.
-    flying: BTreeSet<(u32, u32)>,
-    waiting: BTreeSet<(u32, u32)>,
+    /// Insertions in flight that have not taken effect, and removals.
+    flying: BTreeSet<Pending>,
+    waiting: BTreeSet<Pending>,
     /// The crashed insertions that have not been used, by the moments at which they began.
     crashed: BTreeSet<(u32, u32)>,
+    /// The return of the first removal that needed one of these although an element was there.
+    first_blocked: Option<u32>,
 }
 
 impl Line {
