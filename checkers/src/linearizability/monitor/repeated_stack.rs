@@ -26,9 +26,9 @@ use super::answer::Question;
 use super::apart;
 use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
-/// How many steps are tried: this many, plus some for each operation.
-const STEPS: usize = 100_000;
-const STEPS_PER_OPERATION: usize = 60;
+/// How many steps are tried: this many, plus some for each operation. Where these do not suffice, annealing is faster.
+const STEPS: usize = 10_000;
+const STEPS_PER_OPERATION: usize = 2;
 
 /// The same limit if only the existence of an order is asked for.
 const FEW_STEPS: usize = 2_000;

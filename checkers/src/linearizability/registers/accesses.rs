@@ -14,13 +14,13 @@ const REGISTERS_MAX: usize = 64;
 
 /// A register, by its number, and a value that it may hold, by its number among those of the register. The first value
 /// of each has the number 0.
-pub(super) type Holding = (usize, u32);
+pub(crate) type Holding = (usize, u32);
 
 /// The effect of a distinct operation.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Effect {
-    pub(super) found: Vec<Holding>,
-    pub(super) stored: Vec<Holding>,
+pub(crate) struct Effect {
+    pub(crate) found: Vec<Holding>,
+    pub(crate) stored: Vec<Holding>,
 }
 
 impl Effect {
@@ -31,17 +31,17 @@ impl Effect {
 }
 
 /// The calls on an object that is a number of registers.
-pub(super) struct Accesses {
+pub(crate) struct Accesses {
     /// In the order of their invocations. Each has the place of its effect.
-    pub(super) calls: Vec<(Call, usize)>,
+    pub(crate) calls: Vec<(Call, usize)>,
     pub(super) effects: Vec<Effect>,
-    pub(super) registers: usize,
+    pub(crate) registers: usize,
 }
 
 impl Accesses {
     /// Reads these calls as accesses to registers. `None` if one of them is something else, or if there are too many
     /// registers.
-    pub(super) fn of(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<Self> {
+    pub(crate) fn of(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<Self> {
         let first = calls.iter().next()?;
         model.registers_op(first.0)?;
         let mut calls = calls.clone();
@@ -91,7 +91,7 @@ impl Accesses {
         })
     }
 
-    pub(super) fn effect(&self, call: u32) -> &Effect {
+    pub(crate) fn effect(&self, call: u32) -> &Effect {
         &self.effects[self.calls[call as usize].1]
     }
 

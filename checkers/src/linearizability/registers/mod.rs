@@ -24,7 +24,7 @@ use crate::model::Calls;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::request::Stop;
 
-use accesses::Accesses;
+pub(super) use accesses::Accesses;
 use branch::{Branch, moment_of};
 use round::Round;
 use supplies::Supplies;

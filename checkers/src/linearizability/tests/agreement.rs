@@ -13,7 +13,7 @@ use crate::linearizability::partition::{calls, known_at, split, unreturned};
 use crate::linearizability::search::{self, Outcome, SingleSearch, search};
 use crate::linearizability::verification::Verifier;
 use crate::linearizability::{
-    explanation, growing, impossible_sums, likely, one_register, registers, sums,
+    annealing, explanation, growing, impossible_sums, likely, one_register, registers, sums,
 };
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::*;
@@ -207,6 +207,19 @@ fn agree_quickly(model: &AnyModel, history: &History) {
     if let Some(order) = likely::search(model, &all, Limits::default(), &|| false) {
         verify(&order);
     }
+    // Annealing would spend all its patience on a history without an order, so it gets a few rounds.
+    let rounds = std::cell::Cell::new(0);
+    let stop = || rounds.replace(rounds.get() + 1) % 4 == 3;
+    let is_stack = model.discipline() == Some(ObjectKind::Lifo);
+    let annealed = [
+        annealing::of_registers(model, &all, &stop),
+        annealing::of_sums(model, &all, &stop),
+        is_stack
+            .then(|| annealing::of_stack(split.records(partition), &stop))
+            .flatten(),
+    ];
+    annealed.iter().flatten().for_each(|order| verify(order));
+
     let wrong = impossible_sums::find(model, &all).is_some()
         || one_register::judge(model, &Value::Nil, &all).is_some()
         || one_register::find(model, history, &all).is_some();

@@ -1,0 +1,110 @@
+//! Looks for an order by simulated annealing: begins with any order that real time allows, and repairs it.
+//!
+//! For example, 50 clients use a stack. With each call in the middle of its time, four of five pops return another
+//! value than they should. One call after another is taken out and put back at one of the places that real time allows,
+//! most likely at one where few results are wrong. After some hundred moves of each call, none is.
+//!
+//! A search from left to right has to guess early what only shows much later, and then go back all the way. Here a late
+//! result pulls an early call into place. But annealing cannot show that there is no order. Its random numbers are
+//! fixed, and its limits count steps, so the answer is the same on every machine. An order that it finds is verified
+//! like any other.
+//!
+//! After Kirkpatrick, Gelatt and Vecchi, *Optimization by Simulated Annealing*, Science 220, 1983. Results that stay
+//! wrong get more weight, as in Morris, *The Breakout Method for Escaping from Local Minima*, AAAI 1993.
+
+mod noise;
+mod object;
+mod registers;
+mod search;
+mod stack;
+mod sums;
+#[cfg(test)]
+mod tests;
+
+use super::monitor::{OpRecords, RecordKind};
+use super::registers::Accesses;
+use super::sums::{Effect, Sums};
+use crate::model::any::{AnyModel, AnyOp};
+use crate::model::{Call, Calls};
+use crate::request::Stop;
+
+use object::{NEVER, Span};
+use registers::Registers;
+use search::{anneal, first_order};
+use stack::{Bracket, EMPTY, Stack};
+use sums::{Accounts, Step};
+
+/// The name of this method in reports.
+pub(super) const NAME: &str = "annealing";
+
+/// Looks for an order of calls on an object that is a number of registers.
+pub(super) fn of_registers(
+    model: &AnyModel,
+    calls: &Calls<AnyOp>,
+    stop: Stop<'_>,
+) -> Option<Vec<u32>> {
+    let accesses = Accesses::of(model, calls)?;
+    let spans: Vec<_> = accesses.calls.iter().map(|(call, _)| span(call)).collect();
+    let mut registers = Registers::new(accesses.registers, spans.len());
+    for (call, span) in (0..).zip(&spans) {
+        let effect = accesses.effect(call);
+        registers.push(&effect.found, &effect.stored, span.returned == NEVER);
+    }
+
+    let order = anneal(&mut registers, &spans, first_order(&spans), stop)?;
+    Some(named(&order, &spans))
+}
+
+/// Looks for an order of calls on a counter or a bank.
+pub(super) fn of_sums(model: &AnyModel, calls: &Calls<AnyOp>, stop: Stop<'_>) -> Option<Vec<u32>> {
+    let sums = Sums::of(model, calls)?;
+    let spans: Vec<_> = sums.calls.iter().map(|(call, _)| span(call)).collect();
+    let steps = sums.calls.iter().map(|(_, effect)| match effect {
+        Effect::Update(class) => Step::Update(sums.changes[*class as usize].by.clone()),
+        Effect::Read(digest) => Step::Read(sums.found[digest].clone()),
+    });
+    let least = sums.least.iter().map(|least| least.unwrap_or(i64::MIN));
+    let crashed = (0..).zip(&spans).filter(|(_, span)| span.returned == NEVER);
+    let crashed = crashed.map(|(call, _)| call).collect();
+    let mut accounts = Accounts::new(steps.collect(), least.collect(), crashed);
+
+    let order = anneal(&mut accounts, &spans, first_order(&spans), stop)?;
+    Some(named(&order, &spans))
+}
+
+/// Looks for an order of the operations on a stack.
+pub(super) fn of_stack(records: OpRecords<'_>, stop: Stop<'_>) -> Option<Vec<u32>> {
+    let (mut spans, mut brackets) = (Vec::new(), Vec::new());
+    for record in records.iter() {
+        let (is_push, value) = match record.record_kind() {
+            RecordKind::Put => (true, record.value),
+            RecordKind::Take => (false, record.value),
+            RecordKind::TakeNone => (false, EMPTY),
+            RecordKind::TakeSome if record.returned == NEVER => (false, EMPTY),
+            _ => return None,
+        };
+        let (invoked, returned) = (record.invoked, record.returned);
+        spans.push(Span { invoked, returned });
+        brackets.push(Bracket { is_push, value });
+    }
+
+    let order = first_order(&spans);
+    let mut stack = Stack::new(&brackets, &spans, &order);
+    let order = anneal(&mut stack, &spans, order, stop)?;
+    Some(named(&stack.completed(&order).ok()?, &spans))
+}
+
+fn span(call: &Call) -> Span {
+    Span {
+        invoked: call.name(),
+        returned: call.returned_or_never(),
+    }
+}
+
+/// Names the calls of an order by their invocations.
+fn named(order: &[u32], spans: &[Span]) -> Vec<u32> {
+    order
+        .iter()
+        .map(|call| spans[*call as usize].invoked)
+        .collect()
+}
