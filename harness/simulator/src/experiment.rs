@@ -111,9 +111,9 @@ pub trait Experiment: Clone + Send + Sync {
         &[]
     }
 
-    /// Returns the names of the protocol's probes.
-    fn probes(&self) -> Vec<&'static str> {
-        Vec::new()
+    /// Returns the probes of the protocol that many runs must hit, or else a valid answer becomes Unknown.
+    fn expected_probes(&self) -> &'static [&'static str] {
+        &[]
     }
 
     /// Runs a seed. With `record`, the outcome includes a trace.

@@ -115,6 +115,8 @@ pub struct Plan {
     pub is_drawn: bool,
     /// True if seeds are [recipes](Recipe), and nodes are also hit in the situations that these name.
     pub is_guided: bool,
+    /// True if nothing is pinned, so that many guided runs must hit every probe of the protocol.
+    pub reaches_all: bool,
 }
 
 impl Plan {
@@ -167,6 +169,7 @@ impl Plan {
             conditions: Conditions::default(),
             is_drawn: false,
             is_guided: false,
+            reaches_all: false,
         }
     }
 

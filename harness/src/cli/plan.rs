@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_histories::SortedSet;
 use tribunal_protocols::Bugs;
-use tribunal_protocols::registry::{Protocol, protocols};
+use tribunal_protocols::registry::{PROTOCOLS, Protocol, protocols};
 use tribunal_protocols::transaction;
 
 use super::{Failure, OnOff, Resolved};
@@ -229,6 +229,21 @@ pub(super) const ANY: &str = "any";
 /// cluster of two or four, half are no majority.
 const SIZES: [usize; 5] = [1, 2, 3, 4, 5];
 
+/// The flags that keep runs from reaching some probes.
+const PINS: [&str; 11] = [
+    "bugs",
+    "concurrency",
+    "events-max",
+    "keys",
+    "nemesis",
+    "nodes",
+    "ops",
+    "rate",
+    "schedule",
+    "set",
+    "stay-down",
+];
+
 impl PlanArgs {
     /// Returns the plans from which seeds draw besides the first one. There are none if the user names a workload or, as
     /// always, seeds: these name the runs that they have always named.
@@ -260,10 +275,20 @@ impl PlanArgs {
 
         // The guide needs the steps of nodes, which a system that only runs as a whole does not show.
         let has_steps = runner(plans[0].protocol).protocol().is_some();
-        match has_steps && self.learn.map_or(draws, |learn| learn == OnOff::On) {
-            true => plans.iter().chain(&drawn).map(Plan::guided).collect(),
-            false => drawn,
+        if !has_steps || !self.learn.map_or(draws, |learn| learn == OnOff::On) {
+            return drawn;
         }
+
+        // Of other protocols than ours, it is not known that the seeds can reach every probe.
+        let is_ours = PROTOCOLS
+            .iter()
+            .any(|ours| ours.name == plans[0].protocol.name);
+        let reaches_all = draws && is_ours && PINS.iter().all(|flag| resolved.is_default(flag));
+        let guided = plans.iter().chain(&drawn).map(|plan| Plan {
+            reaches_all,
+            ..plan.guided()
+        });
+        guided.collect()
     }
 }
 

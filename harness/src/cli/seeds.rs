@@ -16,7 +16,7 @@ pub(crate) struct SeedArgs {
     #[arg(long, value_name = "S", value_parser = seed)]
     pub(crate) seed: Option<u64>,
 
-    /// The seeds A, A+1, … B-1; without B, as many as the budget allows [default: enough for 200 runs; for programs in
+    /// The seeds A, A+1, … B-1; without B, as many as the budget allows [default: enough for about 200 runs; for programs in
     /// virtual time 0..20, or as many of these as fit into 30 seconds; in real time 0..1]
     #[arg(long, value_name = "A..B", env = "TRIBUNAL_SEEDS", value_parser = seeds, conflicts_with = "seed")]
     seeds: Option<Range<u64>>,

@@ -10,7 +10,7 @@ use crate::{quantity, sweep};
 
 const EXAMPLES: &str = "\
 Examples:
-  tribunal simulate                                     270 runs of Raft under a swarm of faults
+  tribunal simulate                                     225 runs of Raft under a swarm of faults
   tribunal simulate --workload kv,append --seeds 0..2000
   tribunal simulate --seed 0x5f3a                       one run
   tribunal simulate --seeds 0.. --budget 10m            everything that Raft can do, for ten minutes
@@ -59,7 +59,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     plans.extend(args.plan.drawn(&plans, names_seeds, resolved));
     // Guided runs are short, so more of them take the same time.
     let usual = match plans.iter().any(|plan| plan.is_drawn && plan.is_guided) {
-        true => 270,
+        true => 225,
         false => usual,
     };
     let usual = usual / sweep::runs_per_seed(&plans) as u64;

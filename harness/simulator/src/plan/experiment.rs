@@ -82,8 +82,12 @@ impl Experiment for Plan {
         }
     }
 
-    fn probes(&self) -> Vec<&'static str> {
-        self.protocol.probes.to_vec()
+    fn expected_probes(&self) -> &'static [&'static str] {
+        if self.reaches_all {
+            self.protocol.probes
+        } else {
+            &[]
+        }
     }
 
     fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {

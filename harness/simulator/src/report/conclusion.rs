@@ -16,9 +16,6 @@ use crate::totals::Totals;
 /// From this many runs of a plan on, the report mentions what none of them has shown.
 const MANY_RUNS: u64 = 50;
 
-/// From this many runs on, even the short answer mentions it.
-const THOROUGH_RUNS: u64 = 2_000;
-
 /// Returns the word for an answer, in capital letters.
 pub fn word(answer: Answer) -> &'static str {
     match answer {
@@ -117,14 +114,14 @@ impl Conclusion {
         let (accepted, gaps): (Vec<_>, Vec<_>) =
             { gaps.into_iter() }.partition(|gap| acceptable.contains(&gap.topic));
         reasons.extend(gaps.into_iter().map(|gap| gap.text));
+        reasons.extend(
+            evidence::unreached(plans, &totals).filter(|_| totals.answer() == Answer::Valid),
+        );
 
         if requires_coverage {
             reasons.extend(untested.iter().map(|(_, reason)| reason.clone()));
         }
         let mut untested: Vec<_> = untested.into_iter().map(|(name, _)| name).collect();
-        if totals.runs >= THOROUGH_RUNS {
-            untested.extend(evidence::unreached(plans, &totals));
-        }
         untested.extend(accepted.iter().map(|gap| gap.text.clone()));
 
         let answer = match totals.answer() {
@@ -244,8 +241,7 @@ impl Conclusion {
         }
 
         facts.extend(self.left_out.clone().map(|left_out| ("left out", left_out)));
-        let is_notable = self.totals.runs >= THOROUGH_RUNS && !self.untested.is_empty();
-        if self.answer != Answer::Invalid && (is_notable || !self.accepted.is_empty()) {
+        if self.answer != Answer::Invalid && !self.accepted.is_empty() {
             facts.push(("untested", self.untested.join(", ")));
         }
         facts

@@ -6,6 +6,7 @@ use tribunal_histories::{SortedMap, SortedSet};
 use crate::coverage::{Gap, Topic, outcomes};
 use crate::experiment::{Experiment, Pace};
 use crate::nemesis::is_end;
+use crate::quantity::counted;
 use crate::totals::Totals;
 
 /// Counts the faults by kind, without those that only end others.
@@ -78,12 +79,11 @@ pub(super) fn untested<E: Experiment>(plans: &[E], totals: &Totals) -> Vec<(Stri
     properties.chain(probes).collect()
 }
 
-/// Returns the probes of the protocol that no run hit. Only guided runs are expected to reach all.
-pub(super) fn unreached<E: Experiment>(plans: &[E], totals: &Totals) -> Vec<String> {
-    let guided = plans
-        .iter()
-        .find(|plan| plan.is_drawn() && plan.is_guided());
-    let probes = guided.map(E::probes).unwrap_or_default().into_iter();
+/// From this many runs on, a probe that none has hit is not just rare.
+const THOROUGH_RUNS: u64 = 5_000;
+
+/// Reports the probes of the protocol that many runs had to hit, and none did: a log that is never compacted, for example.
+pub(super) fn unreached<E: Experiment>(plans: &[E], totals: &Totals) -> Option<String> {
     // A probe that has the name of one of the workload is counted with that.
     let of_workload = |name| {
         totals
@@ -91,14 +91,40 @@ pub(super) fn unreached<E: Experiment>(plans: &[E], totals: &Totals) -> Vec<Stri
             .iter()
             .any(|((_, probe), runs)| *probe == name && *runs > 0)
     };
-    let unreached =
-        probes.filter(|probe| !totals.notes.contains_key(probe) && !of_workload(*probe));
-    unreached.map(|probe| format!("“{probe}”")).collect()
+    let is_hit = |probe: &'static str| totals.notes.contains_key(probe) || of_workload(probe);
+    let expected = plans.last()?.expected_probes().iter();
+    let unreached: Vec<_> = expected
+        .filter(|probe| !is_hit(probe))
+        .map(|probe| format!("“{probe}”"))
+        .collect();
+
+    let runs = counted(totals.runs, "run");
+    (totals.runs >= THOROUGH_RUNS && !unreached.is_empty())
+        .then(|| format!("in {runs} it never happened that {}", unreached.join(", ")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::Plan;
+
+    #[test]
+    fn many_runs_must_hit_every_probe_unless_something_is_pinned() {
+        let pinned = Plan::named("gossip", "dissemination");
+        let free = [Plan {
+            reaches_all: true,
+            ..pinned.clone()
+        }];
+        let (missing, others) = pinned.protocol.probes.split_first().unwrap();
+        let mut totals = Totals::default();
+        totals.notes.extend(others.iter().map(|probe| (*probe, 1)));
+        assert_eq!(unreached(&free, &totals), None);
+
+        totals.runs = THOROUGH_RUNS;
+        let expected = format!("in 5,000 runs it never happened that “{missing}”");
+        assert_eq!(unreached(&free, &totals), Some(expected));
+        assert_eq!(unreached(&[pinned], &totals), None);
+    }
 
     #[test]
     fn what_ends_a_fault_does_no_harm() {
