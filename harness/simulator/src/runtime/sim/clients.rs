@@ -18,7 +18,8 @@ use tribunal_protocols::cluster::{Body, Packet};
 use tribunal_protocols::contract::{ClientId, Reply};
 use tribunal_protocols::{Address, Step};
 
-use super::simulation::{End, SimEvent, Simulation, Unanswered};
+use super::ending::{End, Unanswered};
+use super::simulation::{SimEvent, Simulation};
 use crate::draw::{Domain, Draw};
 use crate::generator::Invocation;
 use crate::orchestrator::{Ask, Orchestrated};

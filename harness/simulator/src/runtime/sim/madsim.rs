@@ -22,7 +22,8 @@ use madsim::runtime::{NodeHandle, Runtime};
 use tribunal_histories::{Cause, NodeId};
 use tribunal_protocols::any::{Action, AnyNode};
 
-use super::simulation::{DriverAction, End, Scheduler, Simulation};
+use super::ending::End;
+use super::simulation::{DriverAction, Scheduler, Simulation};
 use crate::runtime::env::{Env, HostTurn, host};
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -5,6 +5,7 @@
 //! each node. `scripted` replays the steps of a `Cluster` with nodes under madsim.
 
 mod clients;
+mod ending;
 mod event_queue;
 mod faults;
 mod guided;
@@ -13,6 +14,7 @@ mod node_clock;
 mod pace;
 mod patience;
 mod run_observer;
+mod settings;
 mod sim_node;
 mod simulation;
 mod standstill;
@@ -23,13 +25,15 @@ pub mod plain;
 #[cfg(madsim)]
 pub mod scripted;
 
+pub use ending::{End, RunStats, Unanswered};
 pub use event_queue::Choice;
 pub use pace::Pace;
 pub(crate) use pace::USUAL_US;
 pub(crate) use patience::longest_wait_us;
 pub use run_observer::RunObserver;
+pub use settings::Settings;
 pub(crate) use simulation::Scheduler;
-pub use simulation::{End, RunStats, Settings, Simulation, Unanswered};
+pub use simulation::Simulation;
 pub(crate) use standstill::TURNS_MAX;
 
 /// What runs a simulated cluster.

@@ -10,48 +10,25 @@
 //! There are two drivers, the plain loop and the madsim runtime. A seed gives the same steps with both.
 
 use std::collections::VecDeque;
-use std::fmt;
 
 use tribunal_histories::{Cause, Digest, EventRecord, MessageView, NodeId, Observation, TraceLine};
 use tribunal_protocols::any::{Action, AnyInput, AnyNode, Implementation, Nodes};
 use tribunal_protocols::cluster::{Observer, Packet, Setup, fold_delivery};
-use tribunal_protocols::contract::ClientId;
 use tribunal_protocols::{Address, CrashLoss, Step};
 
 use super::clients::SimClients;
-use super::event_queue::{Choice, EventQueue};
+use super::ending::{End, RunStats, Unanswered};
+use super::event_queue::EventQueue;
 use super::network::SimNetwork;
 use super::pace::Pace;
 use super::run_observer::RunObserver;
+use super::settings::Settings;
 use super::sim_node::{ArmedTimer, SimNode};
 use super::standstill::Standstill;
 use crate::draw::{Domain, Draw};
 use crate::guide::Situations;
 use crate::orchestrator::Orchestrator;
 use crate::runtime::env::HostTurn;
-
-/// The settings of a run, which follow from its seed and its plan. Times are in microseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Settings {
-    /// The seed.
-    pub seed: u64,
-    /// How the next event is chosen.
-    pub choice: Choice,
-    /// The shortest and the longest latency of a packet.
-    pub latency_us: (u64, u64),
-    /// The shortest and the longest duration of a sync.
-    pub sync_us: (u64, u64),
-    /// How long a client waits for an answer before it asks another node.
-    pub retry_us: u64,
-    /// How long a client waits after it found no leader.
-    pub redirect_us: u64,
-    /// After how long a client gives up an operation.
-    pub operation_timeout_us: u64,
-    /// How long a healed cluster may take to answer.
-    pub liveness_us: u64,
-    /// The most events of a run. Beyond that it is cut short, and is not valid.
-    pub events_max: u64,
-}
 
 /// Decides what happens next, and owns the nodes: a simulated cluster, or a script.
 pub(crate) trait Scheduler {
@@ -89,25 +66,6 @@ pub(crate) enum DriverAction {
     Done(End),
 }
 
-/// How a run ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
-    /// All operations were carried out, all faults ended, and all final operations were tried.
-    Complete,
-    /// A cluster property was violated.
-    Violation,
-    /// The run reached its limit of events, so some operations were left out. Then all faults ended, and all final
-    /// operations were tried.
-    EventsMax,
-    /// The run reached its limit of events, and after that too many more to complete the final operations. Or it is
-    /// guided, and one of them was not answered.
-    Endless,
-    /// This node took one turn after another without any time passing.
-    Standstill(NodeId),
-    /// The caller stopped it, because of a time limit or an interrupt.
-    Stopped,
-}
-
 /// An event in the queue.
 pub(super) enum SimEvent {
     Node(NodeId, NodeEvent),
@@ -138,25 +96,6 @@ pub(super) enum NodeEvent {
         sync: u64,
         writes: usize,
     },
-}
-
-/// Counts what happened in a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct RunStats {
-    /// Packets that arrived.
-    pub packets: u64,
-    /// Packets between nodes, if these are counted separately.
-    pub packets_between_nodes: u64,
-    /// Packets that were lost, or dropped by a cut.
-    pub packets_lost: u64,
-    /// Packets that arrived twice.
-    pub packets_duplicated: u64,
-    /// All events.
-    pub events: u64,
-    /// Unsynced writes that were lost in crashes.
-    pub writes_lost: u64,
-    /// Steps that were interrupted by a crash.
-    pub steps_cut: u64,
 }
 
 /// A simulated cluster.
@@ -218,22 +157,6 @@ const FINAL_EVENTS_MAX: u64 = 300_000;
 /// How many events there are between two points at which a run may be stopped. The number is small because an event may
 /// take long, for example if a node always sends its whole log.
 const MAY_STOP_EVERY: u64 = 64;
-
-/// An operation that a healed cluster should have answered.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unanswered {
-    /// The operation and its process: `read x of process 7`.
-    pub operation: String,
-    /// How many events the cluster had to answer it, if the run ended before the client gave up.
-    pub events: Option<u64>,
-}
-
-impl Unanswered {
-    pub(super) fn of(request: &impl fmt::Display, client: ClientId, events: Option<u64>) -> Self {
-        let operation = format!("{request} of process {client}");
-        Self { operation, events }
-    }
-}
 
 impl Simulation {
     /// Builds a cluster at time 0. Its nodes have not started yet. With `record`, every step is stored.
