@@ -142,7 +142,8 @@ impl<'a> SweepCommand<'a> {
         // If the number of runs depends on the time, the progress cannot show a total. That is so if the seeds have no
         // end, and also for a default time limit.
         let is_number = range.end < u64::MAX && options.budget == seeds.budget;
-        let runs = range.end.saturating_sub(range.start) * sweep::runs_per_seed(plans) as u64;
+        let seed_count = range.end.saturating_sub(range.start);
+        let runs = seed_count.saturating_mul(sweep::runs_per_seed(plans) as u64);
         let asked = is_number.then_some(runs);
         let mut progress = Progress::towards(asked.unwrap_or(0), self.answer.quiet);
         let (mut sweep, real) = self.sweep(plans, options, &mut progress);
