@@ -91,7 +91,11 @@ fn too_many_operations_at_once_are_not_guessed_at() {
         .chain((0..129).map(|process| format!("{process} ok write {}; ", process / 2)))
         .collect();
     let request = CheckRequest::new("register");
-    let verdict = check_history(&history(&script), &request, &|| false).unwrap();
+    let check = |script: &str| check_history(&history(script), &request, &|| false).unwrap();
+    assert_eq!(check(&script).answer(), Answer::Valid);
+
+    // Now there is no order, which only the search could prove.
+    let verdict = check(&format!("{script}0 read -> 0; 0 read -> 1"));
     assert_eq!(verdict.answer(), Answer::Unknown);
     assert!(verdict.sentences[0].contains("more than 128 operations are in flight"));
 }
