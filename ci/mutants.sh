@@ -30,7 +30,10 @@ look() {
   local place=$1 seconds=$2 number=$3 protocol=$4 out answer=() exit=0
   local tribunal=$place/target/release/tribunal runs=$place/runs/$3
   export TRIBUNAL_MUTANT=$number
-  out=$("$tribunal" simulate "$protocol" --seeds 0.. --budget "${seconds}s" --jobs 1 --shrink off --expect invalid --out "$runs" 2>&1) || true
+  # A change may make a node loop for ever within one step, and fill the memory. Then there is no answer, which is not green.
+  ulimit -v 6000000
+  out=$(timeout -k 1 $((seconds + 8)) "$tribunal" simulate "$protocol" --seeds 0.. --budget "${seconds}s" --jobs 1 \
+    --runtime plain --check-determinism 0 --shrink off --expect invalid --out "$runs" 2>&1) || true
   answer+=("$(grep -oE 'INVALID|UNKNOWN|VALID|panicked' <<<"$out" | head -1)")
   timeout "$seconds" "$tribunal" explore "$protocol" --threads 1 -o "$runs.jsonl" >/dev/null 2>&1 || exit=$?
   case $exit in 0) answer+=(VALID) ;; 1) answer+=(INVALID) ;; 2) answer+=(UNKNOWN) ;; 124) answer+=(late) ;; *) answer+=("exit $exit") ;; esac
@@ -43,7 +46,7 @@ cut -f1,2 "$place/chosen.tsv" |
 
 # The missed ones first, then the score of each protocol.
 join -t $'\t' <(sort "$place/chosen.tsv") <(sort "$place/found.tsv") | awk -F'\t' '
-  { all[$2]++; s = ($6 != "VALID" && $6 != ""); e = ($7 == "INVALID"); simulated[$2] += s; explored[$2] += e; either[$2] += (s || e) }
+  { all[$2]++; s = ($6 != "VALID"); e = ($7 == "INVALID" || $7 == "exit 70"); simulated[$2] += s; explored[$2] += e; either[$2] += (s || e) }
   !s && !e { print "missed\t" $2 "\t" $3 "\t" $4 "\t" $5 }
   END { print "\nprotocol\tchanges\tsimulate\texplore\teither"
     for (p in all) printf "%s\t%d\t%d\t%d\t%d\n", p, all[p], simulated[p], explored[p], either[p] }'

@@ -13,7 +13,9 @@ step() { printf '\n== %s\n' "$*"; "$@"; }
 
 step cargo build --release --quiet
 step target/release/tribunal simulate --workload register,kv,append --seeds "0..$seeds"
+step target/release/tribunal simulate --workload any --seeds "0..$((seeds / 10))"
 step target/release/tribunal bugs
+step ci/learning.sh
 step target/release/tribunal bugs --by searches --quiet || true # a score, not a test
 step ci/exploration.sh target/release/tribunal
 step target/release/tribunal explore all --grid --time 30m --threads 2
