@@ -1,4 +1,4 @@
-//! What to search, and the model that is built from it.
+//! The configuration of a search, and the model that is built from it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{OnceLock, RwLock};
@@ -16,16 +16,16 @@ use super::runner::ActionRunner;
 use super::search::{self, KnownAnswers, Search, WRONG_HISTORY};
 use super::trace_bounds::TraceBounds;
 
-/// What to search, and how.
+/// The cluster, bounds and methods of a search.
 #[derive(Clone, Debug)]
 pub struct SearchConfig {
     /// The cluster.
     pub setup: Setup,
-    /// What clients do and what may go wrong.
+    /// The requests and faults that a run may have.
     pub budget: Budget,
     /// The bounds of a search around a known failure, which replace the budget.
     pub trace_bounds: Option<TraceBounds>,
-    /// What may be left out because it makes no difference.
+    /// The ways to skip runs that make no difference.
     pub reductions: Reductions,
     /// The properties that are judged.
     pub properties: Vec<&'static PropertyInfo>,

@@ -116,6 +116,7 @@ impl Judge<'_> {
             1
         };
         let soon = (SOON_STATES + SOON_STATES_PER_CALL * calls.len() as u64) / share;
+
         if soon < limits.states_max {
             let soon = Limits {
                 states_max: soon,
@@ -125,6 +126,7 @@ impl Judge<'_> {
             if !matches!(found.outcome, Outcome::GivenUp { .. }) {
                 return (found, None);
             }
+
             if let Some((outcome, method, contradiction)) = self.search_otherwise(partition, &calls)
             {
                 let found = search::Found {
@@ -135,6 +137,7 @@ impl Judge<'_> {
                 return (found, contradiction);
             }
         }
+
         (search(&self.model, calls, limits, self.stop), None)
     }
 

@@ -1,10 +1,10 @@
-//! What the search has to know of a kind of object.
+//! The interface between annealing and a kind of object.
 
 use std::ops::RangeInclusive;
 
 use super::noise::Noise;
 
-/// What a wrong result costs at first.
+/// The initial cost of a wrong result.
 pub(super) const WRONG: i32 = 16;
 
 /// The position of an event that never comes.
