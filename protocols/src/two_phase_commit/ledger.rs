@@ -261,11 +261,21 @@ impl Durable for Ledger {
                 self.begun.remove(&transaction);
                 self.unacknowledged.insert(transaction, *decision);
                 self.decisions.push(*decision);
-                // The client may have begun its next transaction by now.
-                if let Some(session) = self.sessions.get_mut(&transaction.client)
-                    && session.transaction == transaction
-                {
-                    session.answer = Some(answer.clone());
+
+                // The client may have begun its next transaction by now. Or the session is still that of an earlier one:
+                // 1. n1 begins c0#3, and aborts it for lack of votes, both before its disk has synced.
+                // 2. A crash loses the first write and keeps the second.
+                // 3. c0 asks again. Without a session, n1 would begin c0#3 anew, and might commit it.
+                let session = self.sessions.get(&transaction.client);
+                if session.is_none_or(|session| session.transaction <= transaction) {
+                    let answer = Some(answer.clone());
+                    self.sessions.insert(
+                        transaction.client,
+                        Session {
+                            transaction,
+                            answer,
+                        },
+                    );
                 }
             }
             Write::Arbitrate { decision } => {
@@ -290,6 +300,8 @@ impl Durable for Ledger {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_histories::NodeSet;
+
     use super::*;
     use crate::contract::Configuration;
 
@@ -324,5 +336,25 @@ mod tests {
         assert_eq!(ledger.balance(Account(0), &config), 70);
         assert_eq!(ledger.balance(Account(1), &config), 130);
         assert!(!ledger.is_prepared(transaction(1)));
+    }
+
+    #[test]
+    fn a_decision_whose_beginning_was_lost_still_answers_its_client() {
+        let decide = |sequence| Write::Decide {
+            decision: DecisionView {
+                transaction: transaction(sequence),
+                commit: false,
+                participants: NodeSet::EMPTY,
+                yes: NodeSet::EMPTY,
+            },
+            answer: Answer::Aborted,
+        };
+        let mut ledger = Ledger::default();
+        ledger.apply(&decide(3));
+        ledger.apply(&decide(2));
+
+        let session = ledger.session(0).unwrap();
+        assert_eq!(session.transaction, transaction(3));
+        assert_eq!(session.answer, Some(Answer::Aborted));
     }
 }
