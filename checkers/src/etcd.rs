@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
-use tribunal_histories::{History, Operation, Outcome, Process, Value};
+use rustc_hash::FxHashSet;
+use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value};
 
 use crate::linearizability;
 use crate::model::{
@@ -83,10 +84,10 @@ fn with_revisions_made(history: &History) -> History {
     }
 
     // A revision is explained if its change was answered, or if somebody read its value.
-    let shown: BTreeSet<i64> = values.values().flatten().copied().collect();
+    let shown: FxHashSet<i64> = values.values().flatten().copied().collect();
     let are_all_explained =
         (2..=last).all(|revision| answered.contains(&revision) || shown.contains(&revision));
-    let mut made: BTreeMap<usize, i64> = BTreeMap::new();
+    let mut made: SortedMap<usize, i64> = SortedMap::new();
     for (position, request) in &lost {
         let values = puts(request)
             .into_iter()
@@ -160,9 +161,10 @@ fn past_reads(history: &History, verdict: &Verdict) -> Option<Verdict> {
     }
 
     // Repeats the order, and keeps the state at each revision that somebody has read.
-    let wanted: BTreeSet<i64> = reads.iter().map(|(_, read)| read.revision).collect();
+    let wanted: FxHashSet<i64> = reads.iter().map(|(_, read)| read.revision).collect();
     let mut state = Etcd.initial();
-    let mut states = BTreeMap::from([(state.revision(), state.clone())]);
+    let mut states = SortedMap::new();
+    states.insert(state.revision(), state.clone());
     for position in orders.iter().flat_map(|order| &order.operations) {
         let operation = history.operation(*position as usize)?;
         let recorded = Recorded::of(history, &operation, operation.outcome != Outcome::Info);

@@ -2,7 +2,8 @@
 //!
 //! Each use of std's `sort_by_key` generates the whole algorithm again, and every user's first test compiles all of
 //! these copies. Here std sorts indices only: `[30, 10, 20]` gives the order `[1, 2, 0]`, and the items are then
-//! swapped into it. The result is the same, but each comparison is an indirect call. So hot loops use std's sort.
+//! swapped into it. The result is the same, but each comparison is an indirect call. So hot loops use std's sort
+//! in release builds.
 
 use std::cmp::Ordering;
 
@@ -23,6 +24,14 @@ pub trait SortByIndex<T> {
     {
         self.order_by(T::cmp);
     }
+
+    /// Sorts by the items' own order, as fast as std in a release build. Equal items must be identical.
+    fn order_fast(&mut self)
+    where
+        T: Ord;
+
+    /// Sorts by a key, as fast as std in a release build.
+    fn order_fast_by_key<K: Ord>(&mut self, key: impl FnMut(&T) -> K);
 }
 
 impl<T> SortByIndex<T> for [T] {
@@ -31,6 +40,23 @@ impl<T> SortByIndex<T> for [T] {
             compare(&self[one], &self[other])
         });
         permute(order, &mut |one, other| self.swap(one, other));
+    }
+
+    fn order_fast(&mut self)
+    where
+        T: Ord,
+    {
+        #[cfg(debug_assertions)]
+        self.order();
+        #[cfg(not(debug_assertions))]
+        self.sort_unstable();
+    }
+
+    fn order_fast_by_key<K: Ord>(&mut self, key: impl FnMut(&T) -> K) {
+        #[cfg(debug_assertions)]
+        self.order_by_key(key);
+        #[cfg(not(debug_assertions))]
+        self.sort_by_key(key);
     }
 }
 

@@ -8,11 +8,11 @@
 //! What a branch is, and how it gets past a return, depends on the object: see [`registers`](super::registers) and
 //! [`sums`](super::sums). An order that is found is verified like any other. If none is found, the search is undecided.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
-
 use tribunal_histories::SortByIndex;
 
 use crate::model::Call;
@@ -101,7 +101,8 @@ pub(super) fn complete<R: Round>(
     reads: Slots,
     width: usize,
 ) -> Vec<R::Branch> {
-    let mut open: BTreeMap<(u32, usize), R::Branch> = BTreeMap::new();
+    // The cost and the index of each branch that is still to be extended: the cheapest first, and of these the oldest.
+    let (mut open, mut waiting) = (BinaryHeap::new(), Vec::new());
     let mut met = FxHashSet::default();
     let mut done: Vec<(u32, R::Branch)> = Vec::new();
     let mut next = branches;
@@ -111,7 +112,8 @@ pub(super) fn complete<R: Round>(
             if met.insert(branch.key()) {
                 let cost = round.cost(&branch);
                 if *branch.placed() & returning == 0 {
-                    open.insert((cost, met.len()), branch);
+                    open.push(Reverse((cost, waiting.len())));
+                    waiting.push(Some(branch));
                 } else {
                     done.push((cost, branch));
                 }
@@ -122,7 +124,7 @@ pub(super) fn complete<R: Round>(
         if looked > 20 * width || done.len() > 6 * width {
             break;
         }
-        let Some((_, branch)) = open.pop_first() else {
+        let Some(branch) = open.pop().and_then(|Reverse((_, at))| waiting[at].take()) else {
             break;
         };
         next = round.extend(&branch);
@@ -250,7 +252,7 @@ fn events(calls: impl Iterator<Item = Call>) -> (Vec<CallEvent>, Vec<u8>) {
             }));
         }
     }
-    events.sort_unstable();
+    events.order_fast();
     (events, slots)
 }
 
@@ -329,7 +331,7 @@ impl Orders {
             step = *before;
         }
         order.reverse();
-        order.sort_by_key(|(moment, _)| *moment);
+        order.order_fast_by_key(|(moment, _)| *moment);
         order.into_iter().map(|(_, call)| call).collect()
     }
 }

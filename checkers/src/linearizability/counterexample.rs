@@ -239,7 +239,7 @@ impl Judge<'_> {
         let within = model.within(&[part]).expect("it was looked at alone");
         let mut minimizer = Minimizer::new(&within, history, request.limits, self.stop);
         let mut positions = [conflict.operations, conflict.helpers].concat();
-        positions.sort_unstable();
+        positions.order_fast();
         let positions = positions.into_iter().map(|position| position as usize);
         let positions: Vec<_> = positions.collect();
         let prefix = Prefix {
@@ -326,7 +326,7 @@ impl Judge<'_> {
             .find(|op_record| op_record.returned == end);
         if let Some(last) = last.filter(|last| !operations.contains(&last.invoked)) {
             operations.push(last.invoked);
-            operations.sort_unstable();
+            operations.order_fast();
             let puts = records.op_records.iter();
             let puts = puts
                 .filter(|op_record| op_record.is(RecordKind::Put) && op_record.value == last.value);
@@ -334,7 +334,7 @@ impl Judge<'_> {
         }
 
         let mut positions = [&operations[..], &helpers].concat();
-        positions.sort_unstable();
+        positions.order_fast();
         positions.dedup();
         let positions = positions.iter().map(|position| *position as usize);
         let calls = calls(&self.model, self.history, positions);

@@ -13,12 +13,10 @@
 //!   Unknown.
 //! - After all of these, the queue is found empty, possibly only at the return.
 
-use std::collections::BTreeSet;
-
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use tribunal_histories::{
     BuildOptions, EventRecord, History, Kind, Operation, Order, Outcome, Process, ProcessReuse,
-    Value,
+    SortByIndex, Value,
 };
 
 use super::{judge, model_of};
@@ -188,7 +186,7 @@ impl WrittenOut {
             return true;
         };
 
-        let mut ended = BTreeSet::new();
+        let mut ended = FxHashSet::default();
         orders.iter().flat_map(|order| &order.operations).all(|at| {
             let at = *at as usize;
             let place = self.places[at];
@@ -215,7 +213,7 @@ impl WrittenOut {
                 evidence: Evidence::Linearization { orders },
             } => {
                 for order in orders {
-                    let mut seen = BTreeSet::new();
+                    let mut seen = FxHashSet::default();
                     // The last dequeue of a drain found nothing. The drain takes its place in the order.
                     let backwards = order.operations.iter().rev();
                     let places = backwards.map(|at| place(*at as usize));
@@ -232,7 +230,7 @@ impl WrittenOut {
                 for at in &mut core.operations {
                     *at = place(*at);
                 }
-                core.operations.sort_unstable();
+                core.operations.order_fast();
                 core.operations.dedup();
                 core.impossible = place(core.impossible);
                 core.prefix = place(core.prefix - 1) + 1;

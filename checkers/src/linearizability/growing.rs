@@ -374,7 +374,7 @@ impl Schedule {
     }
 
     fn order(mut self) -> Vec<u32> {
-        self.0.sort_unstable();
+        self.0.order_fast();
         self.0.into_iter().map(|(.., call)| call).collect()
     }
 }

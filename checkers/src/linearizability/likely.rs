@@ -6,6 +6,8 @@
 //! A few likely branches are kept at each event ([`branching`](super::branching)). That finds an order where the exact
 //! searches have too many to choose from, as long as a wrong choice shows soon.
 
+use tribunal_histories::SortByIndex;
+
 use super::automaton::{Class, StateId};
 use super::branching::{self, Branching, Effort, InFlight, Likelihoods, Orders, Slots};
 use super::configuration::Usages;
@@ -142,7 +144,7 @@ impl Branching for LikelySearch<'_> {
         let mut writers: Vec<(Class, Vec<u32>)> = Vec::new();
         let (mut observing, mut reads) = (Vec::new(), 0);
         let mut by_return = in_flight.calls.to_vec();
-        by_return.sort_unstable_by_key(|call| calls[*call as usize].returned_or_never());
+        by_return.order_fast_by_key(|call| calls[*call as usize].returned_or_never());
         for call in by_return {
             let class = calls[call as usize].op;
             if observers[class as usize] {

@@ -1,6 +1,6 @@
 //! Chooses the method that judges a partition: monitors first, then methods for special objects, then the searches.
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 use super::earliest_conflict::last_return;
 use super::monitor::{self, MonitorAnswer, Question};
@@ -149,7 +149,7 @@ impl Judge<'_> {
                 .into_iter()
                 .map(|position| position as usize)
                 .collect();
-            operations.sort_unstable();
+            operations.order_fast();
             let returns = operations
                 .iter()
                 .filter_map(|position| self.history.pair(*position));

@@ -9,7 +9,7 @@
 //! 3. Three operations are left: `write 1`, `write 2` and `read → 1`. Brute force tries all their orders and confirms
 //!    that none is legal.
 
-use tribunal_histories::{History, Value};
+use tribunal_histories::{History, SortByIndex, Value};
 
 use super::brute_force::{EveryOrder, try_every_order};
 use super::partition::known_at;
@@ -111,7 +111,7 @@ impl<'a> Minimizer<'a> {
     fn earliest_end(&mut self, calls: &Calls<AnyOp>, stuck: usize, is_exact: bool) -> usize {
         let returns = calls.as_slice().iter().filter_map(Call::returned);
         let mut returns: Vec<_> = returns.collect();
-        returns.sort_unstable();
+        returns.order_fast();
         let Some(mut last) = returns.len().checked_sub(1) else {
             return stuck;
         };
@@ -246,7 +246,7 @@ impl<'a> Minimizer<'a> {
         }
 
         strict.extend(last);
-        strict.sort_unstable();
+        strict.order_fast();
         strict
     }
 

@@ -8,7 +8,7 @@
 //! written only once. Reads of other values are ignored, which can only make more orders legal.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, Value};
+use tribunal_histories::{History, SortByIndex, Value};
 
 use super::monitor::{
     self, Conflict, MonitorAnswer, NEVER, OpRecord, OpRecords, Question, RecordKind,
@@ -59,7 +59,7 @@ pub(super) fn find(
     registers.into_iter().find_map(|(register, mut positions)| {
         let one = model.within(std::slice::from_ref(register))?;
         positions.extend(&on_all);
-        positions.sort_unstable();
+        positions.order_fast();
         let calls = calls(&one, history, positions.into_iter());
         Some((register.clone(), judge(&one, register, &calls)?))
     })

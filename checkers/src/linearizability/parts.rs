@@ -6,7 +6,7 @@
 //! 2015).
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 use crate::model::Calls;
 use crate::model::any::{AnyModel, AnyOp};
@@ -98,7 +98,7 @@ pub(super) fn merge(mut orders: Vec<Vec<u32>>) -> Vec<u32> {
             moments.push((latest, operation));
         }
     }
-    moments.sort_by_key(|(moment, _)| *moment);
+    moments.order_fast_by_key(|(moment, _)| *moment);
     moments
         .into_iter()
         .map(|(_, operation)| operation)

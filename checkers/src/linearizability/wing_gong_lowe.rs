@@ -23,6 +23,7 @@
 //! for Linearizability*, CCPE 29(4), 2017.
 
 use rustc_hash::FxHashMap;
+use tribunal_histories::SortByIndex;
 
 use super::automaton::{Class, StateId};
 use super::configuration::{COMPARED_PER_STATE, Slots, Usages};
@@ -290,7 +291,7 @@ impl<'s, 'a> WingGongLowe<'s, 'a> {
 
         let calls = &self.search.calls;
         let returned = |choice: &NextCall| calls[choice.call as usize].returned();
-        self.choices[first..].sort_by_key(|choice| std::cmp::Reverse(returned(choice)));
+        self.choices[first..].order_fast_by_key(|choice| std::cmp::Reverse(returned(choice)));
         let returning = self.choices.len();
         for (class, crashed) in &self.crashed {
             if self.tried[*class as usize] == step {

@@ -7,7 +7,7 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 use super::shared_map::SharedSet;
 
@@ -49,7 +49,7 @@ impl From<Arc<[Value]>> for Snapshot {
             recorded
         } else {
             let mut sorted = recorded.to_vec();
-            sorted.sort_unstable();
+            sorted.order_fast();
             sorted.dedup();
             sorted.into()
         };

@@ -110,7 +110,7 @@ fn reversed(group: &Group) -> Option<Verdict> {
             ),
         ];
         let mut operations = vec![first.invoked, last.invoked, read.invoked];
-        operations.sort_unstable();
+        operations.order_fast();
         let counterexample = Counterexample::Contradiction {
             key: Value::Nil,
             operations,

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_histories::{History, Operation, Outcome, Value};
+use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedMap, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape};
@@ -38,7 +38,7 @@ type Entry = (i64, Value);
 #[derive(Clone, Debug)]
 struct MemberTable {
     node: Value,
-    members: BTreeMap<Value, Entry>,
+    members: SortedMap<Value, Entry>,
     slots: Vec<(Value, i64)>,
     read: Operation,
 }
@@ -172,7 +172,7 @@ impl MembershipChanges {
 
     /// For each node, returns its last table after the last change.
     fn last_tables(&self) -> Vec<MemberTable> {
-        let mut last: BTreeMap<&Value, &MemberTable> = BTreeMap::new();
+        let mut last: SortedMap<&Value, &MemberTable> = SortedMap::new();
         let after = self
             .tables
             .iter()
@@ -326,7 +326,10 @@ fn wrong_about(
     };
     let asked = changes.joined.keys();
     let removed = changes.removed.iter().map(|(member, _)| member);
-    let members: BTreeSet<_> = seen.members.keys().chain(asked).chain(removed).collect();
+    let mut members: Vec<_> = seen.members.keys().chain(asked).chain(removed).collect();
+    members.order();
+    members.dedup();
+
     let wrong = |member: &Value, headline: &str, because: String| WrongTable {
         headline: format!("{} {headline}", name(member)),
         because,

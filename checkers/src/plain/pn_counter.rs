@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use rustc_hash::FxHashSet;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
@@ -40,7 +41,7 @@ struct CounterHistory {
     /// The reads with their results.
     reads: Vec<(Operation, i64)>,
     /// The reads that are marked as final, by the positions of their invocations.
-    marked: BTreeSet<usize>,
+    marked: FxHashSet<usize>,
     final_reads: FinalReads,
     /// The position at which the last addition began or was acknowledged.
     last_change: Option<usize>,
@@ -182,7 +183,8 @@ impl CounterHistory {
     fn in_the_end(&self, initial: i128) -> PossibleSums {
         let sure = initial + self.sum();
         let pending: Vec<_> = self.with_outcome(Outcome::Info).collect();
-        let mut each = BTreeSet::from([sure]);
+        let mut each = BTreeSet::new();
+        each.insert(sure);
         let mut are_all = true;
         for amount in &pending {
             let more: Vec<_> = each.iter().map(|sum| sum + amount).collect();

@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustc_hash::FxHashSet;
 use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value};
 
 use crate::entry::CheckerEntry;
@@ -205,7 +206,7 @@ impl Channel {
     /// Finds an acknowledged message that a node has not delivered in the end.
     fn validity(&self, key: &Value) -> Option<Wrong> {
         self.final_reads().find_map(|Delivered { read, messages }| {
-            let has: BTreeSet<_> = messages.iter().collect();
+            let has: FxHashSet<_> = messages.iter().collect();
             let acknowledged = self
                 .broadcasts
                 .iter()

@@ -2,8 +2,7 @@
 //!
 //! After `jepsen.checker/unique-ids`.
 
-use std::collections::BTreeMap;
-
+use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
@@ -23,7 +22,7 @@ fn check(
     _request: &CheckRequest,
     stop: Stop<'_>,
 ) -> Result<Verdict, CheckError> {
-    let mut given: BTreeMap<Value, Operation> = BTreeMap::new();
+    let mut given: FxHashMap<Value, Operation> = FxHashMap::default();
     let mut operations = 0;
     let ended = walk((NAME, OPERATIONS), history, stop, |operation| {
         if history.function(operation.function) != "generate" {

@@ -1,6 +1,6 @@
 //! Anomalies, with Elle's names.
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 use super::level::Level;
 use crate::verdict::Dependency;
@@ -32,7 +32,7 @@ pub(super) struct Anomaly {
 impl Anomaly {
     pub(super) fn explained(&self) -> Explained {
         let mut transactions = self.transactions.clone();
-        transactions.sort_unstable();
+        transactions.order_fast();
         transactions.dedup();
         Explained {
             name: self.kind.name().to_owned(),

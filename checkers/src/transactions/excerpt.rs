@@ -7,6 +7,8 @@
 //! broken in the history. A level that holds in the excerpt still has to be judged on the whole, but the
 //! order that was found there is a better first guess.
 
+use tribunal_histories::SortByIndex;
+
 use super::graph::TxnId;
 use super::level::Level;
 use super::precedence::Point;
@@ -56,7 +58,7 @@ impl Excerpt {
             .filter_map(|txn| self.numbers[txn as usize])
             .collect();
         let mut own: Vec<_> = txns.iter().map(|txn| ranks[*txn as usize]).collect();
-        own.sort_unstable();
+        own.order_fast();
 
         for (txn, rank) in txns.into_iter().zip(own) {
             ranks[txn as usize] = rank;

@@ -4,7 +4,7 @@
 //! read key y as it was before T1 wrote it, each came before itself", and is called G2-item.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, Value};
+use tribunal_histories::{History, SortByIndex, Value};
 
 use super::anomaly::Explained;
 use super::graph::{Edge, TxnId, Why};
@@ -215,7 +215,7 @@ impl<'a> TransactionNames<'a> {
             [link.from, link.to].into_iter().chain(reader)
         });
         let mut txns: Vec<_> = ends.collect();
-        txns.sort_unstable();
+        txns.order_fast();
         txns.dedup();
         Self { store, txns }
     }

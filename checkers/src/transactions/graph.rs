@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 
+use tribunal_histories::SortByIndex;
+
 /// The index of a committed transaction.
 pub(super) type TxnId = u32;
 
@@ -189,12 +191,12 @@ impl Graph {
                     members
                         .iter()
                         .for_each(|member| is_open[*member as usize] = false);
-                    members.sort_unstable();
+                    members.order_fast();
                     found.push(members);
                 }
             }
         }
-        found.sort_unstable();
+        found.order_fast();
         found
     }
 

@@ -5,6 +5,7 @@
 //! begins.
 
 use rustc_hash::FxHashMap;
+use tribunal_histories::SortByIndex;
 
 use super::graph::{TxnId, Why};
 use super::level::{Level, Precedence};
@@ -78,7 +79,7 @@ impl PrecedenceEdges {
             }
         }
 
-        events.sort_unstable();
+        events.order_fast();
         let mut edges = Vec::with_capacity(events.len());
         let (mut now, mut has_ends) = (0, false);
         for (_, id, begins) in events {

@@ -14,6 +14,8 @@ pub(super) mod sessions;
 use rustc_hash::{FxHashSet, FxHasher};
 use std::hash::{Hash, Hasher};
 
+use tribunal_histories::SortByIndex;
+
 use super::graph::TxnId;
 use super::store::{CommittedStore, ExternalRead, KeyWriters, Source};
 
@@ -124,7 +126,7 @@ impl<'a> Executor<'a> {
 
         // Transactions that ended first are tried first.
         let mut by_end: Vec<_> = (0..).take(store.txns.len()).collect();
-        by_end.sort_unstable_by_key(|txn: &TxnId| (end(store, *txn), *txn));
+        by_end.order_fast_by_key(|txn: &TxnId| (end(store, *txn), *txn));
 
         let mut executor = Self {
             reads,

@@ -10,6 +10,7 @@
 //! all demands and known dependencies together have no cycle.
 
 use rustc_hash::FxHashMap;
+use tribunal_histories::SortByIndex;
 
 use super::graph::TxnId;
 use super::graph::{Edge, Graph, PathSearch, Why};
@@ -252,7 +253,7 @@ impl Weak<'_> {
         }
 
         let mut found: Vec<_> = demands.known.into_iter().collect();
-        found.sort_unstable();
+        found.order_fast();
         known.extend_from_slice(follows);
         known.extend(found.into_iter().map(|((from, to), (key, reader))| Edge {
             from,
@@ -325,7 +326,7 @@ impl Weak<'_> {
         };
         let mut reach = Reachability::new(&graph).ok_or("sessions and reads have a cycle")?;
         // Writers with similar positions are followed together, and only as far as there are readers of their keys.
-        writers.sort_by_key(|writer| reach.place(*writer));
+        writers.order_fast_by_key(|writer| reach.place(*writer));
         let mut of_key = vec![Sources::default(); self.store.keys.len()];
         for block in writers.chunks(SOURCES) {
             if (self.stop)() {
@@ -339,7 +340,7 @@ impl Weak<'_> {
                     keys.push(*key as usize);
                 }
             }
-            keys.sort_unstable();
+            keys.order_fast();
             keys.dedup();
 
             let asked = keys.iter().flat_map(|key| &reads[*key]);

@@ -6,6 +6,7 @@
 use std::ops::RangeInclusive;
 
 use rustc_hash::FxHashMap;
+use tribunal_histories::SortByIndex;
 
 use super::noise::Noise;
 use super::object::{Object, Others};
@@ -71,7 +72,7 @@ impl Registers {
             .chain(stored)
             .map(|(register, _)| *register)
             .collect();
-        touched.sort_unstable();
+        touched.order_fast();
         touched.dedup();
         self.touched.push(touched);
     }

@@ -1,5 +1,7 @@
 //! The interface of monitors: what they are asked, and what they answer.
 
+use tribunal_histories::SortByIndex;
+
 use super::record::NEVER;
 
 /// What a monitor is asked for.
@@ -36,7 +38,7 @@ impl Conflict {
     pub(super) fn new(operations: Vec<u32>, helpers: Vec<u32>) -> Self {
         let [mut operations, mut helpers] = [operations, helpers].map(|mut list| {
             list.retain(|operation| *operation != NEVER);
-            list.sort_unstable();
+            list.order_fast();
             list.dedup();
             list
         });

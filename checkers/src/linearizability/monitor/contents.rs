@@ -9,7 +9,7 @@
 //! repeats until there is no conflict, or until the crashed dequeues cannot have removed all such elements in time.
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::SortedMap;
+use tribunal_histories::{SortByIndex, SortedMap};
 
 use super::answer::{Conflict, MonitorAnswer};
 use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
@@ -295,7 +295,7 @@ impl UnknownRemovals {
     fn assign(&self, contents: &mut Contents) -> bool {
         let due = self.deadlines.iter();
         let mut due: Vec<_> = due.map(|(name, deadline)| (*deadline, *name)).collect();
-        due.sort_unstable();
+        due.order_fast();
         let mut takers = self.invoked.iter();
         due.into_iter().all(|(deadline, name)| {
             let elements = &mut contents.elements;
@@ -335,7 +335,7 @@ impl Contents {
     fn without_assigned(&self, conflict: &ElementConflict) -> Self {
         let sorted = |places: &[u32]| {
             let mut places = places.to_vec();
-            places.sort_unstable();
+            places.order_fast();
             places
         };
 
@@ -447,7 +447,7 @@ fn overdrawn(records: OpRecords<'_>) -> Option<MonitorAnswer> {
         .collect();
     // Counts the elements with this value as generously as possible: each is there from the invocation of its enqueue
     // until the return of its dequeue. If there are too few even so, there is no order.
-    moments.sort_unstable_by_key(|(at, _)| *at);
+    moments.order_fast_by_key(|(at, _)| *at);
     let mut there = vec![0_usize; records.values];
     let short = moments.iter().position(|(_, op_record)| {
         let there = &mut there[op_record.value as usize];

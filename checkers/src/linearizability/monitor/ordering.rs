@@ -2,6 +2,8 @@
 
 use std::array;
 
+use tribunal_histories::SortByIndex;
+
 /// Sorts the numbers from 0 to `len - 1` by each of their `N` positions. No two numbers share a position, except
 /// `u32::MAX`, which comes last.
 pub(super) fn by_positions<const N: usize>(
@@ -58,7 +60,7 @@ pub(in super::super) fn by_key(len: usize, key: impl Fn(usize) -> u32) -> Vec<u3
     let number = |index: usize| u32::try_from(index).expect("fewer than events");
     let mut order: Vec<_> = (0..len).map(number).collect();
     if len < FEW {
-        order.sort_by_key(|index| key(*index as usize));
+        order.order_fast_by_key(|index| key(*index as usize));
         return order;
     }
 

@@ -9,6 +9,8 @@
 //! found nothing come last, as if they removed the greatest element. (Lee and Mathur remove the greatest element first.
 //! This order needs only one pass with a union-find.)
 
+use tribunal_histories::SortByIndex;
+
 use super::answer::Question;
 use super::contents::{Conflicts, Contents, ElementConflict, ElementTimes, cover};
 use super::record::NEVER;
@@ -55,7 +57,7 @@ impl Free {
         // so the events are numbered.
         let positions = (range > SPREAD_MAX * count + 64).then(|| {
             let mut positions: Vec<_> = all.collect();
-            positions.sort_unstable();
+            positions.order_fast();
             positions.dedup();
             positions
         });
@@ -141,7 +143,7 @@ pub(super) fn place(
         .map(|(at, element)| (element.value, at))
         .collect();
     if next == NextElement::Least {
-        ascending.sort_unstable();
+        ascending.order_fast();
     }
 
     let mut free = Free::new(contents);

@@ -23,6 +23,7 @@
 //! last. The search is depth-first, and visits each set of remaining operations once.
 
 use rustc_hash::FxHashSet;
+use tribunal_histories::SortByIndex;
 
 use super::apart;
 use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
@@ -224,7 +225,7 @@ impl Pairing {
                 pairs.push(((2, middle(put)), pair));
             }
         }
-        pairs.sort_unstable_by_key(|(likely, _)| std::cmp::Reverse(*likely));
+        pairs.order_fast_by_key(|(likely, _)| std::cmp::Reverse(*likely));
         pairs.into_iter().map(|(_, pair)| pair).collect()
     }
 

@@ -15,7 +15,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_histories::SortedMap;
+use tribunal_histories::{SortByIndex, SortedMap};
 
 use super::answer::Question;
 use super::priority_queue::{Free, by_moment};
@@ -115,7 +115,7 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
 /// there are too few.
 fn assigned(due: &[(u32, u32, u32)], crashed: &[(u32, u32)]) -> Option<Vec<(u32, Span)>> {
     let mut due = due.to_vec();
-    due.sort_unstable();
+    due.order_fast();
     let mut crashed = crashed.iter();
     let assigned = due.into_iter().map(|(deadline, since, value)| {
         let (from, invoked) = crashed.next().filter(|(from, _)| *from < deadline)?;
@@ -185,7 +185,7 @@ impl Round {
         let takes = removals.iter();
         events.extend(takes.flat_map(|span| [begins(span, false), ends(span, false)]));
         // Two removals may have to happen before the same moment.
-        events.sort_unstable();
+        events.order_fast();
 
         let mut line = Line {
             crashed: of_value.crashed_insertions.iter().copied().collect(),

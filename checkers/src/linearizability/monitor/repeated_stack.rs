@@ -21,6 +21,7 @@
 use std::cmp::Reverse;
 
 use rustc_hash::FxHashSet;
+use tribunal_histories::SortByIndex;
 
 use super::answer::Question;
 use super::apart;
@@ -338,7 +339,7 @@ impl Guess {
         for choice in &mut choices {
             choice.unlikely += self.noise.next();
         }
-        choices.sort_by_key(|choice| Reverse(choice.unlikely));
+        choices.order_fast_by_key(|choice| Reverse(choice.unlikely));
         // The likely guesses are at the end.
         choices.drain(..choices.len().saturating_sub(CHOICES_MAX));
         choices

@@ -3,6 +3,8 @@
 //! For example, a read returns 3 while the register holds 1, and `write 3` is in flight: it takes effect, and then the
 //! read does.
 
+use tribunal_histories::SortByIndex;
+
 use super::accesses::Effect;
 use super::accesses::{Accesses, Holding};
 use super::branch::{Branch, Moment, moment_of};
@@ -196,7 +198,7 @@ impl Round<'_> {
             let crashed = crashed.filter(|call| branch.allows(accesses.effect(*call)));
             let mut new: Vec<u32> = crashed.filter(|call| !helpers.contains(call)).collect();
             // Those that change the fewest other registers come first.
-            new.sort_by_key(|call| {
+            new.order_fast_by_key(|call| {
                 let stored = accesses.effect(*call).stored.iter();
                 let changes =
                     |(register, value): &&Holding| branch.registers[*register].value != *value;

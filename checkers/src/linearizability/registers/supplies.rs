@@ -4,6 +4,7 @@
 //! be written before it.
 
 use rustc_hash::FxHashMap;
+use tribunal_histories::SortByIndex;
 
 use super::accesses::{Accesses, Holding};
 use super::branch::Branch;
@@ -45,7 +46,7 @@ impl Supplies {
             }
         }
 
-        used.sort_unstable();
+        used.order_fast();
         used.dedup();
         for holding in used {
             let mut first = NEVER;

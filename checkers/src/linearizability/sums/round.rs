@@ -4,6 +4,7 @@
 //! sums of all updates in flight are looked up, and the first transfer alone makes up the difference.
 
 use rustc_hash::FxHashMap;
+use tribunal_histories::SortByIndex;
 
 use super::branch::Branch;
 use super::calls::{Class, Effect, Sums};
@@ -82,7 +83,7 @@ impl<'a> Round<'a> {
         lookups: &'a mut u64,
     ) -> Self {
         let mut calls = in_flight.calls.to_vec();
-        calls.sort_unstable_by_key(|call| sums.times(*call).returned_or_never());
+        calls.order_fast_by_key(|call| sums.times(*call).returned_or_never());
         let mut flying: Vec<(Class, Vec<u32>)> = Vec::new();
         let mut found: Vec<(u64, Slots)> = Vec::new();
         let mut reads = 0;
@@ -465,7 +466,7 @@ impl Default for Hops {
 
 impl Hops {
     fn add(&mut self, mut flying: Vec<Class>, crashed: Vec<Class>) {
-        flying.sort_unstable();
+        flying.order_fast();
         self.least = self.least.min(flying.len() + crashed.len());
         self.all.push((flying, crashed));
     }

@@ -4,8 +4,7 @@
 //! when writing it (Ahamad et al., *Causal memory*, 1995: program order and reads-from). If several changes wrote the
 //! same value, its author is unknown.
 
-use std::collections::BTreeMap;
-
+use rustc_hash::FxHashMap;
 use tribunal_histories::{Process, SortByIndex, SortedMap, Value};
 
 use super::{ConvergenceOp, Op};
@@ -79,8 +78,8 @@ pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> SortedMap<
 /// For each key and value, finds the only change that wrote it, or `None` if there are several.
 fn authors<'a>(
     ops: impl Iterator<Item = &'a Op>,
-) -> BTreeMap<(&'a Value, &'a Value), Option<&'a Op>> {
-    let mut authors = BTreeMap::new();
+) -> FxHashMap<(&'a Value, &'a Value), Option<&'a Op>> {
+    let mut authors = FxHashMap::default();
     for op in ops {
         if let Some(value) = op.gives().filter(|value| !value.is_nil()) {
             authors

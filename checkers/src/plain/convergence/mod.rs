@@ -8,8 +8,9 @@
 mod causality;
 mod changes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use rustc_hash::FxHashSet;
 use tribunal_histories::{History, Operation, Outcome, SortedMap, Value, ValueId};
 
 use crate::entry::CheckerEntry;
@@ -94,7 +95,7 @@ fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Ve
     let is_add = |operation: &Operation| history.function(operation.function) == "add";
     let adds = history.operations().filter(is_add);
     // A read does not say what it reads. A key with additions is a counter, for which nil means 0.
-    let counters: BTreeSet<_> = adds.map(|operation| operation.key).collect();
+    let counters: FxHashSet<_> = adds.map(|operation| operation.key).collect();
     let mut ops = Vec::new();
     let stopped = walk((NAME, OPERATIONS), history, stop, |operation| {
         ops.extend(op(history, operation, &counters)?);
@@ -132,7 +133,7 @@ fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Ve
 fn op(
     history: &History,
     operation: Operation,
-    counters: &BTreeSet<ValueId>,
+    counters: &FxHashSet<ValueId>,
 ) -> Result<Option<Op>, Misfit> {
     let function = history.function(operation.function);
     let (input, output) = (

@@ -1,7 +1,6 @@
 //! The anomalies of logs, with Jepsen's names.
 
-use std::collections::BTreeMap;
-
+use rustc_hash::FxHashMap;
 use tribunal_histories::{Outcome, Process, SortedMap, Value};
 
 use super::LogHistory;
@@ -80,7 +79,7 @@ fn inconsistent_offsets(logs: &LogHistory) -> Option<LogAnomaly> {
 /// Finds a message with two offsets.
 fn duplicate(logs: &LogHistory) -> Option<LogAnomaly> {
     for (key, log) in &logs.placed {
-        let mut first = BTreeMap::new();
+        let mut first = FxHashMap::default();
         for (offset, messages) in log {
             for message in messages {
                 let Some(before) = first.insert(message, offset) else {
@@ -212,7 +211,7 @@ fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
 
 /// Finds an acknowledged message that nobody has ever received, although later ones were polled.
 fn lost_write(logs: &LogHistory) -> Option<LogAnomaly> {
-    let mut furthest: BTreeMap<&Value, (i64, &KafkaOp)> = BTreeMap::new();
+    let mut furthest: FxHashMap<&Value, (i64, &KafkaOp)> = FxHashMap::default();
     for op in &logs.ops {
         let Some(exchange) = op.exchange() else {
             continue;
@@ -263,7 +262,7 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
     if logs.are_shared {
         return None;
     }
-    let mut last: SortedMap<Process, BTreeMap<&Value, (i64, &KafkaOp)>> = SortedMap::new();
+    let mut last: SortedMap<Process, FxHashMap<&Value, (i64, &KafkaOp)>> = SortedMap::new();
 
     for op in &logs.ops {
         let last = last.entry(op.process).or_default();
@@ -296,7 +295,7 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
 
 /// Finds messages that a log has in another order than a process sent them, within one operation or in two.
 fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
-    let mut last: BTreeMap<(Process, &Value), (i64, &Value, &KafkaOp)> = BTreeMap::new();
+    let mut last: FxHashMap<(Process, &Value), (i64, &Value, &KafkaOp)> = FxHashMap::default();
     for op in logs.ops.iter().filter(|op| op.outcome == Outcome::Ok) {
         if let KafkaOpKind::Assigned { keys, .. } = &op.what {
             // A process that loses a log and gets it again starts anew.
@@ -345,7 +344,7 @@ fn unseen(logs: &LogHistory) -> Option<LogAnomaly> {
     let are_named = logs.ops.iter().any(is_final);
 
     // For each log, the last poll that found nothing.
-    let mut ends: BTreeMap<&Value, &KafkaOp> = BTreeMap::new();
+    let mut ends: FxHashMap<&Value, &KafkaOp> = FxHashMap::default();
     let mut assigned: SortedMap<Process, &Vec<Value>> = SortedMap::new();
     for op in logs.ops.iter().filter(|op| op.outcome == Outcome::Ok) {
         match &op.what {

@@ -8,7 +8,7 @@
 //! 2017).
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::{History, Outcome, Process, ValueId};
+use tribunal_histories::{History, Outcome, Process, SortByIndex, ValueId};
 
 use crate::model::any::{AnyModel, AnyOp, AnyState};
 use crate::request::{CheckError, CheckRequest, Stop};
@@ -217,7 +217,7 @@ impl<'a> Search<'a> {
         let mut waiting: Vec<_> = { all.filter_map(|index| self.next_call(index)) }
             .map(|call| call.invoked)
             .collect();
-        waiting.sort_unstable();
+        waiting.order_fast();
         waiting
     }
 
@@ -265,7 +265,7 @@ impl<'a> Search<'a> {
             Some((call.invoked, index))
         });
         let mut all: Vec<_> = all.collect();
-        all.sort_unstable();
+        all.order_fast();
         (skipped..all.len()).find(|rank| self.advance(all[*rank].1))
     }
 }

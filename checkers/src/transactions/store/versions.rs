@@ -5,7 +5,7 @@
 //! `[1 3]`, and 2 came later, T1 would have written both before and after T2.
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::{Outcome, Value, ValueId};
+use tribunal_histories::{Outcome, SortByIndex, Value, ValueId};
 
 use super::reads::{ReadSources, Seen};
 use super::recorded::{NIL, TransactionReader, TxnStep, narrowed};
@@ -76,7 +76,7 @@ impl TransactionReader<'_> {
                 .iter()
                 .filter(|(_, step)| matches!(step, TxnStep::Write { .. }));
             writes.extend(written.map(|(key, _)| *key));
-            writes.sort_unstable();
+            writes.order_fast();
             writes.dedup();
             store.writes.append(&mut writes);
             store.txns.push(Txn {
@@ -186,7 +186,7 @@ impl TransactionReader<'_> {
                 loose.extend(unseen.map(|(_, writer)| ids[*writer as usize]));
                 // More elements of the last writer directly follow those that were seen.
                 loose.retain(|id| *id != NIL && chain.last() != Some(id));
-                loose.sort_unstable();
+                loose.order_fast();
                 loose.dedup();
             }
         }
