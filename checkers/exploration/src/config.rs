@@ -14,6 +14,7 @@ use super::cost::Cost;
 use super::coverage::Coverage;
 use super::runner::ActionRunner;
 use super::search::{self, KnownAnswers, Search, WRONG_HISTORY};
+use super::seen::KnownHistories;
 use super::trace_bounds::TraceBounds;
 
 /// The cluster, bounds and methods of a search.
@@ -122,6 +123,7 @@ pub(super) fn search_of(question: SearchConfig) -> Result<Search, QuestionError>
         cost: Cost::default(),
         properties: question.properties,
         model: question.model,
+        histories: KnownHistories::default(),
         verdicts: KnownAnswers::default(),
         misfit: OnceLock::new(),
         finally,

@@ -52,6 +52,7 @@ mod levels;
 mod recovery;
 mod runner;
 mod search;
+mod seen;
 mod state;
 mod trace_bounds;
 mod walks;
@@ -69,7 +70,8 @@ pub use trace_bounds::{MessageScope, TraceBounds};
 pub use tribunal_checkers::explore::Progress;
 
 /// Searches until a violation is found or every state is visited. The search calls `watch` with its progress again and
-/// again; `watch` should sleep for a moment. If it returns a reason, the search ends.
+/// again; `watch` should sleep or [park](std::thread::park_timeout) for a moment. If it returns a reason, the search
+/// ends.
 ///
 /// # Errors
 /// Fails if the protocol does not have an operation, or if a step of [`Budget::begin`] is not possible.

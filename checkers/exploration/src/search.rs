@@ -24,6 +24,7 @@ use super::cost::Cost;
 use super::coverage::Coverage;
 use super::recovery::{Recovery, ending, recovery};
 use super::runner::{ActionKind, ActionRunner, SearchAction};
+use super::seen::KnownHistories;
 use super::state::{BudgetUsed, CheckerState, SearchState};
 use super::trace_bounds::TraceBounds;
 use tribunal_checkers::explore::Progress;
@@ -82,6 +83,7 @@ pub(super) struct Search {
     pub(super) coverage: Coverage,
     pub(super) answered: AnsweredOperations,
     pub(super) cost: Cost,
+    pub(super) histories: KnownHistories,
     /// Whether a clients' history is wrong, by its fingerprint.
     pub(super) verdicts: KnownAnswers<bool>,
     /// The property that is violated if no further fault happens, by the fingerprint of cluster and history.
@@ -123,7 +125,7 @@ impl Search {
         self.initial.show(&self.setup, &self.budget, &mut checkers);
         self.coverage.see(&checkers);
         checkers.notes.clear();
-        checkers.settle_events();
+        self.extend_history(&mut checkers, false);
 
         let violation = self.violation(&checkers, !self.budget.begin.is_empty());
         let (cluster, used) = (self.initial.cluster.clone(), BudgetUsed::default());
@@ -188,7 +190,6 @@ impl Search {
         let mut cluster = state.cluster.clone();
         let mut checkers = state.checkers.clone();
         checkers.notes.clear();
-        let seen = checkers.events.len();
 
         // In a search around a known failure, an answer arrives at once or never.
         if let (Some(bounds), ActionKind::Step(step)) = (&self.trace_bounds, &action.kind) {
@@ -213,7 +214,7 @@ impl Search {
         }
 
         let used = self.use_budget(state.used.clone(), action);
-        let is_seen = checkers.events.len() > seen;
+        let is_seen = !checkers.new_events.is_empty();
         // For example, a promise arrives for a ballot that its proposer has given up, and only the packet disappears.
         // Whatever can happen in the state without the packet can happen with it.
         if self.may_be_idle(action) && !is_seen && self.is_idle(state, &cluster, &checkers) {
@@ -223,19 +224,13 @@ impl Search {
             bounds.drop_unreachable(&mut cluster, &used.bounds);
         }
 
-        let mut new_events = checkers.events[seen..].iter();
+        let mut new_events = checkers.new_events.iter();
         let has_returned = new_events.any(|event| event.kind != Kind::Invoke);
         if has_returned {
-            self.answered.see(&cluster, &checkers.events[seen..]);
+            self.answered.see(&cluster, &checkers.new_events);
         }
-        if !self.judges_history {
-            // Without the history, states that differ in it alone become one.
-            checkers.events = Arc::default();
-        } else if is_seen {
-            if self.reductions.history {
-                checkers.order_events();
-            }
-            checkers.settle_events();
+        if is_seen {
+            self.extend_history(&mut checkers, self.reductions.history);
         }
 
         let violation = self.violation(&checkers, has_returned);
@@ -256,6 +251,15 @@ impl Search {
             next.last = state.possible.take(action, &self.renamings);
         }
         Some(next)
+    }
+
+    /// Moves the events of the current action into the clients' history.
+    fn extend_history(&self, checkers: &mut CheckerState, sorts: bool) {
+        let new = std::mem::take(&mut checkers.new_events);
+        // Without the history, states that differ in it alone become one.
+        if self.judges_history {
+            checkers.seen = self.histories.extended(&checkers.seen, new, sorts);
+        }
     }
 
     /// Returns whether a state violates nothing, neither now nor if no further fault happens.
@@ -374,7 +378,7 @@ impl Search {
         }
 
         let judge = || self.is_wrong(checkers);
-        let is_wrong = self.verdicts.get(checkers.events_seen, judge);
+        let is_wrong = self.verdicts.get(checkers.seen.fingerprint, judge);
         is_wrong.then(|| WRONG_HISTORY.into())
     }
 
@@ -390,12 +394,12 @@ impl Search {
         let is_local = self.setup.protocol.is_local(request);
         // Whether a leader can be elected depends on the cluster alone. What each node knows is judged together with
         // what clients saw, so there the same cluster can end well or badly.
-        let seen = is_local.then_some(state.checkers.events_seen);
+        let seen = is_local.then_some(state.checkers.seen.fingerprint);
         let question = fingerprint(&(cluster.fingerprint(&self.renamings, 0), seen));
 
         self.endings.get(question, || {
             let ended = match is_local {
-                true => ending(cluster, request, &state.checkers.events, &self.model),
+                true => ending(cluster, request, &state.checkers.seen.events, &self.model),
                 false => Err(recovery(cluster, request)),
             };
             match ended {
@@ -412,7 +416,7 @@ impl Search {
 
     /// Returns whether no order explains the clients' history.
     fn is_wrong(&self, checkers: &CheckerState) -> bool {
-        let records = checkers.events.iter().cloned();
+        let records = checkers.seen.events.iter().cloned();
         let Ok(history) = History::from_records(records, BuildOptions::default()) else {
             return false;
         };

@@ -9,11 +9,12 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use tribunal_histories::{EventRecord, Kind, NodeId, Observation, Renamings, fingerprint};
+use tribunal_histories::{EventRecord, NodeId, Observation, Renamings, fingerprint};
 use tribunal_protocols::cluster::{Cluster, Observer};
 
 use super::bounds::KINDS_MAX;
 use super::commuting::{LastAction, PossibleActions};
+use super::seen::Seen;
 use super::trace_bounds::BoundsUsed;
 use tribunal_checkers::properties::Monitor;
 
@@ -36,10 +37,10 @@ pub(super) struct BudgetUsed {
 #[derive(Clone, Debug, Default)]
 pub(super) struct CheckerState {
     pub(super) monitor: Option<Monitor>,
-    /// The history that clients saw, in order. Clones share it until one of them sees more.
-    pub(super) events: Arc<Vec<EventRecord>>,
-    /// The fingerprint of `events`.
-    pub(super) events_seen: u64,
+    /// The history that clients saw before the current action.
+    pub(super) seen: Arc<Seen>,
+    /// What they have seen of the current action.
+    pub(super) new_events: Vec<EventRecord>,
     /// The probes that the last action hit.
     pub(super) notes: Vec<&'static str>,
 }
@@ -52,35 +53,11 @@ impl Observer for CheckerState {
     }
 
     fn client_event(&mut self, event: EventRecord) {
-        Arc::make_mut(&mut self.events).push(event);
+        self.new_events.push(event);
     }
 
     fn note(&mut self, probe: &'static str) {
         self.notes.push(probe);
-    }
-}
-
-impl CheckerState {
-    /// Sorts by client the invocations at the end of the history, or the completions at its end.
-    ///
-    /// For example, c2 invokes, c1 invokes, c1 returns: no checker asks which of the two invocations was first. Sorted,
-    /// the two orders are one state. An invocation and a completion never change places, because real time matters
-    /// there.
-    pub(super) fn order_events(&mut self) {
-        let Some(last) = self.events.last().map(|event| event.kind == Kind::Invoke) else {
-            return;
-        };
-
-        let events = Arc::make_mut(&mut self.events);
-        let is_alike = |event: &EventRecord| (event.kind == Kind::Invoke) == last;
-        let from = events.iter().rposition(|event| !is_alike(event));
-        let from = from.map_or(0, |index| index + 1);
-        events[from..].sort_by_key(|event| event.process);
-    }
-
-    /// Updates the fingerprint of the clients' history.
-    pub(super) fn settle_events(&mut self) {
-        self.events_seen = fingerprint(&*self.events);
     }
 }
 
@@ -126,7 +103,7 @@ impl SearchState {
 
         // In one state n1 leads and n2 follows, in the other it is the reverse. Renaming n1 and n2 gives each state the
         // other's fingerprint, so the smaller of the two is the same for both.
-        let history = fingerprint(&(state.checkers.events_seen, &state.used));
+        let history = fingerprint(&(state.checkers.seen.fingerprint, &state.used));
         let under = (0..renamings.len()).map(|which| {
             let cluster = state.cluster.fingerprint(renamings, which);
             let monitor = state.checkers.monitor.as_ref();
@@ -175,7 +152,7 @@ impl fmt::Debug for SearchState {
         }
 
         writeln!(f, "\nclients saw:")?;
-        for event in &*self.checkers.events {
+        for event in &self.checkers.seen.events {
             let EventRecord {
                 process,
                 kind,
