@@ -97,6 +97,10 @@ fn finish(
     search.stopped.store(false, Ordering::Relaxed);
     let path = checker.discovery(NOTHING_WRONG).map(Path::into_vec);
 
+    if path.is_none() {
+        cut = cut.or_else(|| Cut::of_states(&measure(&checker), limits));
+    }
+
     let is_too_wide = search.is_too_wide.load(Ordering::Relaxed) && cut.is_none() && path.is_none();
     (found(search, measure(&checker), cut, path), is_too_wide)
 }

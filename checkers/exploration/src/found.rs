@@ -39,10 +39,13 @@ impl Cut {
         limits: Limits,
         watch: &mut dyn FnMut(&Progress) -> Option<String>,
     ) -> Option<Self> {
-        match limits.states.is_some_and(|most| progress.distinct >= most) {
-            true => Some(Self::States),
-            false => watch(progress).map(Self::Stopped),
-        }
+        Self::of_states(progress, limits).or_else(|| watch(progress).map(Self::Stopped))
+    }
+
+    /// Returns the cut of a search that has too many states, even if it has ended before anybody looked.
+    pub(super) fn of_states(progress: &Progress, limits: Limits) -> Option<Self> {
+        let is_full = limits.states.is_some_and(|most| progress.distinct >= most);
+        is_full.then_some(Self::States)
     }
 }
 

@@ -16,7 +16,7 @@
 //!
 //! On one thread, states are found in the same order as by stateright.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 
@@ -52,7 +52,11 @@ struct Link {
 struct Children {
     links: Vec<Link>,
     /// The state of each link, if the level above is narrow. Otherwise none.
-    kept: Vec<SearchState>,
+    #[expect(
+        clippy::vec_box,
+        reason = "a state is large, and the list grows and is moved"
+    )]
+    kept: Vec<Box<SearchState>>,
 }
 
 /// A path from the start to a state: each state, and the action that was taken there.
@@ -61,6 +65,7 @@ type Path = Vec<(SearchState, Option<SearchAction>)>;
 /// The fingerprints, counts and result that the threads of a search share.
 struct Shared<'a> {
     search: &'a Search,
+    states_max: usize,
     start: SearchState,
     seen: Vec<Mutex<FxHashSet<u64>>>,
     distinct: AtomicUsize,
@@ -76,11 +81,17 @@ pub(super) fn search(
     limits: Limits,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
 ) -> Found {
-    let shared = Shared::new(search);
-    let mut cut = None;
+    let shared = Shared::new(search, limits);
+    let (mut cut, is_finished) = (None, AtomicBool::new(false));
     thread::scope(|scope| {
-        let searching = scope.spawn(|| shared.visit_all(threads.max(1)));
-        while cut.is_none() && !searching.is_finished() {
+        let (shared, is_finished, watching) = (&shared, &is_finished, thread::current());
+        let searching = scope.spawn(move || {
+            shared.visit_all(threads.max(1));
+            is_finished.store(true, Ordering::Release);
+            watching.unpark();
+        });
+        // A thread that has panicked is finished without saying so.
+        while cut.is_none() && !is_finished.load(Ordering::Acquire) && !searching.is_finished() {
             cut = Cut::reached(&shared.progress(), limits, watch);
         }
         search.stopped.store(true, Ordering::Relaxed);
@@ -89,13 +100,18 @@ pub(super) fn search(
     // A stopped search does not ask for recovery, but the end of this path still has to be judged.
     search.stopped.store(false, Ordering::Relaxed);
     let progress = shared.progress();
-    found(search, progress, cut, shared.counterexample.into_inner())
+    let path = shared.counterexample.into_inner();
+    if path.is_none() {
+        cut = cut.or_else(|| Cut::of_states(&progress, limits));
+    }
+    found(search, progress, cut, path)
 }
 
 impl<'a> Shared<'a> {
-    fn new(search: &'a Search) -> Self {
+    fn new(search: &'a Search, limits: Limits) -> Self {
         let shared = Self {
             search,
+            states_max: limits.states.unwrap_or(usize::MAX),
             start: search.start(),
             seen: (0..SHARDS).map(|_| Mutex::default()).collect(),
             distinct: AtomicUsize::new(0),
@@ -127,7 +143,12 @@ impl<'a> Shared<'a> {
     }
 
     fn is_over(&self) -> bool {
-        self.search.stopped.load(Ordering::Relaxed) || self.counterexample.get().is_some()
+        let is_stopped = self.search.stopped.load(Ordering::Relaxed);
+        is_stopped || self.is_full() || self.counterexample.get().is_some()
+    }
+
+    fn is_full(&self) -> bool {
+        self.distinct.load(Ordering::Relaxed) >= self.states_max
     }
 
     fn visit_all(&self, threads: usize) {
@@ -149,7 +170,12 @@ impl<'a> Shared<'a> {
     }
 
     /// Visits the states of the last level. Returns the new states that they lead to, sorted by parents.
-    fn next_level(&self, levels: &[Vec<Link>], kept: &[SearchState], threads: usize) -> Children {
+    fn next_level(
+        &self,
+        levels: &[Vec<Link>],
+        kept: &[Box<SearchState>],
+        threads: usize,
+    ) -> Children {
         let states = levels.last().map_or(0, Vec::len);
         let chunks = (0..states.div_ceil(CHUNK)).map(|_| OnceLock::new());
         let chunks: Vec<OnceLock<Children>> = chunks.collect();
@@ -203,15 +229,17 @@ struct Visitor<'a> {
     levels: &'a [Vec<Link>],
     /// For each level above the last, the ancestor of the state that was visited last.
     path: Vec<Ancestor>,
+    /// Empty between two visits.
+    actions: Vec<SearchAction>,
 }
 
 impl<'a> Visitor<'a> {
     fn new(shared: &'a Shared<'a>, levels: &'a [Vec<Link>]) -> Self {
-        let path = Vec::new();
         Self {
             shared,
             levels,
-            path,
+            path: Vec::new(),
+            actions: Vec::new(),
         }
     }
 
@@ -219,11 +247,11 @@ impl<'a> Visitor<'a> {
     fn visit(&mut self, index: usize, state: &SearchState, children: &mut Children) {
         let search = self.shared.search;
         let is_narrow = self.levels[self.levels.len() - 1].len() <= NARROW_MAX;
-        let mut actions = Vec::new();
+        let mut actions = std::mem::take(&mut self.actions);
         search.actions(state, &mut actions);
 
         let parent = u32::try_from(index).expect("a level has fewer than 2^32 states");
-        for (number, action) in (0..).zip(actions) {
+        for (number, action) in (0..).zip(actions.drain(..)) {
             let next = search.next_state(state, &action);
             let Some(next) = next.filter(|next| self.shared.insert(next)) else {
                 continue;
@@ -241,8 +269,9 @@ impl<'a> Visitor<'a> {
                 parent,
                 action: number,
             });
-            children.kept.extend(is_narrow.then_some(next));
+            children.kept.extend(is_narrow.then(|| Box::new(next)));
         }
+        self.actions = actions;
     }
 
     /// Makes a state again, from the nearest of its ancestors that is on the path.

@@ -285,7 +285,7 @@ impl<A: Actor> Explore<A> {
             self.request.budget.operations.push(commands);
         }
 
-        let mut watch = Watch::new(self.request.limits);
+        let watch = Watch::new(self.request.limits);
         let explored = explore_protocol(self.protocol, &self.request, &mut |_| watch.look());
         let explored = explored.map_err(|error| refused(&error))?;
         outcome(self.protocol, &self.request, explored)
