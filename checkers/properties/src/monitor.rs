@@ -62,6 +62,10 @@ impl SharedProperty {
             alone.fingerprints.take();
             return alone.property.observe(context);
         }
+        if let Some(result) = self.property.property.judge(context) {
+            return result;
+        }
+
         let mut changed = self.property.property.clone_boxed();
         let result = changed.observe(context);
         let own = Arc::new(Remembered::new(changed));

@@ -52,6 +52,13 @@ pub trait Property: Boxed + fmt::Debug + Send + Sync {
     /// If the property does not hold.
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation>;
 
+    /// Judges a moment as [`observe`](Self::observe) does, if the property need not remember anything of it. That saves
+    /// a search from copying the property.
+    fn judge(&self, context: &StepContext<'_>) -> Option<Result<bool, Violation>> {
+        let _ = context;
+        None
+    }
+
     /// Returns whether a moment may test the property or give it something to remember. If not, the property need not
     /// be shown the moment, which saves work.
     fn concerns(&self, context: &StepContext<'_>) -> bool {

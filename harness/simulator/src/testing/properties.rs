@@ -47,6 +47,10 @@ impl Property for EachState {
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
         (self.0.0)(context).map(|()| true)
     }
+
+    fn judge(&self, context: &StepContext<'_>) -> Option<Result<bool, Violation>> {
+        Some((self.0.0)(context).map(|()| true))
+    }
 }
 
 fn judge_panics<A: Actor>(context: &StepContext<'_>) -> Result<(), Violation> {
