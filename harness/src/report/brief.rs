@@ -2,8 +2,8 @@
 //! `--verbose` prints everything instead.
 //!
 //! ```text
-//! ✗ INVALID  an acknowledged write is gone: read x found nothing after write x 6
-//!   58 of 200 runs fail so, first seed 4 · planted bug RD1 · not linearizable
+//! ✗ INVALID  an acknowledged write is gone: read x found nothing after write x 6; n1 gave the wrong answer
+//!   19 of 225 runs fail so, first seed 4 · planted bug RD1 · not linearizable
 //!
 //!      1  client 2  write x 6
 //!      …

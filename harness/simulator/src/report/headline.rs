@@ -44,6 +44,22 @@ impl Headline {
         headline
     }
 
+    /// Adds the name of the cluster property that a verdict is about, if it is about one.
+    #[must_use]
+    pub(super) fn with_property(mut self, verdict: &Verdict) -> Self {
+        let is_of_cluster = matches!(
+            &decisive(verdict).judgement,
+            Judgement::Invalid {
+                counterexample: Counterexample::Cluster { .. }
+            }
+        );
+        let name = self.violated.split(" (").next().unwrap_or_default();
+        if is_of_cluster && !name.is_empty() {
+            self.what += &format!("; that violates the property {name}");
+        }
+        self
+    }
+
     /// Returns the headline of a counterexample, from the first two sentences about it.
     fn of_invalid(
         history: &History,

@@ -67,7 +67,7 @@ impl<'a> FailureSteps<'a> {
         let from = self.marked.wrong.and(self.story.steps[self.wrong].from);
         let name = from.and_then(|(line, _)| self.story.lines[..self.story.nodes].get(line));
         if let Some(name) = name.filter(|name| !headline.what.contains(*name)) {
-            headline.what += &format!(", at {name}");
+            headline.what += &format!("; {name} gave the wrong answer");
         }
         headline
     }

@@ -78,10 +78,10 @@ impl Glance {
         let standstill = is_stuck.then(|| Standstill::of(story, history)).flatten();
         let headline = match &standstill {
             Some(standstill) => Headline {
-                what: standstill.what.clone(),
+                what: format!("{}; that violates {LIVENESS}", standstill.what),
                 violated: NOT_LIVE.to_owned(),
             },
-            None => headline,
+            None => headline.with_property(verdict),
         };
         let failure = FailureSteps::new(story, history, &marked, standstill.as_ref());
         Self {
