@@ -20,7 +20,7 @@ use crate::draw::{Domain, Draw};
 use crate::guide::{Part, Recipe};
 use crate::nemesis::{self, Capability, LeftOut, MissingCapability, Nemesis, Selection, Strikes};
 use crate::runtime::sim::Choice::{self, Latency, Pct, Random};
-use crate::runtime::sim::{Pace, Settings};
+use crate::runtime::sim::{Echoes, Pace, Settings};
 use crate::workload;
 
 pub use crate::runtime::sim::Driver;
@@ -246,6 +246,12 @@ impl Plan {
         let nemesis = nemesis.striking(Strikes::of(Recipe(seed), may_use));
         let nemesis = nemesis.without(self.faults_left_out(protocol));
         Ok(nemesis.leaving_down(self.nodes_that_stay_down(protocol, seed)))
+    }
+
+    /// Returns the old messages of a guided run, if its faults include late copies.
+    pub(crate) fn echoes(&self, seed: u64) -> Option<Echoes> {
+        let may_use = self.is_guided && self.nemesis.has("late", &[Capability::Late].into());
+        Echoes::of(Recipe(seed)).filter(|_| may_use)
     }
 
     /// Returns the nodes that [stay down](Self::stay_down) with this seed: as many as the others can do without.

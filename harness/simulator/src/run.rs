@@ -51,6 +51,7 @@ pub(crate) fn run(
     cluster.situations = plan
         .is_guided
         .then(|| Situations::new(setup.config.trusts_clocks()));
+    cluster.echoes = plan.echoes(seed);
     (cluster.calm_after, cluster.optional) = (calm_after, plan.workload.optional);
 
     let (mut cluster, end) = sim::run(cluster, plan.driver, stop);

@@ -147,9 +147,9 @@ const TICK: Duration = Duration::from_millis(50);
 /// The stack of a worker. It is large because checkers may recurse deeply.
 const STACK_BYTES: usize = 16 << 20;
 
-/// How many runs the [guide](crate::guide) chooses for each seed. Together they take four times as long as the seed's
-/// own run.
-const GUIDED_RUNS: usize = 8;
+/// How many runs the [guide](crate::guide) chooses for each seed. Together they take twelve times as long as the
+/// seed's own run.
+const GUIDED_RUNS: usize = 24;
 
 /// Returns how many runs each seed has: one for each plan, and one for all those from which it
 /// [draws](Experiment::is_drawn), or several if these are guided.

@@ -62,7 +62,7 @@ pub(crate) struct PlanArgs {
     #[arg(value_parser = clap::builder::BoolishValueParser::new())]
     stay_down: bool,
 
-    /// Whether to add eight guided runs to each seed. They vary earlier runs that reached something rare, and aim faults
+    /// Whether to add 24 guided runs to each seed. They vary earlier runs that reached something rare, and aim faults
     /// at it [default: on with `--workload any`]
     #[arg(long, value_name = "WHETHER", env = "TRIBUNAL_LEARN")]
     learn: Option<OnOff>,

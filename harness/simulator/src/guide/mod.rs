@@ -17,5 +17,6 @@ mod situations;
 mod turns;
 
 pub use recipe::{Part, Recipe};
+pub(crate) use situations::Situation;
 pub use situations::Situations;
 pub(crate) use turns::{Guide, Turn};

@@ -10,7 +10,7 @@ pub enum Part {
     Aim,
     /// Another such situation.
     SecondAim,
-    /// Decides which faults hit them.
+    /// Decides which faults hit them, and whether old messages come back.
     Strikes,
     /// Decides which faults happen besides, at random times.
     Faults,

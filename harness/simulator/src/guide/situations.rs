@@ -7,6 +7,16 @@
 use rustc_hash::FxHashSet;
 use tribunal_histories::{Digest, NodeId, View};
 
+/// The situation of a node in one step.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Situation {
+    /// Equal for steps of the same kind.
+    pub(crate) kind: u64,
+    /// True if the node's role, term or last term has changed, or if no node of this run has come from its last
+    /// situation into this one before. Most heartbeats and most writes are not notable.
+    pub(crate) is_notable: bool,
+}
+
 /// The situations of a run.
 #[derive(Debug, Default)]
 pub struct Situations {
@@ -68,7 +78,7 @@ impl Situations {
     }
 
     /// Ends the step of a node, and returns its situation.
-    pub(crate) fn end_step(&mut self, node: NodeId, view: &View<'_>) -> u64 {
+    pub(crate) fn end_step(&mut self, node: NodeId, view: &View<'_>) -> Situation {
         if self.nodes.len() <= node.index() {
             self.nodes.resize(node.index() + 1, NodeSummary::default());
         }
@@ -91,17 +101,21 @@ impl Situations {
         after.situation = Digest(std::mem::take(&mut self.step)).then(&changes).0;
         self.nodes[node.index()] = after;
 
-        if self
-            .combined
-            .insert(Digest(before.situation).then(&after.situation).0)
-        {
+        let pair = Digest(before.situation).then(&after.situation).0;
+        let is_new = self.combined.insert(pair);
+        if is_new {
             self.single.insert(after.situation);
         }
-        if (before.role, before.term, before.last_term) != (after.role, after.term, after.last_term)
-        {
+        let has_moved = (before.role, before.term, before.last_term)
+            != (after.role, after.term, after.last_term);
+        if has_moved {
             self.combined.insert(self.cluster_around(&after));
         }
-        after.situation
+
+        Situation {
+            kind: after.situation,
+            is_notable: is_new || has_moved,
+        }
     }
 
     /// Returns a digest of the roles of all nodes, and of whether each is ahead of this one or behind it.

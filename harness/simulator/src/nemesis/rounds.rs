@@ -9,6 +9,7 @@ use super::patience::{Choice, TICK_US, Turns};
 use super::scheduled::{ScheduledRound, exactly};
 use super::{DiskLoss, Fault, LeftOut, NemesisContext, Pace, RoundContext, Strikes, Variant};
 use crate::draw::{Domain, Draw};
+use crate::guide::Situation;
 
 /// What a nemesis answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,7 +86,7 @@ impl Nemesis {
     }
 
     /// Returns whether a node in this situation is to be [hit](Self::strike).
-    pub(crate) fn is_strike_due(&mut self, situation: u64, now_us: u64) -> bool {
+    pub(crate) fn is_strike_due(&mut self, situation: Situation, now_us: u64) -> bool {
         let strikes = self.strikes.as_mut();
         strikes.is_some_and(|strikes| strikes.is_due(situation, now_us))
     }

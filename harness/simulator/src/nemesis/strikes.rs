@@ -9,7 +9,7 @@ use tribunal_histories::NodeId;
 
 use super::{DiskLoss, Fault, Grudge, NemesisContext, Plan};
 use crate::draw::{Domain, Draw};
-use crate::guide::{Part, Recipe};
+use crate::guide::{Part, Recipe, Situation};
 
 /// A way to hit a node: the family that it belongs to, and its faults.
 type Strike = (&'static str, fn(&mut Target<'_>) -> Plan);
@@ -66,6 +66,8 @@ pub(crate) struct Strikes {
     recipe: Recipe,
     /// The strikes of this run.
     kinds: Vec<Strike>,
+    /// The chance per million that a node is also hit after a notable step that was not aimed at.
+    unaimed_ppm: u32,
     /// How often a node was in one of the situations.
     count: u64,
     /// The end of the last strike. Until then, there is no other.
@@ -84,15 +86,26 @@ impl Strikes {
         (!kinds.is_empty()).then_some(Self {
             recipe,
             kinds,
+            unaimed_ppm: *draw.pick(&[0, 100_000]),
             count: 0,
             busy_until_us: 0,
         })
     }
 
     /// Returns whether a node in this situation is hit now.
-    pub(crate) fn is_due(&mut self, situation: u64, now_us: u64) -> bool {
-        let is_aim = |part| self.recipe.with(part, situation) == self.recipe;
-        if !(is_aim(Part::Aim) || is_aim(Part::SecondAim)) || now_us < self.busy_until_us {
+    pub(crate) fn is_due(&mut self, situation: Situation, now_us: u64) -> bool {
+        if now_us < self.busy_until_us {
+            return false;
+        }
+
+        let mut unaimed = Draw::keyed(self.recipe.0, Domain::Nemesis, 1, now_us);
+        if situation.is_notable && unaimed.chance(self.unaimed_ppm) {
+            self.count += 1;
+            return true;
+        }
+
+        let is_aim = |part| self.recipe.with(part, situation.kind) == self.recipe;
+        if !(is_aim(Part::Aim) || is_aim(Part::SecondAim)) {
             return false;
         }
         self.count += 1;

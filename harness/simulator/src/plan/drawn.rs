@@ -184,7 +184,7 @@ mod tests {
         let runs = |jobs| {
             let options = Options {
                 jobs,
-                ..Options::of(0..8, Duration::from_secs(60))
+                ..Options::of(0..4, Duration::from_secs(60))
             };
             let mut runs = SortedSet::new();
             let never = AtomicBool::new(false);
@@ -196,7 +196,7 @@ mod tests {
         };
 
         let alone = runs(1);
-        assert_eq!(alone.len(), 72);
+        assert_eq!(alone.len(), 100);
         assert_eq!(alone, runs(5));
     }
 }

@@ -106,6 +106,7 @@ impl Orchestrated for Simulation {
         for sim_node in &mut self.sim_nodes {
             sim_node.pending_crash = None;
         }
+        self.echoes = None;
         self.queue.switch_to_latency();
         self.clients.healed(self.queue.now_ns());
     }

@@ -4,7 +4,8 @@ use tribunal_histories::{Cause, NodeId};
 use tribunal_protocols::any::{Action, AnyInput};
 use tribunal_protocols::cluster::{Body, Packet};
 
-use super::simulation::{SimEvent, Simulation};
+use super::echoes::Kept;
+use super::simulation::{NodeEvent, SimEvent, Simulation};
 use crate::orchestrator::Orchestrated;
 
 impl Simulation {
@@ -33,11 +34,28 @@ impl Simulation {
         let situation = situations.end_step(node, &self.nodes[node].view());
 
         let now_us = self.now_us();
+        if let Some(echoes) = &mut self.echoes {
+            for packet in echoes.step(node, situation.is_notable, now_us) {
+                self.queue
+                    .push(0, SimEvent::Node(node, NodeEvent::Packet(packet)));
+            }
+        }
         if self.orchestrator.nemesis.is_strike_due(situation, now_us) {
             let context = self.nemesis_context();
             self.orchestrator.nemesis.strike(node, &context);
             self.queue.push(0, SimEvent::NextFault);
         }
+    }
+
+    /// Keeps a message as an echo now and then. Returns whether it arrives only as such.
+    pub(super) fn is_withheld(&mut self, packet: &Packet) -> bool {
+        let now_us = self.now_us();
+        let echoes = self.echoes.as_mut();
+        let kept = echoes.and_then(|echoes| echoes.keep(packet, now_us));
+        if kept == Some(Kept::Copied) {
+            self.duplicate(packet);
+        }
+        kept == Some(Kept::Withheld)
     }
 }
 

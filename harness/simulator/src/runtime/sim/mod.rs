@@ -5,6 +5,7 @@
 //! each node. `scripted` replays the steps of a `Cluster` with nodes under madsim.
 
 mod clients;
+mod echoes;
 mod ending;
 mod event_queue;
 mod faults;
@@ -25,6 +26,7 @@ pub mod plain;
 #[cfg(madsim)]
 pub mod scripted;
 
+pub(crate) use echoes::Echoes;
 pub use ending::{End, RunStats, Unanswered};
 pub use event_queue::Choice;
 pub use pace::Pace;

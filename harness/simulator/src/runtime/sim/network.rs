@@ -13,7 +13,7 @@ use crate::nemesis::PacketRates;
 const HELD_BACK_US: u64 = 60_000;
 
 /// The longest delay of a late copy, in microseconds: ten times the longest default election timeout.
-const LATE_US: u64 = 3_000_000;
+pub(super) const LATE_US: u64 = 3_000_000;
 
 /// When a packet arrives, and how often.
 pub(super) struct PacketArrivals {

@@ -17,6 +17,7 @@ use tribunal_protocols::cluster::{Observer, Packet, Setup, fold_delivery};
 use tribunal_protocols::{Address, CrashLoss, Step};
 
 use super::clients::SimClients;
+use super::echoes::Echoes;
 use super::ending::{End, RunStats, Unanswered};
 use super::event_queue::EventQueue;
 use super::network::SimNetwork;
@@ -142,6 +143,8 @@ pub struct Simulation {
     pub(super) longest_timer_us: u64,
     /// The situations that nodes were in, if the run is guided.
     pub(crate) situations: Option<Situations>,
+    /// The old messages of a guided run, until the faults end.
+    pub(crate) echoes: Option<Echoes>,
     /// After how many operations all faults end, if that is before the final ones.
     pub(crate) calm_after: Option<u64>,
     /// The operations that need not be answered even then.
@@ -194,6 +197,7 @@ impl Simulation {
             turn_ns: 0,
             longest_timer_us: 0,
             situations: None,
+            echoes: None,
             calm_after: None,
             optional: &[],
             next_fault_ns: None,
@@ -359,6 +363,9 @@ impl Simulation {
             return self.loopback.push_back((node, packet));
         }
 
+        if self.is_withheld(&packet) {
+            return;
+        }
         if self.network.is_cut(from, to) {
             self.stats.packets_lost += 1;
             return;
@@ -391,7 +398,7 @@ impl Simulation {
     }
 
     /// Records that a packet arrives a second time.
-    fn duplicate(&mut self, packet: &Packet) {
+    pub(super) fn duplicate(&mut self, packet: &Packet) {
         self.stats.packets_duplicated += 1;
         self.record(Step::Duplicate(packet.clone().into()));
     }
