@@ -32,6 +32,7 @@ step ci/servers.sh
 step ci/hosts.sh
 step ci/libraries.sh
 step ci/packages.sh
+step ci/comparisons.sh
 step env -C harness/examples/library cargo test --quiet -p cached
 step ci/columns.sh
 step cargo bench -p tribunal-histories --bench reading

@@ -44,7 +44,7 @@ pub struct Ready {
 }
 
 /// A node. The first one leads.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Node {
     me: usize,
     nodes: usize,
