@@ -29,6 +29,9 @@ use rows::{ROWS, Row};
 const PATIENCE_S: u64 = 5;
 const MEMORY_BYTES: u64 = 4_000_000_000;
 
+/// The longest time between two ticks of the kernel.
+const TICK_S: f64 = 0.01;
+
 /// Returns the CPU time of this process so far, in seconds.
 fn cpu_s() -> f64 {
     seconds_by(ClockId::ProcessCPUTime)
@@ -41,9 +44,19 @@ fn seconds_by(clock: ClockId) -> f64 {
 }
 
 fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
-    let began = cpu_s();
+    let (began, began_by_clock) = (cpu_s(), seconds_by(ClockId::Monotonic));
     let result = work();
-    (result, cpu_s() - began)
+    let (spent, elapsed) = (
+        cpu_s() - began,
+        seconds_by(ClockId::Monotonic) - began_by_clock,
+    );
+
+    // Linux adds the time of another running thread to its process only at a tick. So a check of a millisecond on a
+    // thread of its own, as porcupine-rs makes it, would seem to take no time.
+    match elapsed < TICK_S {
+        true => (result, spent.max(elapsed)),
+        false => (result, spent),
+    }
 }
 
 /// Runs something five times. Returns its result, and the shortest time.
