@@ -183,6 +183,8 @@ pub enum Write {
         transaction: TransactionId,
         /// The request.
         request: Request,
+        /// How many outcomes the participant had. They have released the locks that this transaction takes.
+        outcomes: usize,
     },
     /// A participant has learned the outcome, or has voted no.
     Finish {
@@ -246,8 +248,15 @@ impl Durable for Ledger {
             Write::Prepare {
                 transaction,
                 request,
+                outcomes,
             } => {
-                if let Err(index) = self.in_doubt.binary_search(transaction) {
+                // After the loss of an earlier outcome, this write is skipped, too. No vote has left the node yet.
+                // 1. n1 commits c3#1, and gives its lock to c1#1.
+                // 2. A crash loses the first write and keeps the second.
+                // 3. Both would hold the lock, and c1#1 would read what c3#1 has overwritten.
+                if *outcomes == self.outcomes.len()
+                    && let Err(index) = self.in_doubt.binary_search(transaction)
+                {
                     self.in_doubt.insert(index, *transaction);
                     self.requests.insert(index, *request);
                 }
@@ -323,6 +332,7 @@ mod tests {
         let prepare = |sequence| Write::Prepare {
             transaction: transaction(sequence),
             request,
+            outcomes: 0,
         };
         ledger.apply(&prepare(1));
         assert_eq!(ledger.balance(Account(0), &config), 100);
@@ -336,6 +346,21 @@ mod tests {
         assert_eq!(ledger.balance(Account(0), &config), 70);
         assert_eq!(ledger.balance(Account(1), &config), 130);
         assert!(!ledger.is_prepared(transaction(1)));
+    }
+
+    #[test]
+    fn a_lock_whose_release_was_lost_is_not_taken() {
+        let prepare = |sequence, outcomes| Write::Prepare {
+            transaction: transaction(sequence),
+            request: Request::Read,
+            outcomes,
+        };
+        let mut ledger = Ledger::default();
+        ledger.apply(&prepare(1, 0));
+        ledger.apply(&prepare(2, 1));
+
+        assert!(ledger.is_prepared(transaction(1)));
+        assert!(!ledger.is_prepared(transaction(2)));
     }
 
     #[test]

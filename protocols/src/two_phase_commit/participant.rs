@@ -57,6 +57,7 @@ impl TwoPhaseCommit {
                 let write = Write::Prepare {
                     transaction,
                     request,
+                    outcomes: cx.durable().outcomes().len(),
                 };
                 cx.write_unless(Bug::PreparedInMemoryOnly, write);
                 cx.set_timer(Timer::Doubt(transaction), cx.config().doubt());
