@@ -39,9 +39,15 @@ look() {
   [ "$reason" = matters ] || seconds=$SHORT
   # A change may make a node loop for ever within one step, and fill the memory. Then there is no answer, which is not green.
   ulimit -v 6000000
-  out=$(timeout -k 1 $((seconds + 8)) "$tribunal" simulate "$protocol" --seeds 0.. --budget "${seconds}s" --jobs 1 \
-    --runtime plain --check-determinism 0 --shrink off --expect invalid --out "$runs" 2>&1) || true
-  answer+=("$(grep -oE 'INVALID|UNKNOWN|VALID|panicked' <<<"$out" | head -1)") || true
+  # A probe that is never hit shows only at the end of a sweep, so the first sweep has a quarter of the time.
+  local first=0 quarter=$((seconds < 20 ? seconds : seconds / 4))
+  for budget in $quarter $((seconds - quarter)); do
+    [ "$budget" -gt 0 ] && [ "${answer[0]-VALID}" = VALID ] || break
+    out=$(timeout -k 1 $((budget + 8)) "$tribunal" simulate "$protocol" --seeds "$first.." --budget "${budget}s" --jobs 1 \
+      --runtime plain --check-determinism 0 --shrink off --expect invalid --out "$runs" 2>&1) || true
+    answer[0]=$(grep -oE 'INVALID|UNKNOWN|VALID|panicked' <<<"$out" | head -1) || true
+    first=1000000
+  done
   [ "${answer[0]}" = VALID ] || seconds=$SHORT
   timeout "$seconds" "$tribunal" explore "$protocol" --threads 1 -o "$runs.jsonl" >/dev/null 2>&1 || exit=$?
   case $exit in 0) answer+=(VALID) ;; 1) answer+=(INVALID) ;; 2) answer+=(UNKNOWN) ;; 124) answer+=(late) ;; *) answer+=("exit $exit") ;; esac
