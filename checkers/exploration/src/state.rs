@@ -39,7 +39,7 @@ pub(super) struct CheckerState {
     pub(super) monitor: Option<Monitor>,
     /// The history that clients saw before the current action.
     pub(super) seen: Arc<Seen>,
-    /// What they have seen of the current action.
+    /// The events that they have seen of the current action.
     pub(super) new_events: Vec<EventRecord>,
     /// The probes that the last action hit.
     pub(super) notes: Vec<&'static str>,

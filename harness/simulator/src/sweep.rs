@@ -147,7 +147,7 @@ const TICK: Duration = Duration::from_millis(50);
 /// The stack of a worker. It is large because checkers may recurse deeply.
 const STACK_BYTES: usize = 16 << 20;
 
-/// How many runs the [guide](crate::guide) chooses for each seed. Together they take twelve times as long as the
+/// The number of runs that the [guide](crate::guide) chooses for each seed. They take twelve times as long as the
 /// seed's own run.
 const GUIDED_RUNS: usize = 24;
 

@@ -183,7 +183,7 @@ pub enum Write {
         transaction: TransactionId,
         /// The request.
         request: Request,
-        /// How many outcomes the participant had. They have released the locks that this transaction takes.
+        /// The number of outcomes that the participant had. They released the locks that this transaction takes.
         outcomes: usize,
     },
     /// A participant has learned the outcome, or has voted no.

@@ -26,7 +26,7 @@ pub(crate) struct Echoes {
     kept: Vec<(u64, Packet)>,
 }
 
-/// What becomes of a message that is kept.
+/// The fate of a message that is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kept {
     /// It also arrives on time.
