@@ -20,7 +20,7 @@ use crate::draw::{Domain, Draw};
 use crate::guide::{Part, Recipe};
 use crate::nemesis::{self, Capability, LeftOut, MissingCapability, Nemesis, Selection, Strikes};
 use crate::runtime::sim::Choice::{self, Latency, Pct, Random};
-use crate::runtime::sim::{Echoes, Pace, Settings};
+use crate::runtime::sim::{Echoes, Pace, SYNC_MAX_US, Settings};
 use crate::workload;
 
 pub use crate::runtime::sim::Driver;
@@ -240,7 +240,10 @@ impl Plan {
         let capabilities = usual.into_iter().chain(wipe).collect();
         let seeds = [Part::Faults, Part::Timing].map(|part| self.seed_of(part, seed));
         let pace = nemesis::Pace::default();
-        let nemesis = self.nemesis.nemesis_of(&capabilities, pace, seeds)?;
+        let mut nemesis = self.nemesis.nemesis_of(&capabilities, pace, seeds)?;
+        if self.is_guided && matches!(self.nemesis, Selection::Swarm) {
+            nemesis = nemesis.thinned(seeds[0]);
+        }
 
         let may_use = |family: &str| self.is_guided && self.nemesis.has(family, &capabilities);
         let nemesis = nemesis.striking(Strikes::of(Recipe(seed), may_use));
@@ -295,12 +298,13 @@ impl Plan {
         };
 
         // The swarm also draws how slow the network and the disks are. If packets take 40 ms instead of 2 ms, it
-        // happens much more often that two candidates run at the same time.
+        // happens much more often that two candidates run at the same time. A slow disk leaves more for a strike to lose.
+        let disks: &[u64] = match self.is_guided {
+            true => &[1_000, SYNC_MAX_US, 3 * SYNC_MAX_US, 3 * SYNC_MAX_US],
+            false => &[100, 2_000, SYNC_MAX_US],
+        };
         let (slowest_us, slowest_sync_us) = match self.nemesis {
-            Selection::Swarm => (
-                *draw.pick(&[2_000, 10_000, 40_000]),
-                *draw.pick(&[100, 2_000, 20_000]),
-            ),
+            Selection::Swarm => (*draw.pick(&[2_000, 10_000, 40_000]), *draw.pick(disks)),
             _ => (10_000, 2_000),
         };
 

@@ -79,6 +79,17 @@ impl Nemesis {
         Self { stay_down, ..self }
     }
 
+    /// Keeps only a few families of a swarm, or none, for a guided run. With many, the cluster is down most of the time,
+    /// and never gets into the situations at which strikes aim.
+    #[must_use]
+    pub(crate) fn thinned(mut self, seed: u64) -> Self {
+        let mut draw = Draw::keyed(seed, Domain::Swarm, 0, 9);
+        draw.shuffle(&mut self.lanes);
+        self.lanes
+            .truncate(*draw.pick(&[0, 0, 1, 1, 2, usize::MAX]));
+        self
+    }
+
     /// Adds the strikes of a guided run.
     #[must_use]
     pub(crate) fn striking(self, strikes: Option<Strikes>) -> Self {

@@ -11,50 +11,64 @@ use super::{DiskLoss, Fault, Grudge, NemesisContext, Plan};
 use crate::draw::{Domain, Draw};
 use crate::guide::{Part, Recipe, Situation};
 
-/// A way to hit a node: the family that it belongs to, and its faults.
-type Strike = (&'static str, fn(&mut Target<'_>) -> Plan);
+/// A way to hit a node: the families that it needs, and its faults.
+type Strike = (&'static [&'static str], fn(&mut Target<'_>) -> Plan);
+
+/// Cuts off the leader. Of all strikes, this and the next one find most bugs, so [`STRIKES`] has each twice.
+const ISOLATE_LEADER: Strike = (&["partition"], |at| {
+    let leader = at.leader();
+    at.cut_off(&[leader])
+});
+
+/// Cuts off the leader, and lets another node replace it at once.
+const DEPOSE_LEADER: Strike = (&["partition", "clock"], |at| {
+    let leader = at.leader();
+    let mut plan = at.cut_off(&[leader]);
+    plan.insert(1, (0, at.election()));
+    plan
+});
 
 const STRIKES: &[Strike] = &[
-    ("kill", |at| at.crash([at.node], DiskLoss::Nothing, 1_000)),
-    ("disk", |at| {
+    (&["kill"], |at| {
+        at.crash([at.node], DiskLoss::Nothing, 1_000)
+    }),
+    (&["disk"], |at| {
         let loss = at.loss();
         at.crash([at.node], loss, 1_000)
     }),
-    ("disk", |at| {
+    (&["disk"], |at| {
         let loss = at.loss();
         at.crash([at.node], loss, at.duration_us)
     }),
-    ("disk", |at| {
+    (&["disk"], |at| {
         let loss = at.loss();
         at.crash(NodeId::all(at.context.nodes), loss, 1_000)
     }),
-    ("wipe", |at| at.crash([at.node], DiskLoss::Disk, 1_000)),
-    ("partition", |at| at.cut_off(&[at.node])),
-    ("partition", |at| {
+    (&["wipe"], |at| at.crash([at.node], DiskLoss::Disk, 1_000)),
+    (&["partition"], |at| at.cut_off(&[at.node])),
+    (&["partition"], |at| {
         let other = at.other();
         at.cut_off(&[at.node, other])
     }),
-    ("partition", |at| {
-        let leader = at.leader();
-        at.cut_off(&[leader])
-    }),
-    ("kill", |at| {
+    // The node hears the others, but they do not hear it.
+    (&["partition"], |at| at.cut(|_, from| from == at.node)),
+    ISOLATE_LEADER,
+    ISOLATE_LEADER,
+    DEPOSE_LEADER,
+    DEPOSE_LEADER,
+    (&["kill"], |at| {
         let leader = at.leader();
         at.crash([leader], DiskLoss::Nothing, at.duration_us)
     }),
-    ("pause", |at| {
+    (&["pause"], |at| {
         let nodes = || BTreeSet::from([at.node]);
         at.lasting(
             Fault::Pause { nodes: nodes() },
             Fault::Resume { nodes: nodes() },
         )
     }),
-    // The timers of another node fire at once, so it begins an election.
-    ("clock", |at| {
-        let (nodes, ahead_us) = (BTreeSet::from([at.other()]), 512_000);
-        vec![(0, Fault::ClockBump { nodes, ahead_us })]
-    }),
-    ("disk", |at| {
+    (&["clock"], |at| vec![(0, at.election())]),
+    (&["disk"], |at| {
         let (nodes, delay_us) = (BTreeSet::from([at.node]), 100_000);
         at.lasting(Fault::DiskSlow { nodes, delay_us }, Fault::DiskFast)
     }),
@@ -78,15 +92,15 @@ impl Strikes {
     /// Returns the strikes of a recipe, as far as their families may be used. Returns `None` if none may.
     pub(crate) fn of(recipe: Recipe, may_use: impl Fn(&str) -> bool) -> Option<Self> {
         let mut kinds: Vec<Strike> = STRIKES.to_vec();
-        kinds.retain(|(family, _)| may_use(family));
+        kinds.retain(|(families, _)| families.iter().all(|family| may_use(family)));
 
         let mut draw = Draw::keyed(recipe.part(Part::Strikes), Domain::Swarm, 0, 6);
         draw.shuffle(&mut kinds);
-        kinds.truncate(*draw.pick(&[1, 2, 4, STRIKES.len()]));
+        kinds.truncate(*draw.pick(&[2, 2, 4, STRIKES.len()]));
         (!kinds.is_empty()).then_some(Self {
             recipe,
             kinds,
-            unaimed_ppm: *draw.pick(&[0, 100_000]),
+            unaimed_ppm: *draw.pick(&[30_000, 100_000, 300_000]),
             count: 0,
             busy_until_us: 0,
         })
@@ -162,6 +176,12 @@ impl Target<'_> {
         }
     }
 
+    /// Fires the timers of another node, so that it begins an election.
+    fn election(&mut self) -> Fault {
+        let (nodes, ahead_us) = (BTreeSet::from([self.other()]), 512_000);
+        Fault::ClockBump { nodes, ahead_us }
+    }
+
     fn loss(&mut self) -> DiskLoss {
         use DiskLoss::{All, Reorder, Suffix, Torn};
         *self.draw.pick(&[All, Suffix, Torn, Reorder])
@@ -182,9 +202,13 @@ impl Target<'_> {
     }
 
     fn cut_off(&self, apart: &[NodeId]) -> Plan {
+        self.cut(|to, from| apart.contains(&to) != apart.contains(&from))
+    }
+
+    /// Cuts the links for which `drops(to, from)` holds.
+    fn cut(&self, drops: impl Fn(NodeId, NodeId) -> bool) -> Plan {
         let nodes: Vec<_> = NodeId::all(self.context.nodes).collect();
-        let is_apart = |index: usize| apart.contains(&nodes[index]);
-        let grudge = Grudge::between(&nodes, |at, from| is_apart(at) != is_apart(from));
+        let grudge = Grudge::between(&nodes, |to, from| drops(nodes[to], nodes[from]));
         self.lasting(Fault::Partition(grudge), Fault::Heal)
     }
 }

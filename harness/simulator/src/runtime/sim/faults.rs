@@ -6,6 +6,7 @@ use std::convert::Infallible;
 use tribunal_histories::{NodeId, Role};
 use tribunal_protocols::{CrashLoss, Step};
 
+use super::settings::SYNC_MAX_US;
 use super::sim_node::SimNode;
 use super::simulation::{SimEvent, Simulation};
 use crate::draw::{Domain, Draw};
@@ -107,6 +108,9 @@ impl Orchestrated for Simulation {
             sim_node.pending_crash = None;
         }
         self.echoes = None;
+        if self.situations.is_some() && self.settings.sync_us.1 > SYNC_MAX_US {
+            self.settings.sync_us = (SYNC_MAX_US / 10, SYNC_MAX_US);
+        }
         self.queue.switch_to_latency();
         self.clients.healed(self.queue.now_ns());
     }

@@ -33,6 +33,7 @@ pub use pace::Pace;
 pub(crate) use pace::USUAL_US;
 pub(crate) use patience::longest_wait_us;
 pub use run_observer::RunObserver;
+pub(crate) use settings::SYNC_MAX_US;
 pub use settings::Settings;
 pub(crate) use simulation::Scheduler;
 pub use simulation::Simulation;

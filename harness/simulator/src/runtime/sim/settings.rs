@@ -2,6 +2,10 @@
 
 use super::event_queue::Choice;
 
+/// The longest sync, unless a fault slows the disk. If it took longer for good, clients would send their requests again
+/// faster than a disk can log them, and a correct cluster would never answer.
+pub(crate) const SYNC_MAX_US: u64 = 20_000;
+
 /// The settings of a run, which follow from its seed and its plan. Times are in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
