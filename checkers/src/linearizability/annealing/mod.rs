@@ -23,7 +23,7 @@ mod tests;
 
 use super::monitor::{OpRecords, RecordKind};
 use super::registers::Accesses;
-use super::sums::{Effect, Sums};
+use super::sums::{Change, Effect, Sums};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};
 use crate::request::Stop;
@@ -32,7 +32,7 @@ use object::{NEVER, Span};
 use registers::Registers;
 use search::{anneal, first_order};
 use stack::{Bracket, EMPTY, Stack};
-use sums::{Accounts, Step};
+use sums::{ACCOUNTS_MAX, Accounts, Step, merge_reads};
 
 /// The name of this method in reports.
 pub(super) const NAME: &str = "annealing";
@@ -58,18 +58,44 @@ pub(super) fn of_registers(
 /// Looks for an order of calls on a counter or a bank.
 pub(super) fn of_sums(model: &AnyModel, calls: &Calls<AnyOp>, stop: Stop<'_>) -> Option<Vec<u32>> {
     let sums = Sums::of(model, calls)?;
-    let spans: Vec<_> = sums.calls.iter().map(|(call, _)| span(call)).collect();
-    let steps = sums.calls.iter().map(|(_, effect)| match effect {
-        Effect::Update(class) => Step::Update(sums.changes[*class as usize].by.clone()),
-        Effect::Read(digest) => Step::Read(sums.found[digest].clone()),
-    });
-    let least = sums.least.iter().map(|least| least.unwrap_or(i64::MIN));
-    let crashed = (0..).zip(&spans).filter(|(_, span)| span.returned == NEVER);
-    let crashed = crashed.map(|(call, _)| call).collect();
-    let mut accounts = Accounts::new(steps.collect(), least.collect(), crashed);
+    // A transfer from an account to itself needs money that its sum does not show.
+    let is_to_itself =
+        |change: &Change| matches!(change.by[..], [(from, _), (to, _)] if from == to);
+    if sums.least.len() > ACCOUNTS_MAX || sums.changes.iter().any(is_to_itself) {
+        return None;
+    }
 
-    let order = anneal(&mut accounts, &spans, first_order(&spans), stop)?;
-    Some(named(&order, &spans))
+    let mut all: Vec<_> = sums.calls.iter().map(|(call, _)| span(call)).collect();
+    let merged = match sums.least.len() {
+        1 => vec![None; all.len()],
+        _ => merge_reads(&sums, &mut all),
+    };
+    let mut is_left = vec![true; all.len()];
+    for read in merged.iter().flatten() {
+        is_left[*read as usize] = false;
+    }
+
+    let (mut left, mut spans, mut steps, mut crashed) = (vec![], vec![], vec![], vec![]);
+    for call in (0..all.len()).filter(|call| is_left[*call]) {
+        if all[call].returned == NEVER {
+            crashed.push(left.len() as u32);
+        }
+        left.push(call as u32);
+        spans.push(all[call]);
+        steps.push(match &sums.calls[call].1 {
+            Effect::Update(class) => Step::Update(sums.changes[*class as usize].by.clone()),
+            Effect::Read(digest) => Step::Read(sums.found[digest].clone()),
+        });
+    }
+    let least = sums.least.iter().map(|least| least.unwrap_or(i64::MIN));
+    let mut accounts = Accounts::new(steps, &least.collect::<Vec<_>>(), crashed);
+
+    let mut order = Vec::new();
+    for call in anneal(&mut accounts, &spans, first_order(&spans), stop)? {
+        let first = Some(left[call as usize]);
+        order.extend(std::iter::successors(first, |read| merged[*read as usize]));
+    }
+    Some(named(&order, &all))
 }
 
 /// Looks for an order of the operations on a stack.

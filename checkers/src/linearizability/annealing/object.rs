@@ -1,6 +1,6 @@
 //! The interface between annealing and a kind of object.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use super::noise::Noise;
 
@@ -48,23 +48,30 @@ pub(super) struct Schedule {
     pub(super) sweeps: usize,
     /// How much more often a wrong call moves than a right one, in tenths of the number of calls in flight.
     pub(super) focus: usize,
-    /// What a crashed call costs that takes effect.
-    pub(super) crashed: i32,
+    /// What a crashed call costs that takes effect: while the order is hot, and once it is frozen.
+    pub(super) crashed: (i32, i32),
+    /// True if cooling a region is mostly undone when it leaves more results wrong.
+    pub(super) undoes: bool,
+}
+
+impl Schedule {
+    pub(super) const USUAL: Self = Self {
+        percents: (78, 72),
+        sweeps: 4,
+        focus: 15,
+        crashed: (10, 10),
+        undoes: false,
+    };
 }
 
 /// The calls on an object, and what their results cost in any order.
 pub(super) trait Object {
     fn schedule(&self) -> Schedule {
-        Schedule {
-            percents: (78, 72),
-            sweeps: 4,
-            focus: 15,
-            crashed: 10,
-        }
+        Schedule::USUAL
     }
 
-    /// Returns the places of the calls whose results are wrong, in order.
-    fn wrong(&mut self, order: &[u32]) -> Vec<usize>;
+    /// Returns the places of the calls whose results are wrong, in order. Only the given places need to be looked at.
+    fn wrong(&mut self, order: &[u32], places: Range<usize>) -> Vec<usize>;
 
     /// Returns whether the call at a place takes part in a wrong result.
     fn is_wrong(&mut self, order: &[u32], place: usize) -> bool;
@@ -81,6 +88,21 @@ pub(super) trait Object {
 
     /// Learns which of these places the call takes.
     fn moves(&mut self, _others: Others<'_>, _call: u32, _to: usize) {}
+
+    /// Learns the first order, and each one that the search [goes back to](Schedule::undoes).
+    fn begins_with(&mut self, _order: &[u32]) {}
+
+    /// Returns the place of a call nearby that may make the result at a place right.
+    fn wanted(
+        &mut self,
+        _order: &[u32],
+        _place: usize,
+        _near: Range<usize>,
+        _may_help: &dyn Fn(u32) -> bool,
+        _noise: &mut Noise,
+    ) -> Option<usize> {
+        None
+    }
 
     /// Returns a crashed call that may make the result at a place right.
     fn helper(

@@ -3,7 +3,7 @@
 //! For example, in `write x 1, write x 2, read x 1` the read is wrong. It costs nothing one place earlier, and so does
 //! the first write one place later.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use rustc_hash::FxHashMap;
 use tribunal_histories::SortByIndex;
@@ -101,7 +101,7 @@ fn cost(found: u32, held: u32) -> i32 {
 }
 
 impl Object for Registers {
-    fn wrong(&mut self, order: &[u32]) -> Vec<usize> {
+    fn wrong(&mut self, order: &[u32], _: Range<usize>) -> Vec<usize> {
         let mut held = vec![0; self.accesses.len()];
         let mut wrong = Vec::new();
         for (place, call) in order.iter().enumerate() {

@@ -8,7 +8,7 @@ use super::noise::{Noise, Temperature};
 use super::object::{NEVER, Object, Others, Schedule, Span, WRONG};
 
 /// How many places are tried at most: this many, plus some for each call.
-const WORK: u64 = 60_000_000;
+const WORK: u64 = 120_000_000;
 const WORK_PER_CALL: u64 = 15_000;
 
 /// The search also ends if it has not got closer for as long as it took to get there, and for so much work for each call
@@ -24,6 +24,12 @@ const MELTS_ONE_IN: usize = 16;
 /// How much more a result costs after each round in which it stays wrong. In the end it is worth making others wrong,
 /// which may be easier to repair.
 const STUBBORN: i32 = 12;
+
+/// Nothing is undone before so much work for each call. Until then, the order has to stay hot everywhere.
+const WARM_UP_PER_CALL: u64 = 2_000;
+
+/// One in so many regions keeps each wrong result that cooling has added.
+const KEEPS_ONE_IN: usize = 4;
 
 /// Returns the calls that return, sorted by the middle of their time.
 pub(super) fn first_order(spans: &[Span]) -> Vec<u32> {
@@ -47,7 +53,7 @@ pub(super) fn anneal(
     let (mut fewest, mut closer_at) = (usize::MAX, 0);
 
     loop {
-        let wrong = search.object.wrong(&search.order);
+        let wrong = search.object.wrong(&search.order, 0..search.order.len());
         if wrong.is_empty() {
             return Some(search.order);
         }
@@ -62,7 +68,10 @@ pub(super) fn anneal(
             }
             let is_stuck = search.work > closer_at + closer_at / 8 + patience / 16;
             let melts = is_stuck && search.noise.below(MELTS_ONE_IN) == 0;
-            search.cool(region, melts);
+            match search.schedule.undoes && search.work > WARM_UP_PER_CALL * spans.len() as u64 {
+                true => search.cool_or_undo(region, melts),
+                false => search.cool(region, melts),
+            }
         }
     }
 }
@@ -78,6 +87,8 @@ struct Search<'a> {
     weights: Vec<i32>,
     /// How many calls are in flight on average.
     width: usize,
+    /// What a crashed call costs at the current temperature.
+    crashed: i32,
     noise: Noise,
     /// How many places were tried.
     work: u64,
@@ -94,6 +105,7 @@ impl<'a> Search<'a> {
         };
         let width = order.iter().map(overlapping).sum::<usize>() / order.len().max(1);
 
+        object.begins_with(&order);
         Self {
             schedule: object.schedule(),
             object,
@@ -102,6 +114,7 @@ impl<'a> Search<'a> {
             is_placed: spans.iter().map(|span| span.returned != NEVER).collect(),
             weights: vec![WRONG; spans.len()],
             width: width.max(2),
+            crashed: 0,
             noise: Noise::default(),
             work: 0,
             costs: Vec::new(),
@@ -124,13 +137,14 @@ impl<'a> Search<'a> {
     /// Returns the places around some wrong results.
     fn regions(&mut self, wrong: &[usize]) -> Vec<Range<usize>> {
         let radius = 4 + self.width;
+        // Regions stay short enough for the search to be stopped between two, or for one to be better as a whole.
+        let length_max = if self.schedule.undoes { 100 } else { 2_000 };
         let mut regions: Vec<Range<usize>> = Vec::new();
         for place in wrong {
             let radius = radius / 2 + self.noise.below(radius);
             let around = place.saturating_sub(radius)..place + radius;
             match regions.last_mut() {
-                // Regions stay short enough for the search to be stopped between two.
-                Some(last) if last.end >= around.start && last.len() < 2_000 => {
+                Some(last) if last.end >= around.start && last.len() < length_max => {
                     last.end = last.end.max(around.end)
                 }
                 _ => regions.push(around),
@@ -139,12 +153,33 @@ impl<'a> Search<'a> {
         regions
     }
 
+    /// Cools a region, but most likely goes back to the old order if more results are wrong afterwards.
+    fn cool_or_undo(&mut self, region: Range<usize>, melts: bool) {
+        let (order, is_placed) = (self.order.clone(), self.is_placed.clone());
+        self.work += order.len() as u64 / 32;
+        // Crashed calls come and go, so the end is counted from behind.
+        let start = region.start.saturating_sub(3 * self.width);
+        let behind = order.len().saturating_sub(region.end + 3 * self.width);
+        let count_wrong = |search: &mut Self| {
+            let end = search.order.len().saturating_sub(behind);
+            search.object.wrong(&search.order, start..end).len()
+        };
+
+        let before = count_wrong(self);
+        self.cool(region, melts);
+        if (before..count_wrong(self)).any(|_| self.noise.below(KEEPS_ONE_IN) != 0) {
+            (self.order, self.is_placed) = (order, is_placed);
+            self.object.begins_with(&self.order);
+        }
+    }
+
     /// Moves calls in a region while the temperature falls. A region that `melts` begins hotter, and cools more slowly.
     fn cool(&mut self, region: Range<usize>, melts: bool) {
         let Schedule {
             percents: (mut hot, cold),
             mut sweeps,
             focus,
+            crashed: (warm, frozen),
             ..
         } = self.schedule;
         if melts {
@@ -153,7 +188,9 @@ impl<'a> Search<'a> {
         let percents = (0..sweeps).map(|sweep| hot - (hot - cold) * sweep / sweeps);
         let one_in = 1 + self.width * focus / 10;
 
-        for temperature in percents.chain([FROZEN]).map(Temperature::of) {
+        for percent in percents.chain([FROZEN]) {
+            let temperature = Temperature::of(percent);
+            self.crashed = if percent == FROZEN { frozen } else { warm };
             self.work += region.len() as u64;
             for _ in region.clone() {
                 let place = region.start + self.noise.below(region.len());
@@ -164,11 +201,34 @@ impl<'a> Search<'a> {
                 let is_wrong = self.object.is_wrong(&self.order, place);
                 if is_wrong {
                     self.try_crashed(place, &temperature);
+                    self.try_neighbour(place, &temperature);
                 }
-                if is_wrong || self.noise.below(one_in) == 0 {
+                // A crashed call may have left the order meanwhile.
+                if place < self.order.len() && (is_wrong || self.noise.below(one_in) == 0) {
                     self.relocate(self.order[place], Some(place), place, &temperature);
                 }
             }
+        }
+    }
+
+    /// Moves a call that may make a wrong result right. Its own result is right, so it would seldom move otherwise.
+    fn try_neighbour(&mut self, place: usize, temperature: &Temperature) {
+        let near = place.saturating_sub(self.width)..self.order.len().min(place + self.width);
+        let span = |place: usize| self.spans[self.order[place] as usize];
+        let limits = std::cell::LazyCell::new(|| {
+            let from = (near.start..place).map(|place| span(place).invoked).max();
+            let until = (place..near.end).map(|place| span(place).returned).min();
+            (from.unwrap_or(0), until.unwrap_or(NEVER))
+        });
+        let may_help = |call: u32| {
+            let (span, (from, until)) = (self.spans[call as usize], *limits);
+            span.returned > from && span.invoked < until
+        };
+
+        let (order, noise) = (&self.order, &mut self.noise);
+        if let Some(from) = (self.object).wanted(order, place, near.clone(), &may_help, noise) {
+            self.work += self.width as u64 / 2;
+            self.relocate(self.order[from], Some(from), from, temperature);
         }
     }
 
@@ -248,8 +308,7 @@ impl<'a> Search<'a> {
         self.work += self.costs.len() as u64 + 8;
         self.object
             .costs(others, call, first..=last, &mut self.costs);
-        self.costs
-            .extend(is_crashed.then_some(-self.schedule.crashed));
+        self.costs.extend(is_crashed.then_some(-self.crashed));
         let to = first + temperature.pick(&self.costs, &mut self.noise);
 
         self.is_placed[call as usize] = to <= last;

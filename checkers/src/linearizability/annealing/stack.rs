@@ -8,11 +8,11 @@
 //! take no part in the search. In the end they make up for pairs that are still wrong, if there are enough of them.
 
 use std::collections::VecDeque;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use rustc_hash::FxHashMap;
 
-use super::object::{NEVER, Object, Others, Span, WRONG};
+use super::object::{NEVER, Object, Others, Schedule, Span, WRONG};
 
 /// The value of a floor, and of a pop that found the stack empty.
 pub(super) const EMPTY: u32 = u32::MAX;
@@ -221,7 +221,15 @@ impl<'a> Stack<'a> {
 }
 
 impl Object for Stack<'_> {
-    fn wrong(&mut self, order: &[u32]) -> Vec<usize> {
+    fn schedule(&self) -> Schedule {
+        Schedule {
+            percents: (73, 67),
+            sweeps: 2,
+            ..Schedule::USUAL
+        }
+    }
+
+    fn wrong(&mut self, order: &[u32], _: Range<usize>) -> Vec<usize> {
         // Any wrong pair before a shortage may have used up what is lacking there.
         match self.completed(order) {
             Ok(_) => Vec::new(),

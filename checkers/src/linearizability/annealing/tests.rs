@@ -85,7 +85,7 @@ fn transfers_find_their_places_between_reads() {
     calls.sort_by_key(|(span, _)| span.invoked);
     let (spans, steps): (Vec<_>, Vec<_>) = calls.into_iter().unzip();
 
-    let mut accounts = Accounts::new(steps, vec![i64::MIN; 4], Vec::new());
+    let mut accounts = Accounts::new(steps, &[i64::MIN; 4], Vec::new());
     let first = first_order(&spans);
     let order = anneal(&mut accounts, &spans, first.clone(), &|| false);
     assert!(order.is_some_and(|order| order != first && order.len() == 400));

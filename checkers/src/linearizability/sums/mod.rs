@@ -31,7 +31,7 @@ use crate::request::Stop;
 use branch::Branch;
 use round::Round;
 
-pub(super) use calls::{Effect, Sums};
+pub(super) use calls::{Change, Effect, Sums};
 
 /// The name of this method in reports.
 pub(super) const NAME: &str = "sums";
