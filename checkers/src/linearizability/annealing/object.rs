@@ -50,7 +50,7 @@ pub(super) struct Schedule {
     pub(super) focus: usize,
     /// What a crashed call costs that takes effect: while the order is hot, and once it is frozen.
     pub(super) crashed: (i32, i32),
-    /// True if cooling a region is mostly undone when it leaves more results wrong.
+    /// True if cooling a region may be undone when it leaves more results wrong.
     pub(super) undoes: bool,
 }
 

@@ -29,7 +29,7 @@ const STUBBORN: i32 = 12;
 const WARM_UP_PER_CALL: u64 = 2_000;
 
 /// One in so many regions keeps each wrong result that cooling has added.
-const KEEPS_ONE_IN: usize = 4;
+const KEEPS_ONE_IN: usize = 2;
 
 /// Returns the calls that return, sorted by the middle of their time.
 pub(super) fn first_order(spans: &[Span]) -> Vec<u32> {
@@ -153,7 +153,7 @@ impl<'a> Search<'a> {
         regions
     }
 
-    /// Cools a region, but most likely goes back to the old order if more results are wrong afterwards.
+    /// Cools a region, but may go back to the old order: the more results have become wrong, the more likely.
     fn cool_or_undo(&mut self, region: Range<usize>, melts: bool) {
         let (order, is_placed) = (self.order.clone(), self.is_placed.clone());
         self.work += order.len() as u64 / 32;

@@ -57,36 +57,56 @@ fn orders_of_many_clients_are_found_where_there_are_some() {
     assert!(!is_found::<CasRegister>(0, Some(Invalid::Late)));
 }
 
-#[test]
-fn transfers_find_their_places_between_reads() {
-    // Each call takes effect at its index, and overlaps about twenty others.
-    let (mut noise, mut balances, mut calls) = (Noise::default(), vec![0; 4], Vec::new());
-    for index in 0..400 {
-        let (from, amount) = (noise.below(4), 1 + noise.below(5) as i64);
-        let to = (from + 1 + noise.below(3)) % 4;
+/// Returns the calls of many clients on some accounts. Each call takes effect at its index, and overlaps about `width`
+/// others. With one account, an update adds to it or takes from it.
+fn updates_and_reads(accounts: usize, count: u32, width: u32) -> (Vec<Span>, Vec<Step>) {
+    let (mut noise, mut balances, mut calls) = (Noise::default(), vec![0; accounts], Vec::new());
+    for index in 0..count {
+        let (from, amount) = (noise.below(accounts), 1 + noise.below(5) as i64);
+        let to = (from + 1 + noise.below(accounts - 1)) % accounts;
+        let mut changes = vec![(from, -amount), (to, amount)];
+        if accounts == 1 {
+            changes.remove(noise.below(2));
+        }
         let step = if noise.below(2) == 0 {
-            (balances[from], balances[to]) = (balances[from] - amount, balances[to] + amount);
-            Step::Update(vec![(from, -amount), (to, amount)])
+            for (account, by) in &changes {
+                balances[*account] += by;
+            }
+            Step::Update(changes)
         } else {
             Step::Read(balances.clone())
         };
-        let (invoked, returned) = (
-            20 + index - noise.below(20) as u32,
-            21 + index + noise.below(20) as u32,
-        );
-        calls.push((
-            Span {
-                invoked: 2 * invoked,
-                returned: 2 * returned + 1,
-            },
-            step,
-        ));
+
+        let mut some = || noise.below(width as usize) as u32;
+        let span = Span {
+            invoked: 2 * (width + index - some()),
+            returned: 2 * (width + index + some()) + 3,
+        };
+        calls.push((span, step));
     }
     calls.sort_by_key(|(span, _)| span.invoked);
-    let (spans, steps): (Vec<_>, Vec<_>) = calls.into_iter().unzip();
+    calls.into_iter().unzip()
+}
 
-    let mut accounts = Accounts::new(steps, &[i64::MIN; 4], Vec::new());
-    let first = first_order(&spans);
-    let order = anneal(&mut accounts, &spans, first.clone(), &|| false);
-    assert!(order.is_some_and(|order| order != first && order.len() == 400));
+#[test]
+fn updates_find_their_places_between_reads() {
+    for (accounts, count, width) in [(4, 400, 20), (1, 2_000, 40)] {
+        let (spans, steps) = updates_and_reads(accounts, count, width);
+        let mut object = Accounts::new(steps, &vec![i64::MIN; accounts], Vec::new());
+        let order = anneal(&mut object, &spans, first_order(&spans), &|| false).unwrap();
+        assert_eq!(order.len(), spans.len());
+
+        let (_, steps) = updates_and_reads(accounts, count, width);
+        let mut balances = vec![0; accounts];
+        for call in order {
+            match &steps[call as usize] {
+                Step::Update(changes) => {
+                    for (account, by) in changes {
+                        balances[*account] += by;
+                    }
+                }
+                Step::Read(found) => assert_eq!(*found, balances),
+            }
+        }
+    }
 }

@@ -157,7 +157,7 @@ impl Object for Accounts {
     fn schedule(&self) -> Schedule {
         Schedule {
             percents: (71, 63),
-            sweeps: 8,
+            sweeps: 5,
             focus: 4,
             crashed: self.prices.crashed,
             undoes: true,

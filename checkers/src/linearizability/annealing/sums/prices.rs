@@ -61,7 +61,7 @@ impl Prices {
                 off: price(6 * UNIT, UNIT),
                 drift: price(0, UNIT / 5),
                 overdrawn,
-                crashed: (14, 8),
+                crashed: (13, 4),
             },
         }
     }
