@@ -14,10 +14,28 @@ use crate::model::ObjectKind;
 impl Judge<'_> {
     /// Returns the position of the return at which a monitor first finds a conflict, with that conflict, and whether it
     /// is known that there is none before.
-    ///
-    /// It first looks only at values that were in use shortly before the conflict, which is faster. To leave out the
-    /// other values can only make more orders legal, so a conflict that is found is real.
     pub(super) fn earliest(
+        &self,
+        partition: &Partition,
+        conflict: Conflict,
+    ) -> ((u32, Conflict), bool) {
+        let (found, is_exact) = self.earliest_quickly(partition, conflict);
+
+        // A queue whose values repeat gets more time if its monitor is asked for the order itself.
+        let is_exact = is_exact || {
+            let before = OpRecords {
+                end: found.0,
+                ..self.split.records(partition)
+            };
+            let ask = || monitor::ask(&ObjectKind::Fifo, before, Question::Order);
+            self.discipline == Some(ObjectKind::Fifo) && matches!(ask(), MonitorAnswer::Order(_))
+        };
+        (found, is_exact)
+    }
+
+    /// Looks first only at values that were in use shortly before the conflict, which is faster. To leave out the other
+    /// values can only make more orders legal, so a conflict that is found is real.
+    fn earliest_quickly(
         &self,
         partition: &Partition,
         conflict: Conflict,

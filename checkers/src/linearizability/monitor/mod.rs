@@ -95,7 +95,7 @@ pub(super) fn ask(
 
     // Values repeat, so the monitor guesses which operations are about the same element.
     let elements = match discipline {
-        ObjectKind::Fifo => repeated::elements(records),
+        ObjectKind::Fifo => repeated::elements(records, question),
         ObjectKind::Lifo => repeated_stack::elements(records, question),
         ObjectKind::Register(_) | ObjectKind::Pool | ObjectKind::Priority => None,
     };

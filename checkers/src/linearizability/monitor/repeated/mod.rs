@@ -20,11 +20,15 @@
 //!   first is used first, because it fits in more places.
 //!
 //! So the only choices are the value of the next pair, and whether a crashed operation is part of it, which is tried
-//! last. The search is depth-first, and visits each set of remaining operations once.
+//! last. The search is depth-first, and visits each set of remaining operations once. If that takes long, a [`beam`]
+//! takes over.
 
-use rustc_hash::FxHashSet;
+mod beam;
+
+use rustc_hash::{FxHashMap, FxHashSet};
 use tribunal_histories::SortByIndex;
 
+use super::answer::Question;
 use super::apart;
 use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
@@ -151,11 +155,68 @@ struct Pairing {
     empty_removals: RecordsOfKind,
     /// The crashed enqueues, sorted by invocation.
     crashed_puts: Vec<OpRecord>,
+    /// The indexes of these for each value that has some, and the number of each such *supply* by its value.
+    supplies: Vec<Vec<u32>>,
+    supply_numbers: FxHashMap<u32, u32>,
     /// The crashed dequeues, sorted by invocation. Their results are unknown.
     crashed_takes: Vec<OpRecord>,
 }
 
 impl Pairing {
+    /// Sorts operations by their kinds. Returns `None` if one is neither an enqueue nor a dequeue.
+    fn of(records: OpRecords<'_>) -> Option<Self> {
+        let kinds = [RecordKind::Put, RecordKind::Take, RecordKind::TakeNone];
+        let is_known = |op_record: OpRecord| {
+            op_record.is(RecordKind::TakeSome) || kinds.iter().any(|kind| op_record.is(*kind))
+        };
+        if !records.iter().all(is_known) {
+            return None;
+        }
+
+        let [puts, takes, empty_removals] = kinds.map(|kind| RecordsOfKind::of(records, kind));
+        let crashed = |kind| {
+            let crashed = records.iter().filter(|one| one.returned == NEVER);
+            crashed.filter(move |one| one.is(kind)).collect()
+        };
+        let crashed_puts: Vec<OpRecord> = crashed(RecordKind::Put);
+        let (mut supplies, mut supply_numbers) = (Vec::new(), FxHashMap::default());
+        for (index, put) in (0..).zip(&crashed_puts) {
+            let supply = supply_numbers.entry(put.value).or_insert_with(|| {
+                supplies.push(Vec::new());
+                supplies.len() as u32 - 1
+            });
+            supplies[*supply as usize].push(index);
+        }
+
+        Some(Self {
+            supplies,
+            supply_numbers,
+            puts,
+            takes,
+            empty_removals,
+            crashed_puts,
+            crashed_takes: crashed(RecordKind::TakeSome),
+        })
+    }
+
+    fn supply_of(&self, value: u32) -> Option<usize> {
+        self.supply_numbers
+            .get(&value)
+            .map(|supply| *supply as usize)
+    }
+
+    /// Returns the supply from which a pair has its enqueue, if that crashed.
+    fn supply_in(&self, pair: Pair) -> Option<usize> {
+        match pair.put {
+            Place::Crashed(index) => self.supply_of(self.crashed_puts[index].value),
+            Place::Returned(_) => None,
+        }
+    }
+
+    fn is_complete(&self, reached: &PairsDone) -> bool {
+        self.takes.is_complete(reached.taken) && self.empty_removals.is_complete(reached.empty)
+    }
+
     /// Places the dequeues that found nothing and are possible here. Returns `None` if one is too far ahead.
     fn settle(&self, reached: &mut PairsDone) -> Option<()> {
         loop {
@@ -170,9 +231,9 @@ impl Pairing {
         }
     }
 
-    /// Finds the pairs that can be next, one for each value, the most likely last. `is_used` marks the crashed enqueues
-    /// that are in pairs already.
-    fn next(&self, reached: &PairsDone, is_used: &[bool]) -> Vec<Pair> {
+    /// Finds the pairs that can be next, one for each value, the most likely last. `used` counts the crashed enqueues of
+    /// each value that are in pairs already.
+    fn next(&self, reached: &PairsDone, used: &[u32]) -> Vec<Pair> {
         let empty = self.empty_removals.first_return(reached.empty);
         let take_by = self.takes.first_return(reached.taken).min(empty);
         let put_by = self.puts.first_return(reached.put).min(take_by);
@@ -197,11 +258,12 @@ impl Pairing {
                 ));
             }
 
-            let mut crashed = self.crashed_puts.iter().zip(is_used).enumerate();
-            let crashed = crashed.find(|(_, (put, is_used))| {
-                put.invoked >= put_by || put.value == take.value && !**is_used
+            let crashed = self.supply_of(take.value).and_then(|supply| {
+                let index = self.supplies[supply].get(used[supply] as usize)?;
+                Some(*index as usize)
             });
-            if let Some((index, _)) = crashed.filter(|(_, (put, _))| put.invoked < put_by) {
+            if let Some(index) = crashed.filter(|index| self.crashed_puts[*index].invoked < put_by)
+            {
                 let put_at = Place::Crashed(index);
                 pairs.push((
                     (1, middle(take)),
@@ -265,21 +327,21 @@ impl Pairing {
     fn pairs(&self) -> Option<Vec<Pair>> {
         let tried_max = TRIED + TRIED_PER_OPERATION * self.takes.op_records.len();
         let mut tried: FxHashSet<PairsDone> = FxHashSet::default();
-        let mut is_used = vec![false; self.crashed_puts.len()];
+        let mut used = vec![0; self.supplies.len()];
         let mut reached = PairsDone::default();
         self.settle(&mut reached)?;
-        let mut steps = vec![(reached, self.next(&reached, &is_used))];
+        let mut steps = vec![(reached, self.next(&reached, &used))];
         let mut pairs: Vec<Pair> = Vec::new();
         while let Some((from, choices)) = steps.last_mut() {
-            if self.takes.is_complete(from.taken) && self.empty_removals.is_complete(from.empty) {
+            if self.is_complete(from) {
                 return Some(pairs);
             }
 
             let Some(pair) = choices.pop() else {
                 steps.pop();
                 // Backtracks: the crashed enqueue of that step is free again.
-                if let Some(Place::Crashed(index)) = pairs.pop().map(|pair| pair.put) {
-                    is_used[index] = false;
+                if let Some(supply) = pairs.pop().and_then(|pair| self.supply_in(pair)) {
+                    used[supply] -= 1;
                 }
                 continue;
             };
@@ -289,11 +351,11 @@ impl Pairing {
                 if tried.len() > tried_max {
                     return None;
                 }
-                if let Place::Crashed(index) = pair.put {
-                    is_used[index] = true;
+                if let Some(supply) = self.supply_in(pair) {
+                    used[supply] += 1;
                 }
                 pairs.push(pair);
-                steps.push((after, self.next(&after, &is_used)));
+                steps.push((after, self.next(&after, &used)));
             }
         }
         None
@@ -328,27 +390,13 @@ fn first_of_each<'a>(
 
 /// Finds out which enqueue belongs to which dequeue, and returns both invocations for each element that was removed.
 /// Returns `None` if the search reaches its limit.
-pub(super) fn elements(records: OpRecords<'_>) -> Option<Vec<apart::Element>> {
-    let kinds = [RecordKind::Put, RecordKind::Take, RecordKind::TakeNone];
-    let is_known = |op_record: OpRecord| {
-        op_record.is(RecordKind::TakeSome) || kinds.iter().any(|kind| op_record.is(*kind))
-    };
-    if !records.iter().all(is_known) {
-        return None;
-    }
-
-    let [puts, takes, empty_removals] = kinds.map(|kind| RecordsOfKind::of(records, kind));
-    let crashed = |kind| {
-        let crashed = records.iter().filter(|one| one.returned == NEVER);
-        crashed.filter(move |one| one.is(kind)).collect()
-    };
-    let pairing = Pairing {
-        puts,
-        takes,
-        empty_removals,
-        crashed_puts: crashed(RecordKind::Put),
-        crashed_takes: crashed(RecordKind::TakeSome),
-    };
-    let pairs = pairing.pairs()?.into_iter();
+pub(super) fn elements(records: OpRecords<'_>, question: Question) -> Option<Vec<apart::Element>> {
+    let pairing = Pairing::of(records)?;
+    let pairs = pairing.pairs().or_else(|| match question {
+        Question::Order => beam::pairs(&pairing),
+        // Many prefixes are asked about, so each has little time.
+        Question::Existence => None,
+    });
+    let pairs = pairs?.into_iter();
     Some(pairs.map(|pair| pairing.invocations(pair)).collect())
 }
