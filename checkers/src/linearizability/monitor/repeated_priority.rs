@@ -187,6 +187,8 @@ impl Round {
         // Two removals may have to happen before the same moment.
         events.order_fast();
 
+        let crashed = &removals[of_value.removals.len()..];
+        let is_crashed = |removal| crashed.iter().any(|(_, _, other)| *other == removal);
         let mut line = Line {
             crashed: of_value.crashed_insertions.iter().copied().collect(),
             ..Line::default()
@@ -211,6 +213,8 @@ impl Round {
                     .partner(&mut line.flying, own)
                 {
                     Some((at, insertion)) => self.placed.extend([(at, insertion), (at, operation)]),
+                    // Since this crashed removal was found to be needed, others have taken the element.
+                    None if line.count == 0 && is_crashed(operation) => {}
                     None => self.rescue(&mut line, (other, moment, operation))?,
                 },
                 (false, _) => {}
@@ -309,5 +313,39 @@ impl Line {
         if self.count == 0 {
             self.there.push((self.since, moment));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crashed_removal_need_not_take_what_it_was_meant_to() {
+        use RecordKind::{Put, Take, TakeSome};
+        // At first, the second 1 seems to be in the way of the 2. But the first 1 has to leave before the 3 does, and
+        // then the removal of 1 takes the second.
+        let operations = [
+            (TakeSome, NEVER, 0, NEVER),
+            (TakeSome, NEVER, 1, NEVER),
+            (Put, 1, 2, 3),
+            (Put, 3, 4, 5),
+            (Take, 3, 6, 7),
+            (Take, 1, 8, 10),
+            (Put, 1, 9, 11),
+            (Put, 2, 12, 13),
+            (Take, 2, 14, 15),
+        ];
+        let op_records = operations.map(|(kind, value, invoked, returned)| {
+            OpRecord::new(kind, value).between(invoked, returned)
+        });
+        let records = OpRecords {
+            op_records: &op_records,
+            values: 4,
+            end: NEVER,
+        };
+
+        let found = order(records, Question::Order);
+        assert_eq!(found, Some(vec![2, 0, 4, 6, 9, 8, 12, 14]));
     }
 }
