@@ -70,6 +70,13 @@ impl Accesses {
             }
         }
 
+        // A set began as `[1]`, and a read found `[]`. That contradicts the register 1, although no call names it.
+        if effects.iter().any(|(_, elsewhere)| elsewhere.is_some()) {
+            for element in model.growing_set().iter().flatten() {
+                numbers.register(element)?;
+            }
+        }
+
         // Which registers there are is known only now.
         let registers = numbers.names.len();
         let mut complete = Vec::with_capacity(effects.len());
