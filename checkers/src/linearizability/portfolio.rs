@@ -9,11 +9,17 @@
 //! Unknown only if neither decides within its own limit.
 
 use std::cell::RefCell;
+use std::ops::RangeInclusive;
 use std::thread;
 
-use super::prepared::{Found, PreparedCalls, Search, is_final};
+use super::prepared::{Found, Outcome, PreparedCalls, Search, is_final};
 use super::race::{PortfolioMember, Race};
 use super::wing_gong_lowe::{self, WingGongLowe};
+
+/// For how many calls the competitor has a short first try, and with how many states for each. For fewer calls, both
+/// searches take no time. For more, it would need much memory.
+const FIRST_CALLS: RangeInclusive<usize> = 300..=20_000;
+const FIRST_STATES_PER_CALL: u64 = 3;
 
 /// When the competitor begins: after this many states, plus some for each call. Before that, a second thread is not
 /// worth it.
@@ -30,9 +36,29 @@ fn head_start(calls: usize) -> u64 {
 }
 
 /// Decides, with a competitor if it takes long.
-pub(super) fn decide(search: Search<'_>) -> Found {
+pub(super) fn decide(mut search: Search<'_>) -> Found {
+    if let Some(found) = first_try(&mut search) {
+        return found;
+    }
+
     let starts_at = head_start(search.calls.len());
     decide_from(search, starts_at)
+}
+
+/// Looks for an order depth first, with hardly any backtracking. Most valid histories of a few clients need no more.
+fn first_try(search: &mut Search<'_>) -> Option<Found> {
+    let states_max = FIRST_STATES_PER_CALL * search.calls.len() as u64;
+    if !FIRST_CALLS.contains(&search.calls.len()) || states_max > search.limits.states_max {
+        return None;
+    }
+
+    let mut depth_first = WingGongLowe::new(search)?;
+    let outcome = depth_first.run(&PortfolioMember::ALONE, states_max);
+    matches!(outcome, Outcome::Order(_)).then(|| Found {
+        outcome,
+        states: depth_first.states(),
+        method: wing_gong_lowe::NAME,
+    })
 }
 
 /// Decides with a competitor that begins after `starts_at` states.
@@ -102,7 +128,7 @@ mod tests {
     use super::*;
     use crate::linearizability::model_of;
     use crate::linearizability::partition::calls;
-    use crate::linearizability::search::{self, Outcome};
+    use crate::linearizability::search;
     use crate::model::CasRegister;
     use crate::request::{CheckRequest, Limits};
 
