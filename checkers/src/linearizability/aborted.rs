@@ -4,6 +4,7 @@
 //! itself: had the write ended in `info`, there would be an order. So every failed operation is allowed to have taken
 //! effect. Those without which there would still be no order are to blame.
 
+use rustc_hash::FxHashSet;
 use tribunal_histories::{History, Operation, Outcome};
 
 use super::partition::{calls, in_doubt, known_at};
@@ -147,6 +148,10 @@ impl Trial<'_> {
             calls.any(|call| call.invoked() == self.last)
         };
         let part = parts::split(self.model, all).into_iter().find(has_last)?;
+        if self.finds_unwritten(&part) {
+            return None;
+        }
+
         let found = search(self.model, part, self.limits, self.stop);
         let search::Outcome::Order(order) = found.outcome else {
             return None;
@@ -156,6 +161,30 @@ impl Trial<'_> {
             order.iter().any(is_it)
         });
         Some(took_effect.copied().collect())
+    }
+
+    /// Returns whether the last operation found something in a register that none of these calls stores. With hundreds of
+    /// failed compare-and-sets, a search takes thirty times as long as the verdict to show that.
+    fn finds_unwritten(&self, calls: &Calls<AnyOp>) -> bool {
+        let last = calls.iter().find(|(_, call)| call.invoked() == self.last);
+        let last = last.filter(|(_, call)| call.required);
+        let Some(last) = last.and_then(|(op, _)| self.model.registers_op(op)) else {
+            return false;
+        };
+
+        let mut unwritten = last.found;
+        unwritten.retain(|(register, value)| {
+            let first = self.model.first_held(register);
+            first.is_some_and(|first| first != *value)
+        });
+        let mut is_seen = FxHashSet::default();
+        for (op, _) in calls.iter().filter(|(_, call)| is_seen.insert(call.op)) {
+            let Some(effect) = self.model.registers_op(op) else {
+                return false;
+            };
+            unwritten.retain(|found| !effect.stored.contains(found));
+        }
+        !unwritten.is_empty()
     }
 }
 
