@@ -4,8 +4,8 @@
 //! excerpt has the hundred transactions around that one, and those whose writes they have read.
 //!
 //! An order that explains all transactions also explains some of them. So a level that is broken in the excerpt is
-//! broken in the history. A level that holds in the excerpt still has to be judged on the whole, but the
-//! order that was found there is a better first guess.
+//! broken in the history. A level that holds in the excerpt still has to be judged on the whole. But the order
+//! that was found there mostly fits between the others, and otherwise it is a better first guess.
 
 use tribunal_histories::SortByIndex;
 
@@ -14,6 +14,7 @@ use super::level::Level;
 use super::precedence::Point;
 use super::serial::SerialOrder;
 use super::store::CommittedStore;
+use super::verification::respects_real_time;
 
 /// The number of transactions that are kept before and after one that did not find what it read.
 const AROUND: usize = 64;
@@ -49,6 +50,38 @@ impl Excerpt {
             ranks,
             numbers: numbers.into_iter().map(near).collect(),
         })
+    }
+
+    /// Puts an order of starts and commits of the excerpt in place of its transactions. All others start and commit one
+    /// after another, by their ranks. Returns `None` if the result contradicts real time.
+    pub(super) fn splice(
+        &self,
+        whole: &CommittedStore,
+        ranks: &[u64],
+        order: &[Point],
+    ) -> Option<Vec<Point>> {
+        // Ranks are the places in the serial order.
+        let mut serial = vec![None; ranks.len()];
+        for (txn, rank) in (0..).zip(ranks) {
+            serial[*rank as usize] = Some(txn);
+        }
+        for txn in self.numbers.iter().flatten() {
+            serial[ranks[*txn as usize] as usize] = None;
+        }
+
+        let mut own = order.iter().filter_map(|point| match *point {
+            Point::Start(txn) => self.numbers[txn as usize].map(Point::Start),
+            Point::Commit(txn) => self.numbers[txn as usize].map(Point::Commit),
+            Point::Moment(_) => None,
+        });
+        let mut all = Vec::with_capacity(2 * serial.len());
+        for txn in serial {
+            all.extend(match txn {
+                Some(txn) => [Point::Start(txn), Point::Commit(txn)],
+                None => [own.next()?, own.next()?],
+            });
+        }
+        respects_real_time(whole, &all).then_some(all)
     }
 
     /// Exchanges the ranks of its transactions among all, so that they commit as in an order of the excerpt.

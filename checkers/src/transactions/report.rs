@@ -193,7 +193,7 @@ impl<'a> Levels<'a> {
     fn judge(&mut self, index: usize, level: Level) {
         let precedence = self.orders[index].0;
         let isolation = Isolation { level, precedence };
-        let mut ranks = Cow::Borrowed(&self.judged_ranks[..]);
+        let mut reordered = None;
         if let Some(excerpt) = &self.excerpt {
             match self.judge_excerpt(excerpt, isolation) {
                 LevelOutcome::Broken(cases) => {
@@ -203,7 +203,13 @@ impl<'a> Levels<'a> {
                 }
                 // Without real time, the order may move a transaction far from where it belongs.
                 LevelOutcome::Holds(order) if precedence == Precedence::RealTime => {
-                    excerpt.reorder(ranks.to_mut(), &order, level);
+                    excerpt.reorder(reordered.insert(self.judged_ranks.clone()), &order, level);
+                    if matches!(level, Level::Prefix | Level::SnapshotIsolation)
+                        && let Some(all) = excerpt.splice(self.whole, &self.ranks, &order)
+                        && self.certify(isolation, all).is_ok()
+                    {
+                        return self.settle(index, level, &LevelState::Holds);
+                    }
                 }
                 LevelOutcome::Holds(_) | LevelOutcome::Undecided(_) => {}
             }
@@ -213,7 +219,8 @@ impl<'a> Levels<'a> {
         let found = match self.serial_order(precedence, level) {
             Some(serial) => LevelOutcome::Holds(serial.into_iter().map(Point::Commit).collect()),
             None if level >= Level::Prefix => {
-                strong::judge(&self.store, level, self.order(index), &ranks, self.stop)
+                let ranks = reordered.as_ref().unwrap_or(&self.judged_ranks);
+                strong::judge(&self.store, level, self.order(index), ranks, self.stop)
             }
             None => self.weak(index).judge(level),
         };
