@@ -17,7 +17,9 @@ use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 use tribunal_histories::format::{edn, jsonl, read_history};
-use tribunal_histories::{BuildOptions, History, HistoryBuilder, Synthesis, SyntheticModel};
+use tribunal_histories::{
+    BuildOptions, History, HistoryBuilder, SortedMap, Synthesis, SyntheticModel,
+};
 
 const OPERATIONS: u64 = 1_000_000;
 
@@ -127,6 +129,44 @@ fn edn_maps(history: &History) -> Vec<u8> {
     writer.finish().expect("memory can be written")
 }
 
+/// Spells a history of a register in the forms that have no writer: each with its name.
+fn other_forms(history: &History, json_lines: &[u8]) -> [(&'static str, String); 4] {
+    let lines = str::from_utf8(json_lines).expect("JSON is text").lines();
+    let array = format!("[{}]", lines.skip(1).collect::<Vec<_>>().join(",\n"));
+
+    let (mut log, mut objects) = (String::new(), String::new());
+    let mut table = "process,f,value,start,end\n".to_owned();
+    let mut began = SortedMap::new();
+    for record in history.records() {
+        let (process, f, value) = (record.process, &record.function, &record.value);
+        log += &format!(
+            "INFO  jepsen.util - {process}\t:{}\t:{f}\t{value}\n",
+            record.kind.name()
+        );
+
+        let end = record.time_ns.expect("a synthetic event has a time");
+        let Some(start) = began.remove(&process) else {
+            began.insert(process, end);
+            continue;
+        };
+        let value = value.as_int().map(|value| value.to_string());
+        let (cell, value) = (
+            value.as_deref().unwrap_or(""),
+            value.as_deref().unwrap_or("null"),
+        );
+        table += &format!("{process},{f},{cell},{start},{end}\n");
+        objects += &format!(
+            "{{\"process\":{process},\"f\":\"{f}\",\"value\":{value},\"start\":{start},\"end\":{end}}}\n"
+        );
+    }
+    [
+        ("a JSON array", array),
+        ("Jepsen's log", log),
+        ("an object for each operation", objects),
+        ("CSV", table),
+    ]
+}
+
 fn json_rows(text: &[u8]) -> Vec<Row> {
     let lines = || {
         text.split(|byte| *byte == b'\n')
@@ -174,6 +214,13 @@ fn main() {
             text.len(),
             &json_rows(&text),
         );
+        if synthesis.unique {
+            for (form, text) in other_forms(&history, &text) {
+                let row = measure("a history", || read_all(text.as_bytes()));
+                show(&format!("{name}, {form}"), text.len(), &[row]);
+            }
+        }
+
         let text = edn_maps(&history);
         let rows = [
             measure("our reader, event by event, dropped", || {

@@ -13,6 +13,9 @@ impl Value {
     /// Reads a number in decimal notation, such as `-12`, `0.50` or `6.02e23`. Returns `None` if the text is not a
     /// number.
     pub fn number(text: &str) -> Option<Self> {
+        if !text.bytes().any(|byte| byte.is_ascii_digit()) {
+            return None;
+        }
         if let Ok(number) = text.parse() {
             return Some(Self::Int(number));
         }

@@ -327,6 +327,10 @@ pub(crate) fn closed(events: &[Event], overlap: impl Fn(&[Event]) -> bool) -> Ve
 
 /// Puts the events, and their lines, in another order.
 fn permuted(history: History, lines: &[u32], order: &[u32]) -> (History, Vec<u32>) {
+    if order.is_sorted() {
+        return (history, lines.to_vec());
+    }
+
     let lines = order.iter().map(|index| lines[*index as usize]).collect();
     (history.permuted(order), lines)
 }

@@ -18,6 +18,9 @@
 //! last line may lack its line break, as copied text often does.
 
 use std::io::BufRead;
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
 
 use super::edn::Parser;
 use super::error::ReadError;
@@ -26,7 +29,8 @@ use crate::event::{EventRecord, Kind, Process};
 use crate::value::Value;
 
 /// The loggers that print operations: before Jepsen 0.3.12, and since.
-const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
+static LOGGERS: LazyLock<[Finder<'_>; 2]> =
+    LazyLock::new(|| ["jepsen.util", "jepsen.print"].map(Finder::new));
 
 /// Reads the events in a log.
 ///
@@ -86,9 +90,11 @@ fn is_of_name(character: char) -> bool {
 
 /// Splits a line into the columns of an operation. Returns `None` for any other message.
 fn columns(line: &str) -> Option<LogColumns<'_>> {
-    let mut logged = LOGGERS.iter().filter_map(|logger| line.split_once(logger));
-    let logged = logged.next();
-    let message = logged.map_or(line, |(_, message)| message);
+    let logged = LOGGERS.iter().find_map(|logger| {
+        let start = logger.find(line.as_bytes())?;
+        Some(&line[start + logger.needle().len()..])
+    });
+    let message = logged.unwrap_or(line);
     // The logger's name may end in a colon or a dash. The colon of `:nemesis` is removed with it. Text from a web page
     // may contain no-break spaces.
     let columns = message.trim_start_matches(|of_logger: char| {
@@ -124,6 +130,11 @@ fn event(line: u64, columns: &LogColumns<'_>) -> Result<EventRecord, ReadError> 
         malformed(line, problem)
     })?;
 
+    if let Some((function, value)) = usual(columns.rest) {
+        let event = EventRecord::new(columns.process, kind, function, Value::Nil, value);
+        return Ok(EventRecord { line, ..event });
+    }
+
     let mut parser = Parser::new(columns.rest.as_bytes(), line);
     let function = parser.value()?;
     let Some(function) = function.as_name() else {
@@ -153,6 +164,20 @@ fn event(line: u64, columns: &LogColumns<'_>) -> Result<EventRecord, ReadError> 
         error,
         ..EventRecord::new(columns.process, kind, function, Value::Nil, value)
     })
+}
+
+/// Reads a function and a value without the parser of EDN, if they are as simple as in `:read\tnil` or `:write\t3`.
+fn usual(columns: &str) -> Option<(&str, Value)> {
+    let columns = columns.strip_prefix(':')?;
+    let length = columns.bytes().position(|byte| !byte.is_ascii_lowercase());
+    let (function, rest) = columns.split_at(length.filter(|length| *length > 0)?);
+
+    let value = rest.strip_prefix(['\t', ' '])?.trim_ascii_end();
+    match value.as_bytes() {
+        b"nil" => Some((function, Value::Nil)),
+        b"0" | [b'1'..=b'9', ..] => Some((function, Value::Int(value.parse().ok()?))),
+        _ => None,
+    }
 }
 
 /// Reads a column that Jepsen prints without quotes: as EDN if it is one form, as nil if it is empty, else as text.
@@ -239,6 +264,25 @@ mod tests {
         assert_eq!(event.value, Value::keyword("network-healed"));
         let event = one(":nemesis\t:info\t:stop\t#<Partition halves>");
         assert_eq!(event.value, "#<Partition halves>".into());
+    }
+
+    #[test]
+    fn simple_values_are_read_as_edn_reads_them() {
+        for value in [
+            "nil",
+            "0",
+            "12",
+            "-3",
+            "1.5",
+            "12N",
+            "7\t:late",
+            "99999999999999999999",
+        ] {
+            // A second tab leads to the parser.
+            let [usual, parsed] =
+                ["\t", "\t\t"].map(|gap| read_all(&format!("3\t:ok\t:read{gap}{value}\n")));
+            assert_eq!(usual, parsed, "{value}");
+        }
     }
 
     #[test]
