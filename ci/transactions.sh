@@ -23,7 +23,7 @@ row() {
     read -r code seconds memory < <(measured "$tribunal" check "$files/ours.jsonl" --model "txn-$model" --level "$level")
     read -r other more room < <(measured "$adya" check -m "${model/txn-/}" -c "$level" "$files/theirs.jsonl")
     awk -v n="$name" -v c="$code" -v s="$seconds" -v m="$memory" -v d="$other" -v t="$more" -v r="$room" \
-        'BEGIN { printf "%-44s %4s %7.2f %6d   %4s %7.2f %6d   %5.1fx %5.1fx\n", n, c, s, m, d, t, r, t / s, r / m }'
+        'BEGIN { printf "%-44s %4s %7.3f %6d   %4s %7.3f %6d   %5.1fx %5.1fx\n", n, c, s, m, d, t, r, t / s, m ? r / m : 0 }'
 }
 
 only=("$@")

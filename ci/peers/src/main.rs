@@ -69,6 +69,14 @@ fn least<T>(mut work: impl FnMut() -> T) -> (T, f64) {
     (result, seconds)
 }
 
+/// Times a check. One of a few milliseconds is repeated, because a single one mostly measures fresh memory.
+fn timed_well<T>(mut work: impl FnMut() -> T) -> (T, f64) {
+    match timed(&mut work) {
+        (_, seconds) if seconds < TICK_S => least(work),
+        once => once,
+    }
+}
+
 /// The result of a checker for a history.
 #[derive(Clone, Debug)]
 struct CheckerResult {
@@ -139,9 +147,11 @@ fn peak_mb() -> u64 {
 /// Returns the result of our checker for a row.
 fn ours(row: &Row) -> CheckerResult {
     let history = row.history();
-    let began = seconds_by(ClockId::Monotonic);
-    let (verdict, seconds) = timed(|| judge(&history, row.model));
-    let clock_s = seconds_by(ClockId::Monotonic) - began;
+    let ((verdict, clock_s), seconds) = timed_well(|| {
+        let began = seconds_by(ClockId::Monotonic);
+        let verdict = judge(&history, row.model);
+        (verdict, seconds_by(ClockId::Monotonic) - began)
+    });
     CheckerResult {
         answer: verdict.answer().name().to_owned(),
         seconds: Some(seconds),
@@ -168,7 +178,7 @@ fn peer(row: &Row, peer: Peer) -> CheckerResult {
     };
     limit(Resource::Cpu, cpu_s().ceil() as u64 + PATIENCE_S);
     limit(Resource::As, MEMORY_BYTES);
-    let (answer, seconds) = timed(|| peer.ask_all(&keys));
+    let (answer, seconds) = timed_well(|| peer.ask_all(&keys));
     CheckerResult {
         answer: answer.to_owned(),
         seconds: Some(seconds),
