@@ -3,8 +3,8 @@
 # usage: ci/lengths.sh [part of a row's name ...]      (needs python3, and 4 GB for files)
 set -euo pipefail
 cd "$(dirname "$0")/.."
-cargo build --release --quiet --package tribunal
-tribunal=$PWD/target/release/tribunal
+[ -n "${TRIBUNAL:-}" ] || cargo build --release --quiet --package tribunal
+tribunal=${TRIBUNAL:-$PWD/target/release/tribunal}
 files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
 only=("$@")

@@ -3,10 +3,10 @@
 # usage: ci/transactions.sh [part of a row's name ...]
 set -euo pipefail
 cd "$(dirname "$0")/.."
-cargo build --release --quiet --package tribunal
+[ -n "${TRIBUNAL:-}" ] || cargo build --release --quiet --package tribunal
 tools=target/peers
 cargo install --quiet --root "$tools" --version 0.1.0 --no-default-features --locked adya
-tribunal=$PWD/target/release/tribunal
+tribunal=${TRIBUNAL:-$PWD/target/release/tribunal}
 adya=$PWD/$tools/bin/adya
 files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
