@@ -28,7 +28,10 @@ impl Judge<'_> {
                 ..self.split.records(partition)
             };
             let ask = || monitor::ask(&ObjectKind::Fifo, before, Question::Order);
-            self.discipline == Some(ObjectKind::Fifo) && matches!(ask(), MonitorAnswer::Order(_))
+            let is_short = before.op_records.len() <= monitor::LONG;
+            is_short
+                && self.discipline == Some(ObjectKind::Fifo)
+                && matches!(ask(), MonitorAnswer::Order(_))
         };
         (found, is_exact)
     }

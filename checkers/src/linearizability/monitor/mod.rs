@@ -35,6 +35,9 @@ pub(super) use record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 use crate::model::ObjectKind;
 
+/// A history is long if it has more operations than this.
+pub(super) const LONG: usize = 20_000;
+
 /// Returns the name of the method by which a monitor decides.
 pub(super) fn method(discipline: &ObjectKind) -> &'static str {
     match discipline {
@@ -73,15 +76,21 @@ pub(super) fn ask(
     }
 
     // A conflict among values that occur once holds whatever happens to the others.
-    if let Some(op_records) = apart::of_single_values(records) {
+    let single = apart::of_single_values(records);
+    if let Some(op_records) = &single {
         let unique = judge(OpRecords {
-            op_records: &op_records,
+            op_records,
             end: NEVER,
             ..records
         });
         if matches!(unique, MonitorAnswer::Conflict(_)) {
             return unique;
         }
+    }
+
+    // If no value repeats, only crashed removals are left to guess. That is not worth it for each prefix of a long history.
+    if single.is_none() && question == Question::Existence && records.op_records.len() > LONG {
+        return answer;
     }
 
     if *discipline == ObjectKind::Priority
