@@ -114,6 +114,10 @@ impl Free {
     }
 }
 
+/// How many elements are looked at to name those of all conflicts. Each conflict looks at all of them, and one element
+/// that is never removed may block ten thousand removals.
+const LOOKED_MAX: usize = 4_000_000;
+
 /// Which element can be removed next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NextElement {
@@ -153,6 +157,7 @@ pub(super) fn place(
         Vec::with_capacity(2 * elements.len() + contents.empty_removals.len());
     let mut puts = Vec::with_capacity(elements.len());
     let mut conflicts = Vec::new();
+    let conflicts_max = (LOOKED_MAX / elements.len().max(1)).max(2);
     for (rank, (_, at)) in ascending.iter().enumerate() {
         let element = &elements[*at as usize];
         let put_by = free.moment(element.put_returned);
@@ -178,6 +183,9 @@ pub(super) fn place(
                 elements: clash,
                 empty_removals: Vec::new(),
             });
+            if conflicts.len() >= conflicts_max {
+                return Err(Conflicts(conflicts));
+            }
             continue;
         }
         if put_by <= moment {
@@ -197,6 +205,9 @@ pub(super) fn place(
         let moment = free.find(invoked);
         if moment >= free.moment(nothing.returned) {
             conflicts.push(contents.never_empty(at));
+            if conflicts.len() >= conflicts_max {
+                break;
+            }
             continue;
         }
         placed.push((moment, nothing.invoked));
