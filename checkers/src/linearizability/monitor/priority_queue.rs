@@ -200,19 +200,9 @@ pub(super) fn place(
         }
     }
 
-    for (at, nothing) in contents.empty_removals.iter().enumerate() {
-        let invoked = free.moment(nothing.invoked);
-        let moment = free.find(invoked);
-        if moment >= free.moment(nothing.returned) {
-            conflicts.push(contents.never_empty(at));
-            if conflicts.len() >= conflicts_max {
-                break;
-            }
-            continue;
-        }
-        placed.push((moment, nothing.invoked));
-    }
-
+    let blocked = place_empty_removals(contents, &mut free, &mut placed);
+    let blocked = blocked.into_iter().take(conflicts_max);
+    conflicts.extend(blocked.map(|nothing| contents.never_empty(nothing)));
     if !conflicts.is_empty() {
         return Err(Conflicts(conflicts));
     }
@@ -221,6 +211,23 @@ pub(super) fn place(
     }
     placed.append(&mut puts);
     Ok(by_moment(&placed, free.len()))
+}
+
+/// Places the operations that found nothing, and returns the indexes of those for which no moment is free.
+fn place_empty_removals(
+    contents: &Contents,
+    free: &mut Free,
+    placed: &mut Vec<(u32, u32)>,
+) -> Vec<usize> {
+    let mut blocked = Vec::new();
+    for (at, nothing) in contents.empty_removals.iter().enumerate() {
+        let moment = free.find(free.moment(nothing.invoked));
+        match moment < free.moment(nothing.returned) {
+            true => placed.push((moment, nothing.invoked)),
+            false => blocked.push(at),
+        }
+    }
+    blocked
 }
 
 /// Sorts operations by their moments. Those at the same moment keep their order.
