@@ -65,6 +65,7 @@ fn first_try(search: &mut Search<'_>) -> Option<Found> {
 pub(super) fn decide_from(search: Search<'_>, starts_at: u64) -> Found {
     let race = Race::new();
     let first = race.member(0);
+
     thread::scope(|scope| {
         let running = RefCell::new(None);
         let start = |copy: PreparedCalls, began: u64| {
@@ -80,6 +81,7 @@ pub(super) fn decide_from(search: Search<'_>, starts_at: u64) -> Found {
             // From now on, the competitor stops as soon as it can no longer win.
             first.decided(found.states);
         }
+
         let Some(thread) = running.take() else {
             return found;
         };

@@ -48,7 +48,7 @@ pub(super) struct Schedule {
     pub(super) sweeps: usize,
     /// How much more often a wrong call moves than a right one, in tenths of the number of calls in flight.
     pub(super) focus: usize,
-    /// What a crashed call costs that takes effect: while the order is hot, and once it is frozen.
+    /// The cost of a crashed call that takes effect: while the order is hot, and once it is frozen.
     pub(super) crashed: (i32, i32),
     /// True if cooling a region may be undone when it leaves more results wrong.
     pub(super) undoes: bool,

@@ -87,7 +87,7 @@ struct Search<'a> {
     weights: Vec<i32>,
     /// How many calls are in flight on average.
     width: usize,
-    /// What a crashed call costs at the current temperature.
+    /// The cost of a crashed call at the current temperature.
     crashed: i32,
     noise: Noise,
     /// How many places were tried.

@@ -114,8 +114,8 @@ impl Free {
     }
 }
 
-/// How many elements are looked at to name those of all conflicts. Each conflict looks at all of them, and one element
-/// that is never removed may block ten thousand removals.
+/// The most elements that are looked at to explain conflicts. Each conflict looks at all elements, and one that is never
+/// removed may block ten thousand removals.
 const LOOKED_MAX: usize = 4_000_000;
 
 /// Which element can be removed next.

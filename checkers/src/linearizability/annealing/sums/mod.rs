@@ -23,7 +23,7 @@ pub(super) use merging::merge_reads;
 /// The most accounts. With more, few sets of transfers have the same sum, and the search by sums is faster.
 pub(super) const ACCOUNTS_MAX: usize = 32;
 
-/// How many crashed updates are compared to find one that helps.
+/// The most crashed updates that are compared to find one that helps.
 const HELPERS_MAX: usize = 12;
 
 /// A call that began at most this many calls after a read may still come before it.
@@ -35,7 +35,7 @@ const LUCK: usize = 10;
 /// Adds this to each of some accounts.
 type Changes = Vec<(usize, i64)>;
 
-/// What a call does.
+/// The effect of a call.
 pub(super) enum Step {
     Update(Changes),
     /// It finds this in all accounts.
@@ -52,7 +52,7 @@ pub(super) struct Accounts {
     crashed: Vec<u32>,
     crashed_by_changes: FxHashMap<Changes, Vec<u32>>,
     prices: Prices,
-    /// What each account lacks at the end of the gap that was judged last.
+    /// The amount that each account lacks at the end of the gap that was judged last.
     lacks: Vec<i64>,
     /// Reused buffers: the calls around one that moves, and what each place among them costs.
     window: Vec<u32>,
