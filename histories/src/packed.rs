@@ -14,6 +14,8 @@
 //! Texts and collections begin with their length, so an item can be skipped in one step. The length takes one byte, or
 //! four after [`LONG`].
 
+use memchr::memchr;
+
 use crate::value::Value;
 
 /// Integers below this take one byte.
@@ -69,6 +71,7 @@ pub(crate) fn pack(value: &Value, bytes: &mut Vec<u8>) {
     }
 }
 
+#[inline]
 pub(crate) fn pack_nil(bytes: &mut Vec<u8>) {
     bytes.push(NIL);
 }
@@ -77,33 +80,89 @@ pub(crate) fn pack_bool(truth: bool, bytes: &mut Vec<u8>) {
     bytes.push(if truth { TRUE } else { FALSE });
 }
 
-#[inline]
+#[inline(always)]
 pub(crate) fn pack_int(number: i64, bytes: &mut Vec<u8>) {
-    match number {
-        // Most numbers of a history are small, so only larger ones take more bytes.
-        0..SMALL => bytes.push(number as u8),
-        SMALL..=MEDIUM_MAX => {
-            let [high, low] = ((number - SMALL) as u16).to_be_bytes();
-            bytes.extend([MEDIUM | high, low]);
-        }
-        LARGE_MIN..=LARGE_MAX => {
-            let [_, high, middle, low] = ((number - LARGE_MIN) as u32).to_be_bytes();
-            bytes.extend([LARGE | high, middle, low]);
-        }
-        _ => match i32::try_from(number) {
-            Ok(number) => {
-                bytes.push(INT_32);
-                bytes.extend(number.to_le_bytes());
-            }
-            Err(_) => {
-                bytes.push(INT_64);
-                bytes.extend(number.to_le_bytes());
-            }
-        },
+    match narrow(number) {
+        Some((word, length)) => push_word(word.to_le_bytes(), length, bytes),
+        None => pack_wide_int(number, bytes),
     }
 }
 
-pub(crate) fn pack_text(text: &str, bytes: &mut Vec<u8>) {
+/// Returns the bytes of an integer that takes up to three, lowest first, and their number. Most integers of a history
+/// are that small.
+#[inline(always)]
+fn narrow(number: i64) -> Option<(u32, usize)> {
+    let tagged = |tag: u8, above: i64, length: usize| {
+        let word = u32::from(tag) << 24 | (above as u32) << (32 - 8 * length);
+        Some((word.swap_bytes(), length))
+    };
+    match number {
+        0..SMALL => tagged(0, number, 1),
+        SMALL..=MEDIUM_MAX => tagged(MEDIUM, number - SMALL, 2),
+        LARGE_MIN..=LARGE_MAX => tagged(LARGE, number - LARGE_MIN, 3),
+        _ => None,
+    }
+}
+
+/// Appends the first bytes of a word. Copying all of it takes one instruction, and copying a part takes a call.
+#[inline(always)]
+fn push_word<const N: usize>(word: [u8; N], length: usize, bytes: &mut Vec<u8>) {
+    let end = bytes.len() + length;
+    bytes.extend_from_slice(&word);
+    bytes.truncate(end);
+}
+
+/// Appends `["r" key value]` or `["w" key value]` at once. Returns `None` if a number takes more than three bytes.
+#[inline]
+pub(crate) fn pack_step(
+    is_write: bool,
+    key: u64,
+    value: Option<u64>,
+    bytes: &mut Vec<u8>,
+) -> Option<()> {
+    let narrow = |number: u64| narrow(i64::try_from(number).ok()?);
+    let (key, key_length) = narrow(key)?;
+    let (value, value_length) = value.map_or(Some((NIL.into(), 1)), narrow)?;
+    let numbers = u64::from(key) | u64::from(value) << (8 * key_length);
+    let length = key_length + value_length;
+
+    // "r" and "w" are the first two of the known names.
+    bytes.extend_from_slice(&[LIST, 2 + length as u8, KNOWN_TEXT, is_write.into()]);
+    push_word(numbers.to_le_bytes(), length, bytes);
+    Some(())
+}
+
+fn pack_wide_int(number: i64, bytes: &mut Vec<u8>) {
+    match i32::try_from(number) {
+        Ok(number) => {
+            bytes.push(INT_32);
+            bytes.extend(number.to_le_bytes());
+        }
+        Err(_) => {
+            bytes.push(INT_64);
+            bytes.extend(number.to_le_bytes());
+        }
+    }
+}
+
+/// Appends a text that is given as bytes. Returns `None` if they are not UTF-8.
+#[inline(always)]
+pub(crate) fn pack_utf8(text: &[u8], bytes: &mut Vec<u8>) -> Option<()> {
+    match known(text) {
+        Some(index) => bytes.extend([KNOWN_TEXT, index]),
+        None => pack_bytes(TEXT, str::from_utf8(text).ok()?, bytes),
+    }
+    Some(())
+}
+
+/// Returns the position of a name among [`NAMES`].
+#[inline]
+fn known(name: &[u8]) -> Option<u8> {
+    let index = NAMES.iter().position(|other| other.as_bytes() == name)?;
+    Some(index as u8)
+}
+
+fn pack_text(text: &str, bytes: &mut Vec<u8>) {
     pack_name((KNOWN_TEXT, TEXT), text, bytes);
 }
 
@@ -111,9 +170,9 @@ pub(crate) fn pack_keyword(name: &str, bytes: &mut Vec<u8>) {
     pack_name((KNOWN_KEYWORD, KEYWORD), name, bytes);
 }
 
-fn pack_name((known, tag): (u8, u8), name: &str, bytes: &mut Vec<u8>) {
-    match (0..).zip(NAMES).find(|(_, other)| *other == name) {
-        Some((index, _)) => bytes.extend([known, index]),
+fn pack_name((known_tag, tag): (u8, u8), name: &str, bytes: &mut Vec<u8>) {
+    match known(name.as_bytes()) {
+        Some(index) => bytes.extend([known_tag, index]),
         None => pack_bytes(tag, name, bytes),
     }
 }
@@ -131,10 +190,12 @@ fn pack_items<'a>(tag: u8, items: impl Iterator<Item = &'a Value>, bytes: &mut V
 }
 
 /// Begins a list, whose items the caller then appends. [`close`] needs the returned position.
+#[inline]
 pub(crate) fn open_list(bytes: &mut Vec<u8>) -> usize {
     open(LIST, bytes)
 }
 
+#[inline]
 fn open(tag: u8, bytes: &mut Vec<u8>) -> usize {
     bytes.extend([tag, 0]);
     bytes.len()
@@ -145,13 +206,18 @@ fn open(tag: u8, bytes: &mut Vec<u8>) -> usize {
 /// # Panics
 ///
 /// If it has 2³² bytes.
+#[inline]
 pub(crate) fn close(begin: usize, bytes: &mut Vec<u8>) {
     let length = bytes.len() - begin;
-    if let Some(short) = u8::try_from(length).ok().filter(|short| *short < LONG) {
-        bytes[begin - 1] = short;
-        return;
+    match u8::try_from(length) {
+        Ok(short) if short < LONG => bytes[begin - 1] = short,
+        _ => close_long(begin, bytes),
     }
-    let length = u32::try_from(length).expect("a value has fewer than 2^32 bytes");
+}
+
+#[cold]
+fn close_long(begin: usize, bytes: &mut Vec<u8>) {
+    let length = u32::try_from(bytes.len() - begin).expect("a value has fewer than 2^32 bytes");
     let length = length.to_le_bytes();
     let end = bytes.len();
     bytes.extend(length);
@@ -224,6 +290,7 @@ impl<'a> Packed<'a> {
     }
 
     /// Returns the text of a string, keyword or symbol.
+    #[inline]
     pub fn as_name(self) -> Option<&'a str> {
         match *self.0 {
             [KNOWN_TEXT | KNOWN_KEYWORD, place] => NAMES.get(usize::from(place)).copied(),
@@ -279,12 +346,47 @@ impl<'a> Packed<'a> {
 pub struct PackedItems<'a>(&'a [u8]);
 
 impl<'a> PackedItems<'a> {
+    pub(crate) fn new(bytes: &'a [u8]) -> Self {
+        Self(bytes)
+    }
+
+    /// Returns whether an item is a text that meets a condition, or contains one in its lists and sets.
+    pub(crate) fn has_text(mut self, is_such: &dyn Fn(&str) -> bool) -> bool {
+        if NAMES.into_iter().any(is_such) {
+            return self.any(|item| item.has_text(is_such));
+        }
+
+        // Any other text has its tag, which is found much faster than the items. But a number may have that byte, too.
+        let mut rest = self.0;
+        while let Some(tag) = memchr(TEXT, rest) {
+            let (head, length) = lengths(&rest[tag..]);
+            let text = rest[tag + head..].get(..length).map(str::from_utf8);
+            if text.and_then(Result::ok).is_some_and(is_such) {
+                let after = rest.len() - tag - 1;
+                let item = self.find_before(after);
+                if item.is_some_and(|item| item.has_text(is_such)) {
+                    return true;
+                }
+                rest = self.0;
+            } else {
+                rest = &rest[tag + 1..];
+            }
+        }
+        false
+    }
+
+    /// Skips items until at most this many bytes are left. Returns the last of them.
+    fn find_before(&mut self, left: usize) -> Option<Packed<'a>> {
+        std::iter::from_fn(|| (self.0.len() > left).then(|| self.next())?).last()
+    }
+
     /// Returns the bytes of all items.
     pub fn bytes(&self) -> &'a [u8] {
         self.0
     }
 
     /// Returns the items that come after `others`, if the collection begins with these.
+    #[inline]
     pub fn after(&self, others: &[u8]) -> Option<Self> {
         self.0.strip_prefix(others).map(Self)
     }
@@ -348,6 +450,10 @@ mod tests {
         })
     }
 
+    fn narrow_numbers() -> impl Strategy<Value = i64> {
+        prop_oneof![0..=SMALL, SMALL..=LARGE_MIN, LARGE_MIN..=LARGE_MAX]
+    }
+
     proptest! {
         #[test]
         fn values_come_back(value in values()) {
@@ -361,6 +467,22 @@ mod tests {
             let items = packed.as_items().map(|items| items.map(Packed::value).collect::<Vec<_>>());
             prop_assert_eq!(items.as_deref(), value.as_items());
         }
+
+        #[test]
+        fn a_step_has_the_bytes_of_its_list(
+            is_write: bool,
+            key in narrow_numbers(),
+            value in prop::option::of(narrow_numbers()),
+        ) {
+            let name = Value::text(if is_write { "w" } else { "r" });
+            let list = Value::list([name, Value::Int(key), value.map_or(Value::Nil, Value::Int)]);
+            let (mut step, mut expected) = (Vec::new(), Vec::new());
+            pack(&list, &mut expected);
+
+            let value = value.map(i64::unsigned_abs);
+            pack_step(is_write, key.unsigned_abs(), value, &mut step).unwrap();
+            prop_assert_eq!(step, expected);
+        }
     }
 
     #[test]
@@ -369,6 +491,23 @@ mod tests {
         let read = Value::list([Value::text("r"), Value::text("x"), Value::Int(1)]);
         pack(&read, &mut bytes);
         assert_eq!(bytes, [0xe8, 6, 0xeb, 0, 0xe5, 1, b'x', 1]);
+    }
+
+    #[test]
+    fn numbers_with_the_bytes_of_a_text_are_no_text() {
+        let has = |lists: &[&Value], wanted: &str| {
+            let mut bytes = Vec::new();
+            lists.iter().for_each(|list| pack(list, &mut bytes));
+            PackedItems(&bytes).has_text(&|text| text == wanted)
+        };
+        // `c0 e5`, `01` and `37`. The text "7" is `e5 01 37`.
+        let numbers = Value::list([SMALL + 0xe5, 1, 0x37].map(Value::Int));
+        let texts = Value::list([Value::list(["r", "7"].map(Value::text))]);
+
+        assert!(!has(&[&numbers, &numbers], "7"));
+        assert!(has(&[&numbers, &texts, &numbers], "7"));
+        assert!(has(&[&numbers, &texts], "r"));
+        assert!(!has(&[&texts], "w"));
     }
 
     #[test]

@@ -2,11 +2,12 @@
 
 use std::fmt;
 use std::hash::Hasher;
+use std::hint::black_box;
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHasher};
 
-use crate::packed::{Packed, pack};
+use crate::packed::{Packed, PackedItems, pack};
 
 /// A value that an operation carries: the argument of an invocation, the result of a completion, a key, or an error.
 ///
@@ -269,6 +270,13 @@ fn is_packed(value: &Value) -> bool {
     matches!(value, Value::List(items) if matches!(items.first(), Some(Value::List(_))))
 }
 
+#[inline]
+fn hash_of(bytes: &[u8]) -> u32 {
+    let mut hasher = FxHasher::default();
+    hasher.write(bytes);
+    (hasher.finish() >> 32) as u32
+}
+
 impl Default for Values {
     fn default() -> Self {
         let mut ids = FxHashMap::default();
@@ -308,7 +316,7 @@ impl Values {
         if is_packed(&value) {
             let mut bytes = Vec::new();
             pack(&value, &mut bytes);
-            return self.intern_packed(&bytes);
+            return self.intern_packed(&bytes, hash_of(&bytes));
         }
 
         if let Some(id) = self.ids.get(&value) {
@@ -331,24 +339,40 @@ impl Values {
     }
 
     /// Returns the id of a packed list of lists, which is added if it is new.
-    pub(crate) fn intern_packed(&mut self, bytes: &[u8]) -> ValueId {
-        match self.find_packed(bytes) {
-            Ok(id) => id,
-            Err(free) => {
-                let id = self.next_id();
-                self.table.push(ValuePlace::packed(self.bytes.len()));
-                self.bytes.extend_from_slice(bytes);
-                self.packed_ids.insert(free, id);
-                id
-            }
-        }
+    #[inline]
+    fn intern_packed(&mut self, bytes: &[u8], hash: u32) -> ValueId {
+        self.find_packed(bytes, hash).unwrap_or_else(|free| {
+            let id = self.next_id();
+            self.table.push(ValuePlace::packed(self.bytes.len()));
+            self.bytes.extend_from_slice(bytes);
+            self.packed_ids.insert(free, id);
+            id
+        })
+    }
+
+    /// Adds the list of lists that `pack` appends, unless it returns `None`.
+    ///
+    /// The list gets a new id even if the table has it already. So this is only for a table that another will
+    /// [absorb](Self::absorb).
+    #[inline]
+    pub(crate) fn append_packed<T>(
+        &mut self,
+        pack: impl FnOnce(&mut Vec<u8>) -> Option<T>,
+    ) -> Option<(ValueId, T)> {
+        let begin = self.bytes.len();
+        let Some(result) = pack(&mut self.bytes) else {
+            self.bytes.truncate(begin);
+            return None;
+        };
+
+        let id = self.next_id();
+        self.table.push(ValuePlace::packed(begin));
+        Some((id, result))
     }
 
     /// Returns the id of a packed value. If it is new, returns the number under which it can be stored.
-    fn find_packed(&self, bytes: &[u8]) -> Result<ValueId, u32> {
-        let mut hasher = FxHasher::default();
-        hasher.write(bytes);
-        let mut hash = (hasher.finish() >> 32) as u32;
+    #[inline]
+    fn find_packed(&self, bytes: &[u8], mut hash: u32) -> Result<ValueId, u32> {
         while let Some(id) = self.packed_ids.get(&hash) {
             let known = self.packed_value(self.table[id.0 as usize]);
             if known.is_some_and(|known| known.bytes() == bytes) {
@@ -360,6 +384,7 @@ impl Values {
     }
 
     /// Returns the bytes of a value that is stored packed.
+    #[inline]
     fn packed_value(&self, stored: ValuePlace) -> Option<Packed<'_>> {
         match stored {
             ValuePlace::Packed { high, low } => {
@@ -372,12 +397,21 @@ impl Values {
 
     /// Takes over the values of another table. Returns their ids here, by their positions there.
     pub(crate) fn absorb(&mut self, other: Self) -> Vec<ValueId> {
-        let ids = other.table.iter().map(|stored| match *stored {
+        let packed = other.table.iter().map(|stored| {
+            let bytes = other.packed_value(*stored).map_or(&[][..], Packed::bytes);
+            (bytes, hash_of(bytes))
+        });
+        let packed: Vec<_> = packed.collect();
+
+        // Each lookup would wait for memory. In a loop that does nothing else, the processor fetches many at once.
+        let known = packed
+            .iter()
+            .filter(|(_, hash)| self.packed_ids.contains_key(hash));
+        black_box(known.count());
+
+        let ids = { other.table.iter().zip(packed) }.map(|(stored, (bytes, hash))| match *stored {
             ValuePlace::Value(place) => self.intern(other.others[place as usize].clone()),
-            ValuePlace::Packed { .. } => {
-                let packed = other.packed_value(*stored);
-                self.intern_packed(packed.map_or(&[], Packed::bytes))
-            }
+            ValuePlace::Packed { .. } => self.intern_packed(bytes, hash),
         });
         ids.collect()
     }
@@ -387,7 +421,7 @@ impl Values {
         if is_packed(value) {
             let mut bytes = Vec::new();
             pack(value, &mut bytes);
-            return self.find_packed(&bytes).ok();
+            return self.find_packed(&bytes, hash_of(&bytes)).ok();
         }
         value
             .as_int()
@@ -421,6 +455,7 @@ impl Values {
     }
 
     /// Returns the value of an id as bytes. If the table does not store them, they are written to the buffer.
+    #[inline]
     pub fn packed<'a>(&'a self, id: ValueId, buffer: &'a mut Vec<u8>) -> Packed<'a> {
         if id.as_inline().is_none()
             && let Some(packed) = self.packed_value(self.table[id.0 as usize])
@@ -435,14 +470,13 @@ impl Values {
     /// Returns whether a value of this table is a text that meets a condition, or contains one in its lists and sets.
     pub fn has_text(&self, is_such: &dyn Fn(&str) -> bool) -> bool {
         let mut buffer = Vec::new();
-        self.table.iter().any(|stored| {
-            if let ValuePlace::Value(place) = *stored {
-                buffer.clear();
-                pack(&self.others[place as usize], &mut buffer);
-            }
-            let packed = self.packed_value(*stored);
-            packed.unwrap_or(Packed::new(&buffer)).has_text(is_such)
-        })
+        let mut others = self.others.iter();
+        let is_in_others = others.any(|value| {
+            buffer.clear();
+            pack(value, &mut buffer);
+            Packed::new(&buffer).has_text(is_such)
+        });
+        is_in_others || PackedItems::new(&self.bytes).has_text(is_such)
     }
 
     /// Returns the value of an id without cloning it. Returns `None` for integers that are their own ids, and for lists

@@ -135,8 +135,6 @@ pub(super) struct BlockBuilder<'a> {
     /// Names of up to seven bytes, each stored in the low bytes of a word.
     short_functions: Vec<(u64, FunctionId)>,
     spellings: FxHashMap<&'a [u8], ValueId>,
-    /// A buffer for packing a value.
-    packing: Vec<u8>,
 }
 
 /// How many names are compared one by one. For the few names of a workload, that is faster than a hash table.
@@ -216,9 +214,8 @@ impl<'a> BlockBuilder<'a> {
         text: &'a [u8],
         pack: impl FnOnce(&'a [u8], &mut Vec<u8>) -> Option<&'a [u8]>,
     ) -> Option<(ValueId, &'a [u8])> {
-        self.packing.clear();
-        let rest = pack(text, &mut self.packing)?;
-        Some((self.block.history.values.intern_packed(&self.packing), rest))
+        let values = &mut self.block.history.values;
+        values.append_packed(|bytes| pack(text, bytes))
     }
 
     /// Adds an event that a scanner found. Returns `None` if a required field is missing.

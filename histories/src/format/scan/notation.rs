@@ -1,6 +1,7 @@
 //! Scans one event, in JSON as in EDN: fields in any order, with spaces between them.
 
 use super::block::{BlockBuilder, EventFields, Field};
+use super::digits::digits;
 use super::text::{collection, integer, past, string, token};
 use crate::event::{FunctionId, Kind, Process};
 use crate::packed;
@@ -149,10 +150,15 @@ fn list<'a, N: Notation>(text: &'a [u8], depth: usize, bytes: &mut Vec<u8>) -> O
     let mut is_end = rest.first() == Some(&b']');
     while !is_end {
         rest = match rest.first()? {
+            b'[' if depth > 0
+                && let Some(after) = step::<N>(rest, bytes) =>
+            {
+                after
+            }
             b'[' if depth > 0 => list::<N>(rest, depth - 1, bytes)?,
             b'"' => {
                 let (inside, after) = string(rest)?;
-                packed::pack_text(str::from_utf8(inside).ok()?, bytes);
+                packed::pack_utf8(inside, bytes)?;
                 after
             }
             b'n' => {
@@ -181,4 +187,22 @@ fn list<'a, N: Notation>(text: &'a [u8], depth: usize, bytes: &mut Vec<u8>) -> O
 
     packed::close(head, bytes);
     Some(&rest[1..])
+}
+
+/// Packs a step on a register in its most common spelling, such as `["r",7,null]` or `["w",7,12]`, and returns the
+/// rest.
+#[inline]
+fn step<'a, N: Notation>(text: &'a [u8], bytes: &mut Vec<u8>) -> Option<&'a [u8]> {
+    let [b'[', b'"', name @ (b'r' | b'w'), b'"', b',', rest @ ..] = text else {
+        return None;
+    };
+    let (key, rest) = digits(rest)?;
+    let rest = past(rest, b",")?;
+    let (value, rest) = match N::past_nil(rest) {
+        Some(rest) => (None, rest),
+        None => digits(rest).map(|(value, rest)| (Some(value), rest))?,
+    };
+
+    let rest = past(rest, b"]")?;
+    packed::pack_step(*name == b'w', key, value, bytes).map(|()| rest)
 }

@@ -1,5 +1,7 @@
 //! Compares scanners with readers: every text gives the same events, lines and errors, however it is cut.
 
+mod texts;
+
 use std::fs;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
@@ -13,6 +15,7 @@ use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::EventRecord;
 use crate::format::{Format, LoadError, ReadError, Truncation};
 use crate::order::LineKind;
+use texts::{CELLS, JSON_VALUES, edn_text, json_text, object, operations_text, row, transaction};
 
 /// The result for a text: its events with their lines, or the text of the error.
 type Outcome = Result<(Vec<EventRecord>, Read), String>;
@@ -128,291 +131,6 @@ fn is_usual(format: Format, text: &str) -> bool {
     scanned.is_some_and(|(fields, _)| builder.push(&fields, 0).is_some())
 }
 
-/// Values in JSON: most in their usual spelling, some wrong.
-const JSON_VALUES: &[&str] = &[
-    "0",
-    "7",
-    "-12",
-    "123456789012345678",
-    "1234567890123456789",
-    "99999999999999999999",
-    "-0",
-    "01",
-    "1.5",
-    "1e3",
-    "1e999",
-    "null",
-    "true",
-    "false",
-    "nul",
-    "\"x\"",
-    "\"\"",
-    "\"é\"",
-    "\"a\\nb\"",
-    "\"a\tb\"",
-    "\"",
-    "[]",
-    "[1, 2]",
-    "[1,[2,\"]\"]]",
-    "[1,}",
-    "{\"a\":1}",
-    "{\"a\":{\"b\":[null]}}",
-    "[1 2]",
-    "{\"a\":1,\"a\":2}",
-    "[\"\\u00e9\"]",
-    "-",
-    "+1",
-    "",
-    "NaN",
-    "1 2",
-    "\"nemesis\"",
-    "\"\u{7f}\"",
-];
-
-/// Values in EDN: most in their usual spelling, some wrong.
-const EDN_VALUES: &[&str] = &[
-    "0",
-    "7",
-    "-12",
-    "+3",
-    "007",
-    "-0",
-    "3N",
-    "1234567890123456789012",
-    "1.50",
-    "1.5M",
-    "-1/3",
-    "1x",
-    "nil",
-    "true",
-    "false",
-    "nilly",
-    "\"x\"",
-    "\"é\"",
-    "\"a\\nb\"",
-    "\"two\nlines\"",
-    "\"",
-    "[]",
-    "[1 2]",
-    "(1, 2)",
-    "[1 2)",
-    "#{2 1}",
-    "{:a 1}",
-    "{:a}",
-    ":timeout",
-    ":a/b",
-    ":",
-    "some.symbol",
-    "[:r 1 nil]",
-    "[[:append 1 2] [:r 1 [1]]]",
-    "[1 ; x\n 2]",
-    "#_ 1 2",
-    "\\a",
-    "[\\] 1]",
-    "#inst \"2024\"",
-    "-",
-    "",
-    "[\"]\" 1]",
-    "##Inf",
-    ":nemesis",
-    "a\\b",
-    "1#",
-    "[1\n 2]",
-];
-
-/// Makes a text of lines that look like events: random fields in any order, with any separators.
-fn text_of(
-    names: &'static [&'static str],
-    values: &'static [&'static str],
-    punctuation: [&'static [&'static str]; 4],
-) -> impl Strategy<Value = String> {
-    let [opens, colons, commas, closes] = punctuation;
-    let often = |first: &'static str, all: &'static [&'static str]| prop_oneof![12 => Just(first), 1 => prop::sample::select(all)];
-    let field = (
-        prop::sample::select(names),
-        often(colons[0], colons),
-        prop_oneof![
-            3 => prop::sample::select(&["0", "1", "2", "17"][..]),
-            2 => prop::sample::select(values),
-        ],
-        often(commas[0], commas),
-    )
-        .prop_map(|(name, colon, value, comma)| format!("{name}{colon}{value}{comma}"));
-
-    let usual = move |kind: &'static str| {
-        (
-            0..3_u32,
-            often(commas[0], commas),
-            prop::sample::select(values),
-        )
-            .prop_map(move |(process, comma, value)| {
-                let value = if kind == "invoke" { "1" } else { value };
-                let fields = [
-                    format!("{}{}{process}", names[0], colons[0]),
-                    names[1].replace("KIND", kind),
-                    format!("{}{}{value}", names[2], colons[0]),
-                ];
-                fields.join(comma)
-            })
-    };
-
-    let fields = prop_oneof![
-        4 => usual("invoke"),
-        4 => usual("ok"),
-        1 => usual("info"),
-        2 => prop::collection::vec(field, 0..6).prop_map(|fields| fields.concat()),
-    ];
-
-    let event = (often(opens[0], opens), fields, often(closes[0], closes))
-        .prop_map(|(open, fields, close)| format!("{open}{fields}{close}"));
-    prop::collection::vec(event, 0..12).prop_map(|events| events.concat())
-}
-
-fn json_text() -> impl Strategy<Value = String> {
-    const NAMES: &[&str] = &[
-        "\"process\"",
-        "\"type\":\"KIND\",\"f\":\"read\"",
-        "\"value\"",
-        "\"key\"",
-        "\"time\"",
-        "\"error\"",
-        "\"index\"",
-        "\"node\"",
-        "\"f\":\"write\"",
-        "\"type\":\"ok\"",
-        "\"type\"",
-        "\"f\"",
-        "\"Value\"",
-    ];
-
-    text_of(
-        NAMES,
-        JSON_VALUES,
-        [
-            &[
-                "{",
-                " {",
-                "{ ",
-                "",
-                "\n",
-                "{\"tribunal\":\"history\",\"version\":1}\n{",
-            ],
-            &[":", " : ", ": ", ""],
-            &[",", ", ", " ,", "", ",,"],
-            &["}\n", "}\r\n", "} \n", "}", "}}\n", "\n", "},\n"],
-        ],
-    )
-}
-
-fn edn_text() -> impl Strategy<Value = String> {
-    const NAMES: &[&str] = &[
-        ":process",
-        ":type :KIND, :f :read",
-        ":value",
-        ":key",
-        ":time",
-        ":error",
-        ":index",
-        ":node",
-        ":f :write",
-        ":type :ok",
-        ":type",
-        ":f",
-        "\"process\"",
-        "process",
-    ];
-
-    text_of(
-        NAMES,
-        EDN_VALUES,
-        [
-            &[
-                "{",
-                " {",
-                "[{",
-                "({",
-                "#jepsen.history.Op{",
-                "#_{",
-                "; note\n{",
-                "",
-                "\n{",
-                "#op {",
-            ],
-            &[" ", "  ", ", ", "", "\n"],
-            &[", ", " ", ",", "", "\n "],
-            &["}\n", "} ", "}", "}]\n", "}\n]", "})", "},\n", "", "}\n\n"],
-        ],
-    )
-}
-
-/// Makes rows of operations, each with these fields in the same or in another order. `one` writes a field.
-fn operations_text(
-    values: &'static [&'static str],
-    row: impl Fn(&[(&str, &str)]) -> String + Copy,
-) -> impl Strategy<Value = String> {
-    const NAMES: [&str; 7] = ["process", "f", "key", "value", "output", "start", "end"];
-    let field = |usual: &'static [&'static str]| prop_oneof![12 => prop::sample::select(usual), 1 => prop::sample::select(values)];
-    let functions: &[&str] = &["write", "read", "Put", "cas"];
-    let fields = (
-        field(&["0", "1", "17"]),
-        field(functions),
-        field(&["0", "3"]),
-        prop::sample::select(values),
-        prop::sample::select(values),
-        field(&["100", "1713870000037000000"]),
-        field(&["200", "1713870000037000001"]),
-        prop_oneof![12 => Just(0), 1 => 0..7_usize],
-    );
-    let row = fields.prop_map(move |(process, f, key, value, output, start, end, turn)| {
-        let mut fields: Vec<_> = NAMES
-            .into_iter()
-            .zip([process, f, key, value, output, start, end])
-            .collect();
-        fields.rotate_left(turn);
-        row(&fields)
-    });
-    prop::collection::vec(row, 0..12).prop_map(|rows| rows.concat())
-}
-
-/// Writes an operation as a JSON object.
-fn object(fields: &[(&str, &str)]) -> String {
-    let fields = fields.iter().map(|(name, value)| match *value {
-        "write" | "read" | "Put" | "cas" => format!("\"{name}\": \"{value}\""),
-        value => format!("\"{name}\":{value}"),
-    });
-    format!("{{{}}}\n", fields.collect::<Vec<_>>().join(", "))
-}
-
-/// Writes an operation as a row of a table.
-fn row(fields: &[(&str, &str)]) -> String {
-    let cells: Vec<_> = fields.iter().map(|(_, value)| *value).collect();
-    format!("{}\n", cells.join(","))
-}
-
-/// Cells of tables: most in their usual spelling, some wrong.
-const CELLS: &[&str] = &[
-    "3",
-    "0",
-    "-4",
-    "007",
-    "1.5",
-    "9999999999999999999",
-    "",
-    "nil",
-    "-",
-    "x",
-    " x ",
-    "é",
-    "\"a, b\"",
-    "\"\"",
-    "[1 2]",
-    "[1]",
-    "true",
-    "1,2",
-    "3\r",
-    "\n",
-];
-
 #[test]
 fn an_array_is_scanned_up_to_its_last_event() {
     let event = r#"{"time":1,"process":0,"type":"invoke","f":"read","value":null}"#;
@@ -464,6 +182,12 @@ proptest! {
         // Without a header, and with columns that have no role.
         compare(Format::Table, text.as_bytes());
         compare(Format::Table, table.replace("key", "node").as_bytes());
+    }
+
+    #[test]
+    fn transactions_are_scanned_as_they_are_read(json in transaction(false), edn in transaction(true)) {
+        compare(Format::Jsonl, json.as_bytes());
+        compare(Format::Edn, edn.as_bytes());
     }
 
     #[test]
@@ -602,6 +326,24 @@ fn lines_that_look_like_events_are_no_events() {
 }
 
 /// Names, keys and values keep their meaning when blocks with their own ids are joined.
+#[test]
+fn equal_transactions_have_one_id_in_all_blocks() {
+    let line = |process: usize| {
+        let key = process % 3;
+        format!(r#"{{"process":{process},"type":"invoke","f":"txn","value":[["r",{key},null]]}}"#)
+    };
+    let text = (0..60).map(line).collect::<Vec<_>>().join("\n");
+    let mut builder = HistoryBuilder::new(BuildOptions::default());
+    Pipeline::new(&mut builder, 1_000)
+        .run(Format::Jsonl, text.as_bytes())
+        .unwrap();
+
+    let history = builder.finish();
+    let ids: Vec<_> = history.events().iter().map(|event| event.value).collect();
+    assert_eq!(ids, ids[..3].repeat(20));
+    assert!(ids[0] != ids[1] && ids[1] != ids[2]);
+}
+
 #[test]
 fn many_blocks_make_one_history() {
     let mut text = String::from("{\"tribunal\":\"history\",\"version\":1}\n");

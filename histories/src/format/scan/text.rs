@@ -27,11 +27,17 @@ pub(super) fn token(text: &[u8]) -> Option<(&[u8], &[u8])> {
 }
 
 /// Returns the integer at the head of a text, as JSON writes it, if it has few enough digits.
-#[inline]
+#[inline(always)]
 pub(super) fn integer(text: &[u8]) -> Option<(i64, &[u8])> {
-    if let Some((number, rest)) = digits(text) {
-        return Some((i64::try_from(number).ok()?, token_end(rest)?));
+    match digits(text) {
+        Some((number, rest)) => Some((i64::try_from(number).ok()?, token_end(rest)?)),
+        None => digit_by_digit(text),
     }
+}
+
+/// Parses an integer that is negative, very long, or near the end of the text.
+#[inline(never)]
+fn digit_by_digit(text: &[u8]) -> Option<(i64, &[u8])> {
     let unsigned = past(text, b"-").unwrap_or(text);
     let is_digit = |byte: &u8| byte.is_ascii_digit();
     let length = unsigned.iter().position(|byte| !is_digit(byte))?;
@@ -47,6 +53,7 @@ pub(super) fn integer(text: &[u8]) -> Option<(i64, &[u8])> {
 }
 
 /// Returns the content of a string without escapes.
+#[inline]
 pub(super) fn string(text: &[u8]) -> Option<(&[u8], &[u8])> {
     let text = past(text, b"\"")?;
     let end = text
