@@ -32,6 +32,8 @@ pub(super) struct Chunks<R> {
     input: R,
     /// Bytes that were read but are not in a chunk yet.
     carried: Vec<u8>,
+    /// The memory of a chunk that is done with.
+    spare: Vec<u8>,
     last_end: LastEnd,
     /// The size of the next chunk. It starts small and doubles, so that other threads have work early.
     next_bytes: usize,
@@ -58,6 +60,7 @@ impl<R: BufRead> Chunks<R> {
         Self {
             input,
             carried: Vec::new(),
+            spare: Vec::new(),
             last_end,
             next_bytes: chunk_bytes.div_ceil(FIRST_PART),
             chunk_bytes,
@@ -71,7 +74,8 @@ impl<R: BufRead> Chunks<R> {
         while let ChunkState::Reading = self.state {
             // If an event is longer than a chunk, the size doubles at each attempt, so that its bytes are not searched
             // too often.
-            let wanted = self.next_bytes.max(self.carried.len());
+            let wanted =
+                (self.next_bytes.saturating_sub(self.carried.len())).max(self.carried.len());
             self.carried.reserve_exact(wanted);
             let mut limited = self.input.by_ref().take(wanted as u64);
             match limited.read_to_end(&mut self.carried) {
@@ -84,7 +88,9 @@ impl<R: BufRead> Chunks<R> {
             }
             self.next_bytes = (2 * self.next_bytes).min(self.chunk_bytes);
             if let Some(end) = (self.last_end)(&self.carried) {
-                let rest = self.carried.split_off(end);
+                let mut rest = std::mem::take(&mut self.spare);
+                rest.extend_from_slice(&self.carried[end..]);
+                self.carried.truncate(end);
                 return Some(std::mem::replace(&mut self.carried, rest));
             }
             if self.carried.len() > EVENT_BYTES_MAX {
@@ -94,6 +100,12 @@ impl<R: BufRead> Chunks<R> {
 
         let last = matches!(self.state, ChunkState::Ended) && !self.carried.is_empty();
         last.then(|| std::mem::take(&mut self.carried))
+    }
+
+    /// Takes back a chunk, to fill it again. Fresh memory costs more than reading the file into it.
+    pub(super) fn recycle(&mut self, mut chunk: Vec<u8>) {
+        chunk.clear();
+        self.spare = chunk;
     }
 
     /// Returns the bytes after the chunks, preceded by these pieces, which have to be read again.

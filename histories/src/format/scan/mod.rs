@@ -1,6 +1,6 @@
 //! Reads large files fast: scanners parse events in their usual spelling, many chunks in parallel.
 //!
-//! For example, a file of 10 MB is cut into chunks of 256 KiB, and eight processors scan them. In the third chunk, a
+//! For example, a file of 10 MB is cut into chunks of 128 KiB, and eight processors scan them. In the third chunk, a
 //! line reads `{"process": 7, "type": "\u006fk", …`. The scanner does not know escapes, and passes that line to the
 //! reader. In the fifth chunk, a line is malformed. The scanner stops there, and the reader parses the rest and reports
 //! the error with its line.
@@ -42,7 +42,7 @@ use crate::order::LineKind;
 use pipeline::Pipeline;
 
 /// The size of a chunk, which fits into a core's own cache.
-const CHUNK_BYTES: usize = 1 << 18;
+const CHUNK_BYTES: usize = 1 << 17;
 
 /// What was found in a file besides its events.
 #[derive(Debug, Default, PartialEq)]

@@ -22,6 +22,17 @@ struct ChunkJob {
     answer: Sender<Block>,
 }
 
+impl ChunkJob {
+    fn run(self, scanner: Scanner<'_>) {
+        let block = scanner.scan(&self.chunk, false);
+        // The chunk can be filled again only if nobody else holds it.
+        drop(self.chunk);
+
+        // Nobody receives the block if an earlier chunk was not scanned to its end.
+        let _ = self.answer.send(block);
+    }
+}
+
 /// A chunk that a worker is scanning.
 struct Scanning {
     chunk: Arc<Vec<u8>>,
@@ -120,20 +131,23 @@ impl<'a> Pipeline<'a> {
             return Ok(VecDeque::new());
         };
         thread::scope(|scope| {
-            for _ in 0..threads {
+            for _ in 1..threads {
                 scope.spawn(|| work(scanner, &jobs));
             }
-            self.conduct(second, chunks, sender, threads)
+            let help = || waiting(&jobs).map(|job| job.run(scanner)).is_some();
+            self.conduct(second, chunks, sender, threads, &help)
         })
     }
 
-    /// Passes chunks to the workers and appends their blocks in order, until one is not scanned to its end.
+    /// Passes chunks to the workers and appends their blocks in order, until one is not scanned to its end. While
+    /// the next block is not ready, calls `help`, which scans a chunk and returns whether there was one.
     fn conduct(
         &mut self,
         second: Vec<u8>,
         chunks: &mut Chunks<impl BufRead>,
         jobs: Sender<ChunkJob>,
         threads: usize,
+        help: &dyn Fn() -> bool,
     ) -> Result<VecDeque<Piece>, LoadError> {
         let mut scanning: VecDeque<Scanning> = VecDeque::new();
         let mut next = Some(second);
@@ -155,7 +169,14 @@ impl<'a> Pipeline<'a> {
             let Some(Scanning { chunk, block }) = scanning.pop_front() else {
                 return Ok(VecDeque::new());
             };
-            let block = block.recv().expect("workers answer every job");
+
+            let block = loop {
+                match block.try_recv() {
+                    Ok(block) => break block,
+                    Err(_) if help() => {}
+                    Err(_) => break block.recv().expect("workers answer every job"),
+                }
+            };
             let taken = block.stopped_at;
             self.append(block)?;
             // The reader takes over from here. It parses the chunks again that were scanned ahead.
@@ -166,6 +187,9 @@ impl<'a> Pipeline<'a> {
                     taken: 0,
                 });
                 return Ok([Piece { bytes, taken }].into_iter().chain(others).collect());
+            }
+            if let Some(chunk) = Arc::into_inner(chunk) {
+                chunks.recycle(chunk);
             }
         }
     }
@@ -201,10 +225,14 @@ impl<'a> Pipeline<'a> {
 fn work(scanner: Scanner<'_>, jobs: &Mutex<Receiver<ChunkJob>>) {
     loop {
         let job = jobs.lock().map(|jobs| jobs.recv());
-        let Ok(Ok(ChunkJob { chunk, answer })) = job else {
+        let Ok(Ok(job)) = job else {
             return;
         };
-        // Nobody receives the block if an earlier chunk was not scanned to its end.
-        let _ = answer.send(scanner.scan(&chunk, false));
+        job.run(scanner);
     }
+}
+
+/// Takes a job that no worker has begun. If the queue is locked, a worker is about to take the next one.
+fn waiting(jobs: &Mutex<Receiver<ChunkJob>>) -> Option<ChunkJob> {
+    jobs.try_lock().ok()?.try_recv().ok()
 }
