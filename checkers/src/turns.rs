@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use tribunal_histories::{BuildOptions, History, Order, PartitionBy, ProcessReuse, Value};
+use tribunal_histories::{BuildOptions, History, Order, PartitionBy, Process, ProcessReuse, Value};
 
 use crate::entry::CheckerEntry;
 use crate::first_reads::with_first_reads;
@@ -149,7 +149,8 @@ impl Asking<'_> {
     /// Tries to interpret all values as pairs of a key and a value, as `jepsen.independent` records them.
     fn partition(&self) -> Option<DecidingOption> {
         let by = PartitionBy::Tuple;
-        let has_keys = self.history.operations().any(|one| !one.key.is_nil());
+        let has_keys = { self.history.events().iter() }
+            .any(|event| !event.key.is_nil() && event.process() != Process::Nemesis);
         let tuples = || self.history.partitioned_by(|event| by.apply(event)).ok();
         let history = (!has_keys).then(tuples).flatten()?;
         let turns = self.leads_to(Answer::Valid, &history, self.request);

@@ -1,5 +1,6 @@
 //! Decides which object an operation is about: by the key of its events, or by a function that a user provides.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt;
@@ -254,15 +255,18 @@ impl History {
         by: impl FnMut(&mut EventRecord) -> Result<(), E>,
     ) -> Result<Self, (usize, E)> {
         let mut partitioner = Partitioner::new(by);
-        let mut history = self.clone();
+        // A function that does not suit the history mostly fails at once, before anything is copied.
+        let mut history = Cow::Borrowed(self);
         for position in 0..self.len() {
             let mut record = self.record(position);
             let at = |error| (position, error);
             partitioner.event(&mut record).map_err(at)?;
+
+            let history = history.to_mut();
             history.events[position].key = history.values.intern(record.key);
             history.events[position].value = history.values.intern(record.value);
         }
-        Ok(history)
+        Ok(history.into_owned())
     }
 }
 

@@ -25,7 +25,7 @@ impl History {
     /// Counts the returns that have the same time as an invocation on a later line.
     pub fn equal_times(&self) -> u64 {
         let mut count = 0;
-        for run in runs(&self.events) {
+        for run in runs(&self.events).filter(|run| run.len() > 1) {
             let mut returns = 0;
             for event in &self.events[run] {
                 match event.kind {
@@ -43,7 +43,7 @@ impl History {
     pub fn reuses(&self) -> u64 {
         let mut retired = FxHashSet::default();
         let mut count = 0;
-        for event in &self.events {
+        for event in (self.events.iter()).skip_while(|event| event.kind != Kind::Info) {
             match event.kind {
                 _ if event.process() == Process::Nemesis => {}
                 Kind::Info => _ = retired.insert(event.process()),

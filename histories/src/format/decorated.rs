@@ -50,7 +50,7 @@ impl Decoration {
 
         // In a table of numbers, too, each line may begin with a number. So numbers are removed only if the text has no
         // known format with them, and has one without them.
-        let is_unknown = matches!(Format::guess(beginning), Err(NotGuessed::Unknown { .. }));
+        let is_unknown = || matches!(Format::guess(beginning), Err(NotGuessed::Unknown { .. }));
         let is_known_without = |decoration: &Self| {
             let (mut text, mut stripping) = (Vec::new(), Stripping::new(*decoration));
             stripping.strip(beginning, &mut text);
@@ -62,7 +62,7 @@ impl Decoration {
             true => Some(Self::Remarks),
             false => has_numbers(beginning).then_some(Self::Numbers),
         };
-        decoration.filter(|decoration| is_unknown && is_known_without(decoration))
+        decoration.filter(|decoration| is_unknown() && is_known_without(decoration))
     }
 }
 
