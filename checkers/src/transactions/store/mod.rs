@@ -3,18 +3,21 @@
 //! For example, the longest read of the list x is `[1 2]`, T1 appended 1, T2 appended 2, and T3 appended 3, which
 //! nobody read. The *chain* of x is T1, T2, because every read of a list is a prefix of the longest one. T3 is a
 //! *loose* writer: it comes after the chain. No read of a register shows an order, so all its writers are loose.
+mod chains;
 mod reads;
 mod recorded;
 mod versions;
 
-use tribunal_histories::{History, Operation, Process, Value};
+use std::ops::Range;
+
+use tribunal_histories::{History, Operation, Process, SortByIndex, Value};
 
 use super::anomaly::Anomaly;
 use super::graph::TxnId;
 use super::objects::Objects;
 use crate::model::Misfit;
 use crate::model::any::AnyModel;
-use recorded::{NIL, TransactionReader};
+use recorded::{NIL, TransactionReader, narrowed};
 
 /// A committed transaction.
 #[derive(Clone, Copy, Debug)]
@@ -94,8 +97,22 @@ pub(super) struct CommittedStore {
 impl CommittedStore {
     /// Returns the keys that a transaction wrote, sorted.
     pub(super) fn writes(&self, txn: TxnId) -> &[u32] {
+        &self.writes[self.write_numbers(txn)]
+    }
+
+    /// Returns the positions of a transaction's written keys among those of all transactions.
+    pub(super) fn write_numbers(&self, txn: TxnId) -> Range<usize> {
         let end = |txn: TxnId| self.txns[txn as usize].writes_end as usize;
-        &self.writes[txn.checked_sub(1).map_or(0, end)..end(txn)]
+        txn.checked_sub(1).map_or(0, end)..end(txn)
+    }
+
+    /// Returns the transactions in the order of their completions, and then those that crashed.
+    pub(super) fn by_end(&self) -> Vec<TxnId> {
+        // Plain numbers are sorted several times as fast as pairs.
+        let joined = |(txn, id): (&Txn, u64)| u64::from(txn.returned) << u32::BITS | id;
+        let mut ends: Vec<_> = self.txns.iter().zip(0..).map(joined).collect();
+        ends.order_fast();
+        ends.into_iter().map(|joined| joined as TxnId).collect()
     }
 
     /// Returns, for each transaction, whether it is one of these, or one of these has read from it.
@@ -122,9 +139,8 @@ impl CommittedStore {
             .map(|(txn, _)| txn)
             .collect();
         let renamed = |txn: &TxnId| {
-            kept.binary_search(txn)
-                .ok()
-                .and_then(|it| TxnId::try_from(it).ok())
+            let place = is_kept[*txn as usize].then(|| kept.partition_point(|other| other < txn));
+            place.map(narrowed)
         };
 
         let mut few = Self {

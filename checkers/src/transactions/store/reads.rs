@@ -5,9 +5,7 @@
 //! future, and if it reads `[1]`, its own append is missing. If another transaction reads `[1 2]`, it has seen only
 //! half of T2.
 
-use tribunal_histories::History;
-
-use super::recorded::{NIL, TransactionReader, TxnStep};
+use super::recorded::{NIL, TransactionReader, TxnStep, narrowed};
 use super::{ExternalRead, Source};
 use crate::transactions::anomaly::AnomalyKind;
 use crate::transactions::objects::Objects;
@@ -71,10 +69,6 @@ impl<'a, 'h> ReadSources<'a, 'h> {
             reader,
             seen,
         }
-    }
-
-    pub(super) fn history(&self) -> &'h History {
-        self.reader.history
     }
 
     /// Records what a transaction read from others, and compares the rest with its own writes.
@@ -153,24 +147,24 @@ impl<'a, 'h> ReadSources<'a, 'h> {
     fn without_own(&self, me: u32, key: u32, found: u32) -> (OwnPart, Option<u32>) {
         let last = self.touched[key as usize].last_write;
         let writes = &self.reader.writes[key as usize];
-        let is_own = |value: &u32| writes.get(value) == Some(&me);
-        let before = |value: u32| self.reader.own_before.get(&(key, value)).copied();
+        let is_own = |value: &u32| writes.get(value).is_some_and(|written| written.by == me);
+        let some = |value: u32| Some(value).filter(|value| *value != NIL);
         // The transaction's writes so far, last one first.
-        let so_far = || std::iter::successors(Some(last).filter(|it| *it != NIL), |it| before(*it));
+        let so_far = || std::iter::successors(some(last), |value| some(writes[value].before));
 
         let (own, others) = match self.reader.objects {
-            Objects::Registers if is_own(&found) => (vec![found], None),
-            Objects::Registers => (Vec::new(), Some(found)),
+            Objects::Registers if is_own(&found) => (std::slice::from_ref(&found), None),
+            Objects::Registers => (&[][..], Some(found)),
             Objects::Lists => {
                 let list = &self.reader.longest[key as usize].elements[..found as usize];
-                let own: Vec<_> = list.iter().rev().copied().take_while(is_own).collect();
-                let others = found - u32::try_from(own.len()).unwrap_or(found);
-                (own, Some(others))
+                let others = list.iter().rposition(|value| !is_own(value));
+                let others = others.map_or(0, |last| last + 1);
+                (&list[others..], Some(narrowed(others)))
             }
         };
         let is_right = match self.reader.objects {
             Objects::Registers => own.first().copied().unwrap_or(NIL) == last,
-            Objects::Lists => so_far().eq(own.iter().copied()),
+            Objects::Lists => so_far().eq(own.iter().rev().copied()),
         };
         let is_future = || {
             own.iter()
@@ -203,13 +197,16 @@ impl<'a, 'h> ReadSources<'a, 'h> {
         let written = reader.writes[key as usize].get(&last).copied();
         // For example, one transaction has `append 1` and then `append 2`. No other transaction may read a list that
         // ends with 1.
-        if let Some(raw) = written
-            && reader.intermediate.contains(&(key, last))
-        {
+        if let Some(written) = written.filter(|written| written.is_intermediate) {
             let value = reader.values.numbered(last);
             let why =
                 format!("{value} of key {name} was read, which its own writer had overwritten");
-            let anomaly = (AnomalyKind::IntermediateRead, key, vec![raw, me], why);
+            let anomaly = (
+                AnomalyKind::IntermediateRead,
+                key,
+                vec![written.by, me],
+                why,
+            );
             reader.anomalies.push(anomaly);
         }
         if reader.objects == Objects::Lists {
@@ -218,7 +215,7 @@ impl<'a, 'h> ReadSources<'a, 'h> {
         }
 
         let value = || reader.values.numbered(last);
-        match written {
+        match written.map(|written| written.by) {
             Some(raw) => match self.seen.ids[raw as usize] {
                 NIL => {
                     let why = format!("{} of key {name} was aborted, and was read", value());

@@ -3,9 +3,9 @@
 //! For example, the longest list that somebody read for `x` is `[1 2 3]`. Another read returned `[1 2]`. It is compared
 //! with the beginning of the longest list, and then stored as the number 2.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::{FxBuildHasher, FxHashMap};
 use tribunal_histories::{
-    History, Operation, Outcome, Packed, PackedItems, Value, ValueId, Values,
+    History, Operation, Outcome, Packed, PackedItems, Process, Value, ValueId, Values,
 };
 
 use super::NotJudged;
@@ -30,11 +30,21 @@ pub(super) enum TxnStep {
 
 pub(super) const NIL: u32 = u32::MAX;
 
-/// All recorded transactions, committed or not.
+/// A recorded transaction, committed or not.
+#[derive(Clone, Copy)]
+pub(super) struct Raw {
+    pub(super) process: Process,
+    pub(super) outcome: Outcome,
+    /// The positions of its invocation, and of its completion or [`NIL`].
+    pub(super) invoked: u32,
+    pub(super) returned: u32,
+    steps_end: u32,
+}
+
+/// All recorded transactions.
 #[derive(Default)]
 pub(super) struct Raws {
-    /// For each transaction, the position of its invocation, and where its steps end.
-    pub(super) txns: Vec<(u32, u32)>,
+    pub(super) txns: Vec<Raw>,
     /// The steps, with their keys.
     pub(super) steps: Vec<(u32, TxnStep)>,
 }
@@ -43,21 +53,36 @@ impl Raws {
     /// Returns the steps of each transaction.
     pub(super) fn steps(&self) -> impl Iterator<Item = &[(u32, TxnStep)]> {
         let mut begin = 0;
-        self.txns.iter().map(move |(_, end)| {
-            let steps = &self.steps[begin..*end as usize];
-            begin = *end as usize;
+        self.txns.iter().map(move |txn| {
+            let steps = &self.steps[begin..txn.steps_end as usize];
+            begin = txn.steps_end as usize;
             steps
         })
     }
 
-    pub(super) fn invoked(&self, raw: u32) -> usize {
-        self.txns[raw as usize].0 as usize
+    /// Ends the transaction whose steps were added last.
+    fn end(&mut self, operation: Operation) {
+        self.txns.push(Raw {
+            process: operation.process,
+            outcome: operation.outcome,
+            invoked: narrowed(operation.invoked),
+            returned: operation.returned.map_or(NIL, narrowed),
+            steps_end: narrowed(self.steps.len()),
+        });
     }
+}
 
-    pub(super) fn operations(&self, history: &History) -> impl Iterator<Item = Operation> {
-        let positions = self.txns.iter().map(|(invoked, _)| *invoked as usize);
-        positions.filter_map(|position| history.operation(position))
-    }
+/// The write of a value to a key.
+#[derive(Clone, Copy)]
+pub(super) struct Written {
+    /// The recorded transaction that made it.
+    pub(super) by: u32,
+    /// What that transaction had written to the key before, or [`NIL`].
+    pub(super) before: u32,
+    /// True if that transaction wrote to the key again.
+    pub(super) is_intermediate: bool,
+    /// True if the value was found in the longest list of the key.
+    pub(super) is_listed: bool,
 }
 
 /// The longest list that was read for a key.
@@ -79,6 +104,7 @@ pub(super) struct KeyNumbers {
 }
 
 impl KeyNumbers {
+    #[inline]
     pub(super) fn number(&mut self, key: Packed<'_>, values: &mut Values) -> u32 {
         let names = &mut self.names;
         let number = self.numbers.entry(number_of(key, values));
@@ -90,13 +116,18 @@ impl KeyNumbers {
 }
 
 /// Returns the number of a value. Equal values have the same number.
-#[inline]
+#[inline(always)]
 pub(super) fn number_of(value: Packed<'_>, values: &mut Values) -> u32 {
     let id = match value.as_int() {
         Some(number) => values.intern_int(number),
-        None => values.intern(value.value()),
+        None => intern(value, values),
     };
     id.number()
+}
+
+#[inline(never)]
+fn intern(value: Packed<'_>, values: &mut Values) -> ValueId {
+    values.intern(value.value())
 }
 
 /// Converts a position or a length to 32 bits. A history has fewer than 2³² events.
@@ -112,25 +143,46 @@ pub(super) struct TransactionReader<'a> {
     pub(super) raws: Raws,
     /// For each key, the longest list that was read.
     pub(super) longest: Vec<Longest>,
-    /// For each key, the writer of each value. Few keys are in use at a time, so their tables stay in the processor's
+    /// For each key, the write of each value. Few keys are in use at a time, so their tables stay in the processor's
     /// cache.
-    pub(super) writes: Vec<FxHashMap<u32, u32>>,
-    /// The keys and values that the same transaction has overwritten or extended later.
-    pub(super) intermediate: FxHashSet<(u32, u32)>,
-    /// For each key and value, what the same transaction had written before.
-    pub(super) own_before: FxHashMap<(u32, u32), u32>,
+    pub(super) writes: Vec<FxHashMap<u32, Written>>,
     pub(super) anomalies: Vec<(AnomalyKind, u32, Vec<u32>, String)>,
 }
 
-/// Returns the function, the key and the value of a step. A read without a result may lack the value: `[:r :x]`.
-fn parts(step: Packed<'_>) -> Option<(Packed<'_>, Packed<'_>, Packed<'_>)> {
-    let mut items = step.as_items()?;
-    let (function, key) = (items.next()?, items.next()?);
-    let value = match items.next() {
-        None if matches!(function.as_name(), Some("r" | "read")) => Packed::NIL,
-        value => value?,
-    };
-    items.next().is_none().then_some((function, key, value))
+/// A step of a transaction, with its value in the request and in the answer.
+struct StepParts<'a> {
+    function: &'a str,
+    key: Packed<'a>,
+    asked: Packed<'a>,
+    value: Packed<'a>,
+}
+
+impl<'a> StepParts<'a> {
+    /// Takes a step apart. The answer must repeat the function and the key of the request.
+    #[inline]
+    fn of(request: Packed<'a>, answer: Packed<'a>) -> Result<Self, Misfit> {
+        let mut items = request.as_items().ok_or(Misfit::Input)?;
+        let all = items.bytes();
+        let function = items
+            .next()
+            .and_then(Packed::as_name)
+            .ok_or(Misfit::Input)?;
+        let key = items.next().ok_or(Misfit::Input)?;
+        let head = &all[..all.len() - items.bytes().len()];
+
+        // A read without a result may lack the value: `[:r :x]`.
+        let last = |mut items: PackedItems<'a>| match items.next() {
+            None => matches!(function, "r" | "read").then_some(Packed::NIL),
+            value => value.filter(|_| items.bytes().is_empty()),
+        };
+        let answer = answer.as_items().and_then(|items| items.after(head));
+        Ok(Self {
+            function,
+            key,
+            asked: last(items).ok_or(Misfit::Input)?,
+            value: answer.and_then(last).ok_or(Misfit::Output)?,
+        })
+    }
 }
 
 impl<'a> TransactionReader<'a> {
@@ -143,8 +195,6 @@ impl<'a> TransactionReader<'a> {
             raws: Raws::default(),
             longest: Vec::new(),
             writes: Vec::new(),
-            intermediate: FxHashSet::default(),
-            own_before: FxHashMap::default(),
             anomalies: Vec::new(),
         }
     }
@@ -152,7 +202,7 @@ impl<'a> TransactionReader<'a> {
     pub(super) fn operation(&mut self, operation: Operation) -> Result<(), Misfit> {
         let history = self.history;
         let function = history.function(operation.function);
-        if !["txn", "read", "write", ""].contains(&function) {
+        if !matches!(function, "txn" | "read" | "write" | "") {
             return Err(Misfit::Function);
         }
         let raw = narrowed(self.raws.txns.len());
@@ -172,17 +222,16 @@ impl<'a> TransactionReader<'a> {
                 (Some(asked), Some(seen)) => (asked, seen),
                 _ => return Err(Misfit::Output),
             };
-            let (function, key, asked) = parts(asked).ok_or(Misfit::Input)?;
-            let (same_function, same_key, value) = parts(seen).ok_or(Misfit::Output)?;
-            // The answer must repeat the request, with the results of reads filled in.
-            if (function, key) != (same_function, same_key) {
-                return Err(Misfit::Output);
-            }
+            let StepParts {
+                function,
+                key,
+                asked,
+                value,
+            } = StepParts::of(asked, seen)?;
             let number = self.keys.number(key, &mut self.values);
             if number as usize == self.longest.len() {
                 self.longest.push(Longest::default());
             }
-            let function = function.as_name().ok_or(Misfit::Input)?;
             let step = match (function, self.objects) {
                 ("append", Objects::Lists) | ("w" | "write", Objects::Registers) => {
                     if value != asked {
@@ -207,8 +256,7 @@ impl<'a> TransactionReader<'a> {
             self.raws.steps.push((number, step));
         }
 
-        let end = narrowed(self.raws.steps.len());
-        self.raws.txns.push((narrowed(operation.invoked), end));
+        self.raws.end(operation);
         Ok(())
     }
 
@@ -251,8 +299,7 @@ impl<'a> TransactionReader<'a> {
         };
         let steps = steps.into_iter().flatten();
         self.raws.steps.extend(steps.map(|step| (key, step)));
-        let end = narrowed(self.raws.steps.len());
-        self.raws.txns.push((narrowed(operation.invoked), end));
+        self.raws.end(operation);
         Ok(())
     }
 
@@ -294,8 +341,13 @@ impl<'a> TransactionReader<'a> {
     pub(super) fn index(&mut self, initial: Option<&Value>) -> Result<(), NotJudged> {
         let initial = initial.and_then(|initial| self.values.find(initial));
         let initial = initial.map(ValueId::number);
-        self.writes
-            .resize_with(self.keys.names.len(), FxHashMap::default);
+        let mut counts = vec![0; self.keys.names.len()];
+        for (key, step) in &self.raws.steps {
+            counts[*key as usize] += usize::from(matches!(step, TxnStep::Write { .. }));
+        }
+        let table = |count| FxHashMap::with_capacity_and_hasher(count, FxBuildHasher);
+        self.writes = counts.into_iter().map(table).collect();
+
         // For each key, its last write: the writer and the value.
         let mut last = vec![(NIL, NIL); self.keys.names.len()];
 
@@ -306,12 +358,21 @@ impl<'a> TransactionReader<'a> {
                 };
                 let (writer, before) =
                     std::mem::replace(&mut last[*key as usize], (position, *value));
-                if writer == position {
-                    self.intermediate.insert((*key, before));
-                    self.own_before.insert((*key, *value), before);
+                let before = if writer == position { before } else { NIL };
+                let writes = &mut self.writes[*key as usize];
+                if before != NIL
+                    && let Some(written) = writes.get_mut(&before)
+                {
+                    written.is_intermediate = true;
                 }
 
-                let other = self.writes[*key as usize].insert(*value, position);
+                let written = Written {
+                    by: position,
+                    before,
+                    is_intermediate: false,
+                    is_listed: false,
+                };
+                let other = writes.insert(*value, written);
                 if other.is_some() || initial == Some(*value) {
                     return Err(NotJudged::NotUnique {
                         key: self.keys.names[*key as usize].clone(),
