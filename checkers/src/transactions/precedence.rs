@@ -5,7 +5,6 @@
 //! begins.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::SortByIndex;
 
 use super::graph::{TxnId, Why};
 use super::level::{Level, Precedence};
@@ -71,34 +70,31 @@ impl PrecedenceEdges {
     /// to the next one and to all transactions that begin after it. A new moment is needed only when something begins
     /// after something has ended.
     fn real_time(store: &CommittedStore) -> Self {
-        let mut events: Vec<(usize, TxnId, bool)> = Vec::with_capacity(2 * store.txns.len());
-        for (id, txn) in (0..).zip(&store.txns) {
-            events.push((txn.invoked(), id, true));
-            if let Some(returned) = txn.returned() {
-                events.push((returned, id, false));
-            }
-        }
+        let mut ends = store.by_end().into_iter().peekable();
+        let returned = |id: &TxnId| store.txns[*id as usize].returned();
+        let end = |id, now| (Point::Commit(id), Point::Moment(now), Why::Structure);
 
-        events.order_fast();
-        let mut edges = Vec::with_capacity(events.len());
-        let (mut now, mut has_ends) = (0, false);
-        for (_, id, begins) in events {
-            if !begins {
-                edges.push((Point::Commit(id), Point::Moment(now), Why::Structure));
-                has_ends = true;
-                continue;
+        let mut edges = Vec::with_capacity(3 * store.txns.len());
+        let mut now = 0;
+        for (id, txn) in (0..).zip(&store.txns) {
+            let is_over = |other: &TxnId| returned(other).is_some_and(|at| at < txn.invoked());
+            let known = edges.len();
+            while let Some(other) = ends.next_if(is_over) {
+                edges.push(end(other, now));
             }
 
             // One moment is enough between some completions and the invocations after them.
-            if has_ends {
+            if edges.len() > known {
                 edges.push((Point::Moment(now), Point::Moment(now + 1), Why::Structure));
                 now += 1;
-                has_ends = false;
             }
             if now > 0 {
                 edges.push((Point::Moment(now - 1), Point::Start(id), Why::RealTime));
             }
         }
+
+        let last = ends.filter(|id| returned(id).is_some());
+        edges.extend(last.map(|id| end(id, now)));
         Self {
             edges,
             moments: now + 1,

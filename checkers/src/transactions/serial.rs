@@ -13,11 +13,11 @@ pub(super) mod sessions;
 
 use rustc_hash::{FxHashSet, FxHasher};
 use std::hash::{Hash, Hasher};
-
-use tribunal_histories::SortByIndex;
+use std::num::NonZeroU32;
+use std::ops::Range;
 
 use super::graph::TxnId;
-use super::store::{CommittedStore, ExternalRead, KeyWriters, Source};
+use super::store::{CommittedStore, KeyWriters, Source};
 
 /// An order of all transactions.
 pub(super) struct SerialOrder {
@@ -43,18 +43,22 @@ struct Version {
     /// How many transactions have read it and are not executed yet.
     readers: u32,
     /// When the last of these began.
-    last_began: usize,
+    last_began: u32,
 }
 
 struct Executor<'a> {
     store: &'a CommittedStore,
     /// For each transaction, the index of its first read; and the end of the last one.
     reads: Vec<u32>,
+    /// For each read, its key and the version that it found, counted from the key's first one.
+    found: Vec<(u32, u32)>,
+    /// For each write, its version if the writer is a loose one.
+    loose: Vec<Option<NonZeroU32>>,
     /// For each key, the index of its first version. The initial state comes first, then the chain, then loose writers.
     first: Vec<usize>,
     versions: Vec<Version>,
     /// For each key, its current version, counted from the first one.
-    current: Vec<usize>,
+    current: Vec<u32>,
     /// The transactions, sorted by their ends.
     by_end: Vec<TxnId>,
     /// For each transaction, whether it is executed.
@@ -62,7 +66,7 @@ struct Executor<'a> {
     /// The executed transactions, in order.
     taken: Vec<ExecutedTransaction>,
     /// The keys that were written, each with the version before.
-    overwritten: Vec<(u32, usize)>,
+    overwritten: Vec<(u32, u32)>,
     /// A digest of the executed transactions and the current versions.
     state: u64,
 }
@@ -124,31 +128,43 @@ impl<'a> Executor<'a> {
             reads[txn] += reads[txn - 1];
         }
 
-        // Transactions that ended first are tried first.
-        let mut by_end: Vec<_> = (0..).take(store.txns.len()).collect();
-        by_end.order_fast_by_key(|txn: &TxnId| (end(store, *txn), *txn));
+        let mut versions = vec![Version::default(); versions];
+        let found = store.reads.iter().map(|read| {
+            let place = match read.source {
+                Source::Chain(place) => place,
+                Source::Loose(writer) => {
+                    loose_place(&store.keys[read.key as usize], writer).map_or(0, NonZeroU32::get)
+                }
+            };
+            let version = &mut versions[first[read.key as usize] + place as usize];
+            version.readers += 1;
+            // A history has fewer than 2³² events.
+            let began = store.txns[read.txn as usize].invoked() as u32;
+            version.last_began = version.last_began.max(began);
+            (read.key, place)
+        });
 
-        let mut executor = Self {
+        let mut loose = Vec::new();
+        for txn in (0..).take(store.txns.len()) {
+            let keys = store.writes(txn).iter();
+            loose.extend(keys.map(|key| loose_place(&store.keys[*key as usize], txn)));
+        }
+
+        Self {
             reads,
+            found: found.collect(),
+            loose,
             first,
-            versions: vec![Version::default(); versions],
+            versions,
             current: vec![0; store.keys.len()],
-            by_end,
+            // Transactions that ended first are tried first.
+            by_end: store.by_end(),
             is_done: vec![false; store.txns.len()],
             taken: Vec::with_capacity(store.txns.len()),
             overwritten: Vec::new(),
             state: 0,
             store,
-        };
-
-        for read in &store.reads {
-            let began = store.txns[read.txn as usize].invoked();
-            let version = executor.version_of(read);
-            let version = &mut executor.versions[version];
-            version.readers += 1;
-            version.last_began = version.last_began.max(began);
         }
-        executor
     }
 
     fn run(mut self) -> SerialOrder {
@@ -239,45 +255,45 @@ impl<'a> Executor<'a> {
                 self.set(key, before);
             }
         }
-        for read in self.reads(txn) {
-            let version = self.version_of(read);
-            self.versions[version].readers += 1;
+        for (key, place) in &self.found[self.reads(txn)] {
+            self.versions[self.first[*key as usize] + *place as usize].readers += 1;
         }
         Some(taken)
     }
 
-    fn set(&mut self, key: u32, version: usize) {
+    fn set(&mut self, key: u32, version: u32) {
         let current = &mut self.current[key as usize];
         self.state ^= hash((key, *current)) ^ hash((key, version));
         *current = version;
     }
 
-    fn reads(&self, txn: TxnId) -> &'a [ExternalRead] {
-        let txn = txn as usize;
-        &self.store.reads[self.reads[txn] as usize..self.reads[txn + 1] as usize]
+    fn reads(&self, txn: TxnId) -> Range<usize> {
+        self.reads[txn as usize] as usize..self.reads[txn as usize + 1] as usize
     }
 
-    fn version_of(&self, read: &ExternalRead) -> usize {
-        let key = &self.store.keys[read.key as usize];
-        let place = match read.source {
-            Source::Chain(place) => place as usize,
-            Source::Loose(writer) => loose_place(key, writer).unwrap_or_default(),
-        };
-        self.first[read.key as usize] + place
+    /// Returns the keys that a transaction wrote, each with the number of that write.
+    fn writes(&self, txn: TxnId) -> impl Iterator<Item = (u32, usize)> + use<'a> {
+        let keys = self.store.writes(txn).iter().copied();
+        keys.zip(self.store.write_numbers(txn))
+    }
+
+    fn version(&self, key: u32, place: u32) -> Version {
+        self.versions[self.first[key as usize] + place as usize]
     }
 
     /// Returns the version of a key that a writer creates if it is executed now.
     ///
     /// Returns `None` for a writer whose writes are separated by those of others. For example, T1 appends 1 and 2, T2
     /// appends 3, and the list is `[1 3]`.
-    fn made_by(&self, txn: TxnId, number: u32) -> Option<usize> {
-        let key = &self.store.keys[number as usize];
-        let current = self.current[number as usize];
-        match key.chain.get(current) {
-            Some(next) => (*next == txn && loose_place(key, txn).is_none()).then_some(current + 1),
+    #[inline]
+    fn made_by(&self, txn: TxnId, key: u32, write: usize) -> Option<u32> {
+        let chain = &self.store.keys[key as usize].chain;
+        let (current, loose) = (self.current[key as usize], self.loose[write]);
+        match chain.get(current as usize) {
+            Some(next) => (*next == txn && loose.is_none()).then_some(current + 1),
             // More writes by the last writer of the chain come directly after it.
-            None if key.chain.last() == Some(&txn) => Some(current),
-            None => loose_place(key, txn),
+            None if chain.last() == Some(&txn) => Some(current),
+            None => loose.map(NonZeroU32::get),
         }
     }
 
@@ -287,30 +303,28 @@ impl<'a> Executor<'a> {
             return false;
         }
 
-        let reads = self.reads(txn);
-        let current = |key: u32| self.first[key as usize] + self.current[key as usize];
-        if reads
-            .iter()
-            .any(|read| self.version_of(read) != current(read.key))
-        {
+        let reads = &self.found[self.reads(txn)];
+        let current = |key: u32| self.current[key as usize];
+        if reads.iter().any(|(key, place)| *place != current(*key)) {
             return false;
         }
 
-        self.store.writes(txn).iter().all(|key| {
-            let own = reads.iter().filter(|read| read.key == *key).count();
-            if self.versions[current(*key)].readers as usize > own {
+        self.writes(txn).all(|(key, write)| {
+            let own = || reads.iter().filter(|(other, _)| *other == key).count();
+            let readers = self.version(key, current(key)).readers as usize;
+            if readers > 0 && readers > own() {
                 return false;
             }
 
-            let Some(made) = self.made_by(txn, *key) else {
+            let Some(made) = self.made_by(txn, key, write) else {
                 return false;
             };
             // All transactions that read this version must come before the next writer.
-            let until = self.versions[self.first[*key as usize] + made].last_began;
+            let until = self.version(key, made).last_began as usize;
             until <= first_end
                 || !open.iter().any(|other| {
                     let writes = self.store.writes(*other);
-                    *other != txn && end(self.store, *other) < until && writes.contains(key)
+                    *other != txn && end(self.store, *other) < until && writes.contains(&key)
                 })
         })
     }
@@ -324,34 +338,32 @@ impl<'a> Executor<'a> {
         self.state ^= hash(txn);
         self.is_done[txn as usize] = true;
 
-        for read in self.reads(txn) {
-            let version = self.version_of(read);
-            self.versions[version].readers -= 1;
+        for (key, place) in &self.found[self.reads(txn)] {
+            self.versions[self.first[*key as usize] + *place as usize].readers -= 1;
         }
-        for key in self.store.writes(txn) {
+        for (key, write) in self.writes(txn) {
+            let current = self.current[key as usize];
             // T2 may be executed before T1, although reads show that T1 wrote first. Then T1's version is skipped.
-            let made = self.made_by(txn, *key).or_else(|| {
-                let current = self.current[*key as usize];
-                let later = self.store.keys[*key as usize].chain.get(current..)?;
-                let ahead = later
-                    .iter()
-                    .take(LOOK_AHEAD)
-                    .position(|next| *next == txn)?;
-                Some(current + ahead + 1)
+            let made = self.made_by(txn, key, write).or_else(|| {
+                let later = self.store.keys[key as usize]
+                    .chain
+                    .get(current as usize..)?;
+                let mut later = later.iter().take(LOOK_AHEAD).zip(current + 1..);
+                later.find_map(|(next, place)| (*next == txn).then_some(place))
             });
 
             if let Some(made) = made {
-                self.overwritten.push((*key, self.current[*key as usize]));
-                self.set(*key, made);
+                self.overwritten.push((key, current));
+                self.set(key, made);
             }
         }
     }
 }
 
 /// Returns the index of a loose writer's version among the versions of its key.
-fn loose_place(key: &KeyWriters, writer: TxnId) -> Option<usize> {
+fn loose_place(key: &KeyWriters, writer: TxnId) -> Option<NonZeroU32> {
     let place = key.loose.binary_search(&writer).ok()?;
-    Some(1 + key.chain.len() + place)
+    NonZeroU32::new(u32::try_from(1 + key.chain.len() + place).ok()?)
 }
 
 /// Returns the position by which a transaction had certainly ended.

@@ -9,7 +9,7 @@ use super::precedence::Point;
 use super::store::CommittedStore;
 
 /// For each key, its last writer, and how many commits there had been by then.
-type Keys = Vec<Option<(TxnId, usize)>>;
+type Keys = Vec<Option<(TxnId, u32)>>;
 
 /// Returns whether no transaction starts before the commit of one that had returned when it was invoked.
 pub(super) fn respects_real_time(store: &CommittedStore, order: &[Point]) -> bool {
@@ -79,5 +79,5 @@ pub(super) fn explains(store: &CommittedStore, level: Level, order: &[Point]) ->
             }
         }
     }
-    commits == store.txns.len()
+    commits as usize == store.txns.len()
 }
