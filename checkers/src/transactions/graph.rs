@@ -62,30 +62,47 @@ impl Edge {
     }
 }
 
+/// Something that leads from one node to another. A pair of nodes takes less than half the memory of an [`Edge`].
+pub(super) trait Directed: Copy {
+    fn ends(&self) -> (u32, u32);
+}
+
+impl Directed for Edge {
+    fn ends(&self) -> (u32, u32) {
+        (self.from, self.to)
+    }
+}
+
+impl Directed for (u32, u32) {
+    fn ends(&self) -> (u32, u32) {
+        *self
+    }
+}
+
 /// A directed graph, with its edges sorted by their first nodes.
-pub(super) struct Graph {
+pub(super) struct Graph<E = Edge> {
     offsets: Vec<u32>,
-    edges: Vec<Edge>,
+    edges: Vec<E>,
 }
 
 /// How many edges are examined to find short cycles. Beyond that, cycles may be longer than necessary.
 const EDGES_MAX: usize = 4_000_000;
 
-impl Graph {
-    pub(super) fn new(nodes: usize, edges: &[Edge]) -> Self {
+impl<E: Directed> Graph<E> {
+    pub(super) fn new(nodes: usize, edges: &[E]) -> Self {
         let mut offsets = vec![0_u32; nodes + 2];
         for edge in edges {
             // A counting sort. The counts are two entries ahead. After they are added up, the entry after a node says
             // where its edges begin. It then moves with each edge, and ends up where those of the next node begin.
-            offsets[edge.from as usize + 2] += 1;
+            offsets[edge.ends().0 as usize + 2] += 1;
         }
         for node in 2..offsets.len() {
             offsets[node] += offsets[node - 1];
         }
 
-        let mut sorted = vec![Edge::new(0, 0, Why::Structure); edges.len()];
+        let mut sorted = edges.to_vec();
         for edge in edges {
-            let next = &mut offsets[edge.from as usize + 1];
+            let next = &mut offsets[edge.ends().0 as usize + 1];
             sorted[*next as usize] = *edge;
             *next += 1;
         }
@@ -102,7 +119,7 @@ impl Graph {
     }
 
     /// Returns the edges from a node.
-    pub(super) fn from(&self, node: u32) -> &[Edge] {
+    pub(super) fn from(&self, node: u32) -> &[E] {
         let node = node as usize;
         &self.edges[self.offsets[node] as usize..self.offsets[node + 1] as usize]
     }
@@ -111,7 +128,7 @@ impl Graph {
     pub(super) fn order(&self) -> Option<Vec<u32>> {
         let mut missing = vec![0_u32; self.len()];
         for edge in &self.edges {
-            missing[edge.to as usize] += 1;
+            missing[edge.ends().1 as usize] += 1;
         }
 
         let nodes = 0..u32::try_from(self.len()).unwrap_or(u32::MAX);
@@ -121,10 +138,10 @@ impl Graph {
         while let Some(node) = ready.pop_front() {
             order.push(node);
             for edge in self.from(node) {
-                let left = &mut missing[edge.to as usize];
+                let left = &mut missing[edge.ends().1 as usize];
                 *left -= 1;
                 if *left == 0 {
-                    ready.push_back(edge.to);
+                    ready.push_back(edge.ends().1);
                 }
             }
         }
@@ -159,9 +176,9 @@ impl Graph {
 
                 if let Some(edge) = self.from(node).get(*at) {
                     *at += 1;
-                    let to = edge.to as usize;
+                    let to = edge.ends().1 as usize;
                     if index[to] == NEW {
-                        path.push((edge.to, 0));
+                        path.push((edge.ends().1, 0));
                     } else if is_open[to] {
                         low[here] = low[here].min(index[to]);
                     }
@@ -179,7 +196,7 @@ impl Graph {
                 if low[here] == index[here] {
                     // Nearly every node is alone in its component, and needs no list.
                     if open.last() == Some(&node)
-                        && self.from(node).iter().all(|edge| edge.to != node)
+                        && self.from(node).iter().all(|edge| edge.ends().1 != node)
                     {
                         open.pop();
                         is_open[here] = false;
@@ -199,7 +216,9 @@ impl Graph {
         found.order_fast();
         found
     }
+}
 
+impl Graph {
     /// Finds short cycles, up to `each` for each component. No two begin at the same node.
     pub(super) fn cycles(&self, each: usize) -> Vec<Vec<Edge>> {
         let components = self.components();

@@ -7,7 +7,7 @@
 //!
 //! Where reads do not show the order of two writes, the graph has both orders.
 
-use super::graph::{Edge, Graph, TxnId, Why};
+use super::graph::{Graph, TxnId};
 use super::precedence::{Point, PrecedenceEdges};
 use super::store::{CommittedStore, Source};
 
@@ -20,19 +20,18 @@ pub(super) fn suspects(store: &CommittedStore, order: &PrecedenceEdges) -> Vec<b
     };
     // An auxiliary node for each key, between the chain and the loose writers.
     let hub = |key: u32| txns + order.moments + key;
-    let edge = |from, to| Edge::new(from, to, Why::Structure);
 
     let before = order.edges.iter();
     let mut edges: Vec<_> = before
-        .map(|(from, to, _)| edge(node(*from), node(*to)))
+        .map(|(from, to, _)| (node(*from), node(*to)))
         .collect();
     for (key, writers) in (0..).zip(&store.keys) {
-        edges.extend({ writers.chain.windows(2) }.map(|pair| edge(pair[0], pair[1])));
-        edges.extend(writers.chain.last().map(|last| edge(*last, hub(key))));
+        edges.extend({ writers.chain.windows(2) }.map(|pair| (pair[0], pair[1])));
+        edges.extend(writers.chain.last().map(|last| (*last, hub(key))));
         for writer in &writers.loose {
-            edges.push(edge(hub(key), *writer));
+            edges.push((hub(key), *writer));
             if writers.loose.len() > 1 {
-                edges.push(edge(*writer, hub(key)));
+                edges.push((*writer, hub(key)));
             }
         }
     }
@@ -41,7 +40,7 @@ pub(super) fn suspects(store: &CommittedStore, order: &PrecedenceEdges) -> Vec<b
         let found = writers
             .writer(read.source)
             .filter(|writer| *writer != read.txn);
-        edges.extend(found.map(|writer| edge(writer, read.txn)));
+        edges.extend(found.map(|writer| (writer, read.txn)));
 
         let Source::Chain(place) = read.source else {
             continue;
@@ -49,10 +48,7 @@ pub(super) fn suspects(store: &CommittedStore, order: &PrecedenceEdges) -> Vec<b
         // A transaction that changed what it read comes before the next writer.
         let later = writers.chain.get(place as usize..).unwrap_or_default();
         let next = later.iter().find(|next| **next != read.txn);
-        edges.push(edge(
-            read.txn,
-            next.copied().unwrap_or_else(|| hub(read.key)),
-        ));
+        edges.push((read.txn, next.copied().unwrap_or_else(|| hub(read.key))));
     }
 
     let graph = Graph::new(hub(number(store.keys.len())) as usize, &edges);
