@@ -164,13 +164,17 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
     Ok(Exit::Valid)
 }
 
-/// Parses the arguments twice, because they may name the profile with the defaults for all others.
+/// Parses the arguments. If they name a profile with other defaults, they are parsed again with these.
 fn parse() -> anyhow::Result<(Cli, Resolved)> {
     let arguments = audit::with_kind(std::env::args_os());
-    let cli = Cli::try_parse_from(&arguments)?;
+    let mut matches = Cli::command().try_get_matches_from(&arguments)?;
+    let cli = Cli::from_arg_matches(&matches)?;
     let profile = profile::load(cli.config.as_deref(), cli.profile.as_deref())?;
-    let command = profile.defaults_of(Cli::command())?;
-    let matches = command.try_get_matches_from(&arguments)?;
+    if !profile.is_empty() {
+        let command = profile.defaults_of(Cli::command())?;
+        matches = command.try_get_matches_from(&arguments)?;
+    }
+
     let cli = Cli::from_arg_matches(&matches)?;
     Ok((cli, Resolved::of(&matches, &profile)))
 }

@@ -114,6 +114,11 @@ fn written(value: &Value) -> Option<String> {
 }
 
 impl Profile {
+    /// Returns whether it leaves all defaults as they are.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.settings.is_empty()
+    }
+
     /// Returns the command with this profile's settings as the defaults of its flags.
     ///
     /// # Errors
