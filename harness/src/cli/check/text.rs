@@ -65,7 +65,6 @@ pub(super) fn brief(path: &Path, checked: &Checked, args: &Args, columns: Option
 
     let mut brief = Brief::new(columns);
     brief.verdict(word(verdict.answer()), &glance.headline.what);
-    let operations = loaded.history.statistics().operations.total();
     let mut about = vec![path.display().to_string()];
     about.extend(
         [&glance.headline.violated]
@@ -73,16 +72,16 @@ pub(super) fn brief(path: &Path, checked: &Checked, args: &Args, columns: Option
             .filter(|name| !name.is_empty())
             .cloned(),
     );
-    about.push(counted(operations, "operation"));
+    about.push(counted(invocations.len() as u64, "operation"));
     about.extend(
         loaded
             .truncated
             .map(|cut| format!("cut off in line {}", cut.line)),
     );
     brief.paragraph(&about.join(" · "));
-    // The first fact is about the size of the history.
-    let facts = facts(checked, args);
-    facts.iter().skip(1).for_each(|fact| brief.paragraph(fact));
+    for fact in facts(checked, args) {
+        brief.paragraph(&fact);
+    }
     if verdict.answer() == Answer::Invalid {
         brief.moments(&glance);
         // The user may not know what the model promises, so the reason is given too. The headline about a single operation
@@ -114,7 +113,7 @@ fn is_alone(verdict: &Verdict) -> bool {
 /// Returns the complete answer about a history.
 pub(super) fn file(path: &Path, outcome: &Outcome, args: &Args) -> String {
     let facts = match outcome {
-        Outcome::Judged(checked) => facts(checked, args),
+        Outcome::Judged(checked) => [vec![extent(checked)], facts(checked, args)].concat(),
         Outcome::Followed(followed) => facts_of_followed(followed),
     };
     let mut lines = vec![headline(path, outcome)];
@@ -173,8 +172,8 @@ fn sentence(violation: &Violation) -> String {
     )
 }
 
-/// Returns the facts that the answer is based on, and the limits of the search.
-fn facts(checked: &Checked, args: &Args) -> Vec<String> {
+/// Returns a line about the size of the history and of the search.
+fn extent(checked: &Checked) -> String {
     let history = checked.loaded.history.statistics();
     let verdict = &checked.verdict;
     let objects = match history.keys as u64 {
@@ -192,13 +191,19 @@ fn facts(checked: &Checked, args: &Args) -> Vec<String> {
         [] => String::new(),
         methods => format!(", decided by {}", methods.join(" and ")),
     };
-    let mut facts = vec![format!(
+
+    format!(
         "{}: {} ({}), {objects}, concurrency {}{states}{methods}",
         verdict.checker,
         counted(history.operations.total(), "operation"),
         outcomes(history.operations),
         history.concurrency_max,
-    )];
+    )
+}
+
+/// Returns the facts that the answer is based on, and the limits of the search.
+fn facts(checked: &Checked, args: &Args) -> Vec<String> {
+    let mut facts = Vec::new();
     facts.extend(checked.text_for_number.as_ref().map(|text| text.sentence()));
     facts.extend(checked.meanings.iter().map(|meaning| meaning.line()));
     let unread = checked.unread_fields(args);
@@ -214,12 +219,13 @@ fn facts(checked: &Checked, args: &Args) -> Vec<String> {
         ));
     }
 
-    if history.operations.ok == 0 {
+    let mut operations = checked.loaded.history.operations();
+    if !operations.any(|operation| operation.outcome == tribunal_histories::Outcome::Ok) {
         let nothing = "no operation is known to have happened: such a history can hardly be wrong";
         facts.push(nothing.to_owned());
     }
 
-    if let Judgement::Unknown { not_searched, .. } = &verdict.judgement {
+    if let Judgement::Unknown { not_searched, .. } = &checked.verdict.judgement {
         let parts = not_searched.iter().take(NOT_SEARCHED_MAX);
         facts.extend(parts.map(|part| format!("not searched: {part}")));
         let more = not_searched.len().saturating_sub(NOT_SEARCHED_MAX);
