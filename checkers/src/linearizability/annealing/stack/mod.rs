@@ -4,8 +4,14 @@
 //! two pairs change, however far away their partners are: each gets the partner of the other, or they become a pair
 //! themselves, and so do their partners.
 //!
+//! A pair `push 1, pop 2` is repaired only when it meets one like `push 2, pop 1`, which may be a thousand calls away. So
+//! each pair also pays for what [does not add up](counts) inside it. All pairs between the two wrong ones pay, and that
+//! pulls these together.
+//!
 //! Below all elements lie *floors*. A pop that found the stack empty is right if its partner is a floor. Crashed calls
 //! take no part in the search. In the end they make up for pairs that are still wrong, if there are enough of them.
+
+mod counts;
 
 use std::collections::VecDeque;
 use std::ops::{Range, RangeInclusive};
@@ -13,6 +19,10 @@ use std::ops::{Range, RangeInclusive};
 use rustc_hash::FxHashMap;
 
 use super::object::{NEVER, Object, Others, Schedule, Span, WRONG};
+use counts::Counts;
+
+/// The cost of each element that does not add up inside a pair.
+const PULL: i32 = 3;
 
 /// The value of a floor, and of a pop that found the stack empty.
 pub(super) const EMPTY: u32 = u32::MAX;
@@ -27,12 +37,21 @@ pub(super) struct Bracket {
     pub(super) value: u32,
 }
 
+impl Bracket {
+    /// Returns by how much it changes the count of its value.
+    fn more(self) -> i8 {
+        (2 * i8::from(self.is_push) - 1) * i8::from(self.value != EMPTY)
+    }
+}
+
 #[derive(Clone, Copy)]
 struct Node {
     bracket: Bracket,
     partner: u32,
     /// The call or the floor before it.
     previous: u32,
+    /// The elements below its own.
+    below: Counts,
 }
 
 /// The calls on a stack, paired as they are in the current order.
@@ -62,7 +81,9 @@ impl<'a> Stack<'a> {
             stack.nodes[pair[1] as usize].previous = pair[0];
         }
 
+        let mut counts = Counts::default();
         for call in order {
+            counts = stack.pass(*call, counts);
             match brackets[*call as usize].is_push {
                 true => open.push(*call),
                 false => stack.pair(*call, open.pop().expect("there are more floors than pops")),
@@ -81,8 +102,17 @@ impl<'a> Stack<'a> {
             bracket,
             partner: 0,
             previous: 0,
+            below: Counts::default(),
         });
         self.nodes.len() as u32 - 1
+    }
+
+    /// Notes the counts before a call, and returns those after it.
+    fn pass(&mut self, call: u32, before: Counts) -> Counts {
+        let node = &mut self.nodes[call as usize];
+        let after = before.with(node.bracket.value, node.bracket.more());
+        node.below = if node.bracket.is_push { before } else { after };
+        after
     }
 
     fn node(&self, call: u32) -> Node {
@@ -101,7 +131,11 @@ impl<'a> Stack<'a> {
 
     fn cost(&self, weights: &[i32], (one, other): (u32, u32)) -> i32 {
         let weight = |call: u32| weights.get(call as usize).copied().unwrap_or(WRONG);
-        i32::from(self.differ(one, other)) * (weight(one) + weight(other)) / 2
+        let wrong = i32::from(self.differ(one, other)) * (weight(one) + weight(other)) / 4;
+
+        let (one, other) = (self.node(one), self.node(other));
+        let is_popped = one.bracket.value != ANY && other.bracket.value != ANY;
+        wrong + PULL * i32::from(is_popped) * one.below.distance(other.below)
     }
 
     /// Returns the push whose element is on top before a call.
@@ -135,6 +169,12 @@ impl<'a> Stack<'a> {
             ),
         };
 
+        let was = self.cost(weights, old[0]) + self.cost(weights, old[1]);
+
+        let before = (one.below).with(one.bracket.value, -one.bracket.more().min(0));
+        let between = self.pass(second, before);
+        self.pass(first, between);
+
         self.nodes[second as usize].previous = one.previous;
         self.nodes[first as usize].previous = second;
         if let Some(next) = next {
@@ -143,9 +183,7 @@ impl<'a> Stack<'a> {
         self.pair(new[0].0, new[0].1);
         self.pair(new[1].0, new[1].1);
 
-        let cost =
-            |pairs: [(u32, u32); 2]| self.cost(weights, pairs[0]) + self.cost(weights, pairs[1]);
-        cost(new) - cost(old)
+        self.cost(weights, new[0]) + self.cost(weights, new[1]) - was
     }
 
     fn move_back(&mut self, others: Others<'_>, call: u32, from: usize, to: usize) {
@@ -223,7 +261,7 @@ impl<'a> Stack<'a> {
 impl Object for Stack<'_> {
     fn schedule(&self) -> Schedule {
         Schedule {
-            percents: (73, 67),
+            percents: (75, 68),
             sweeps: 2,
             ..Schedule::USUAL
         }
