@@ -9,6 +9,9 @@
 //! elements as possible are there at any time. Of several removals, the one that returns first comes first. An insertion
 //! and a removal that overlap become a pair only when one of them returns, because a better partner may come until then.
 //!
+//! An early removal may take the element that a later and shorter one needs. Then the value is judged again, and the
+//! first removal has to wait for the second.
+//!
 //! Crashed insertions are used only for removals that find nothing else. If smaller elements are there all the time until
 //! a removal returns, a crashed removal has to take one out before. Then everything is judged again. A wrong choice
 //! cannot cause a wrong answer: an order is verified like any other, and if none is found, the monitor is undecided.
@@ -81,7 +84,8 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
     // The values of which crashed removals have to take an element, each after the moment before which that has to
     // happen, and the one since which the element has been there. Before that, one would be taken that others need.
     let mut due: Vec<(u32, u32, u32)> = Vec::new();
-    for _ in 0..=looked_max / positions.len().max(1) {
+    let mut looked_left = looked_max + positions.len();
+    loop {
         let assigned = assigned(&due, &crashed)?;
         let mut round = Round {
             free: all(),
@@ -89,6 +93,7 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
             puts: Vec::new(),
             presence: SortedMap::new(),
             shortage: None,
+            looked_left: &mut looked_left,
         };
         match round.run(&values, &nothing, &assigned) {
             Ok(()) => {
@@ -108,7 +113,6 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
             Err(None) => return None,
         }
     }
-    None
 }
 
 /// Assigns a crashed removal to each value in need: the earlier the deadline, the earlier the removal. Returns `None` if
@@ -125,7 +129,7 @@ fn assigned(due: &[(u32, u32, u32)], crashed: &[(u32, u32)]) -> Option<Vec<(u32,
 }
 
 /// A try to place all operations.
-struct Round {
+struct Round<'a> {
     /// The moments at which no smaller element is there.
     free: Free,
     /// Removals, each with its insertion if that comes at the same moment, and operations that found nothing.
@@ -136,9 +140,11 @@ struct Round {
     /// Set when the crashed insertions of a value have run out: the first removal that used one although an element
     /// was there by its return, if there is such a removal.
     shortage: Option<Option<Blocked>>,
+    /// How many more events may be looked at.
+    looked_left: &'a mut usize,
 }
 
-impl Round {
+impl Round<'_> {
     /// Places all operations. Fails with the removal that is blocked by smaller elements, if that is why.
     fn run(
         &mut self,
@@ -150,7 +156,7 @@ impl Round {
             let more = assigned.iter().filter(|(other, _)| other == value);
             let mut removals = of_value.removals.clone();
             removals.extend(more.map(|(_, span)| *span));
-            let there = self.place(of_value, &removals)?;
+            let there = self.place_fairly(of_value, &mut removals)?;
             for (from, until) in &there {
                 self.free.occupy(*from, *until);
             }
@@ -168,12 +174,36 @@ impl Round {
         self.shortage.take().map_or(Ok(()), Err)
     }
 
-    /// Places the operations on one value, and returns when elements of it are there.
-    fn place(
+    /// Places the operations on one value, and returns when elements of it are there. Delays removals until none takes
+    /// what another one needs.
+    fn place_fairly(
         &mut self,
         of_value: &OfValue,
-        removals: &[Span],
+        removals: &mut [Span],
     ) -> Result<Vec<(u32, u32)>, Option<Blocked>> {
+        let (placed, puts) = (self.placed.len(), self.puts.len());
+        loop {
+            let events = 2 * (of_value.insertions.len() + removals.len());
+            *self.looked_left = self.looked_left.checked_sub(events.max(1)).ok_or(None)?;
+
+            let line = self.place(of_value, removals)?;
+            let Some((removal, moment)) = line.hasty.filter(|_| line.is_short) else {
+                if line.is_short {
+                    self.shortage.get_or_insert(line.first_blocked.map(Blocked));
+                }
+                return Ok(line.there);
+            };
+
+            self.placed.truncate(placed);
+            self.puts.truncate(puts);
+            for (from, ..) in removals.iter_mut().filter(|span| span.2 == removal) {
+                *from = moment;
+            }
+        }
+    }
+
+    /// Places the operations on one value, each removal as early as possible.
+    fn place(&mut self, of_value: &OfValue, removals: &[Span]) -> Result<Line, Option<Blocked>> {
         let begins =
             |(from, until, operation): &Span, is_put| (*from, true, is_put, *until, *operation);
         let ends =
@@ -202,21 +232,26 @@ impl Round {
                 (true, false) => _ = line.waiting.insert((other, operation, moment)),
                 (false, true) if line.flying.remove(&own) => {
                     match self.partner(&mut line.waiting, own) {
-                        Some((at, removal)) => self.placed.extend([(at, operation), (at, removal)]),
+                        Some((at, removal)) => {
+                            self.placed.extend([(at, operation), (at, removal.1)]);
+                            line.served.push(removal);
+                        }
                         None => {
                             self.puts.push((moment - 1, operation));
                             line.add(moment);
                         }
                     }
                 }
-                (false, false) if line.waiting.remove(&own) => match self
-                    .partner(&mut line.flying, own)
-                {
-                    Some((at, insertion)) => self.placed.extend([(at, insertion), (at, operation)]),
-                    // Since this crashed removal was found to be needed, others have taken the element.
-                    None if line.count == 0 && is_crashed(operation) => {}
-                    None => self.rescue(&mut line, (other, moment, operation))?,
-                },
+                (false, false) if line.waiting.remove(&own) => {
+                    match self.partner(&mut line.flying, own) {
+                        Some((at, insertion)) => {
+                            self.placed.extend([(at, insertion.1), (at, operation)])
+                        }
+                        // Since this crashed removal was found to be needed, others have taken the element.
+                        None if line.count == 0 && is_crashed(operation) => {}
+                        None => self.rescue(&mut line, (other, moment, operation))?,
+                    }
+                }
                 (false, _) => {}
             }
         }
@@ -224,7 +259,7 @@ impl Round {
         if line.count > 0 {
             line.there.push((line.since, self.free.end()));
         }
-        Ok(line.there)
+        Ok(line)
     }
 
     /// Finds a partner for an operation that returns: of the insertions or removals in flight with which it shares a
@@ -233,13 +268,13 @@ impl Round {
         &mut self,
         others: &mut BTreeSet<Pending>,
         (until, _, from): Pending,
-    ) -> Option<(u32, u32)> {
+    ) -> Option<(u32, Pending)> {
         let mut shared = others
             .iter()
             .map(|other| (self.free.find(from.max(other.2)), *other));
         let (moment, other) = shared.find(|(moment, _)| *moment < until)?;
         others.remove(&other);
-        Some((moment, other.1))
+        Some((moment, other))
     }
 
     /// Lets waiting removals take effect at the free moments before the given one, as long as there are elements.
@@ -251,19 +286,28 @@ impl Round {
             }
             line.now = moment;
             line.take(moment);
+            let removal = line.waiting.pop_first();
             self.placed
-                .extend(line.waiting.pop_first().map(|removal| (moment, removal.1)));
+                .extend(removal.map(|removal| (moment, removal.1)));
+            line.served.extend(removal);
         }
     }
 
     /// Gives a removal that returns the element of a crashed insertion.
     fn rescue(&mut self, line: &mut Line, removal: Span) -> Result<(), Option<Blocked>> {
         let (from, until, operation) = removal;
-        if self.free.find(from) >= until {
+        let earliest = self.free.find(from);
+        if earliest >= until {
             return Err(Some(Blocked(until)));
         }
 
-        if line.count > 0 || !line.flying.is_empty() {
+        line.served.retain(|(other_until, ..)| *other_until > until);
+        let hasty = line.served.iter().rfind(|(.., begun)| *begun < earliest);
+        if let Some((_, other, _)) = hasty.filter(|_| !line.is_short) {
+            line.hasty = Some((*other, earliest));
+        }
+
+        if !line.is_short && (line.count > 0 || !line.flying.is_empty()) {
             line.first_blocked.get_or_insert(until);
         }
         let first = line
@@ -276,7 +320,7 @@ impl Round {
                 self.placed
                     .extend([(moment, insertion), (moment, operation)]);
             }
-            None => _ = self.shortage.get_or_insert(line.first_blocked.map(Blocked)),
+            None => line.is_short = true,
         }
         Ok(())
     }
@@ -298,6 +342,12 @@ struct Line {
     crashed: BTreeSet<(u32, u32)>,
     /// The return of the first removal that needed one of these although an element was there.
     first_blocked: Option<u32>,
+    /// True once a removal has found no element at all.
+    is_short: bool,
+    /// The removals that took effect before they returned, unless they are known to be over.
+    served: Vec<Pending>,
+    /// Until then, the last removal that could have waited for one that needed a crashed insertion, and until when.
+    hasty: Option<(u32, u32)>,
 }
 
 impl Line {
@@ -319,10 +369,23 @@ impl Line {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use RecordKind::{Put, Take, TakeSome};
+
+    /// Takes the kind, the value, the invocation and the return of each operation.
+    fn order_of(operations: &[(RecordKind, u32, u32, u32)]) -> Option<Vec<u32>> {
+        let op_records = operations.iter().map(|(kind, value, invoked, returned)| {
+            OpRecord::new(*kind, *value).between(*invoked, *returned)
+        });
+        let records = OpRecords {
+            op_records: &op_records.collect::<Vec<_>>(),
+            values: 4,
+            end: NEVER,
+        };
+        order(records, Question::Order)
+    }
 
     #[test]
     fn a_crashed_removal_need_not_take_what_it_was_meant_to() {
-        use RecordKind::{Put, Take, TakeSome};
         // At first, the second 1 seems to be in the way of the 2. But the first 1 has to leave before the 3 does, and
         // then the removal of 1 takes the second.
         let operations = [
@@ -336,16 +399,17 @@ mod tests {
             (Put, 2, 12, 13),
             (Take, 2, 14, 15),
         ];
-        let op_records = operations.map(|(kind, value, invoked, returned)| {
-            OpRecord::new(kind, value).between(invoked, returned)
-        });
-        let records = OpRecords {
-            op_records: &op_records,
-            values: 4,
-            end: NEVER,
-        };
+        assert_eq!(order_of(&operations), Some(vec![2, 0, 4, 6, 9, 8, 12, 14]));
+    }
 
-        let found = order(records, Question::Order);
-        assert_eq!(found, Some(vec![2, 0, 4, 6, 9, 8, 12, 14]));
+    #[test]
+    fn a_long_removal_leaves_its_element_to_a_short_one() {
+        let operations = [
+            (Take, 1, 0, 7),
+            (Put, 1, 1, 2),
+            (Take, 1, 3, 4),
+            (Put, 1, 5, 6),
+        ];
+        assert_eq!(order_of(&operations), Some(vec![1, 3, 5, 0]));
     }
 }
