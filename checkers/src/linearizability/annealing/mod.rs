@@ -12,6 +12,7 @@
 //! After Kirkpatrick, Gelatt and Vecchi, *Optimization by Simulated Annealing*, Science 220, 1983. Results that stay
 //! wrong get more weight, as in Morris, *The Breakout Method for Escaping from Local Minima*, AAAI 1993.
 
+mod effort;
 mod noise;
 mod object;
 mod registers;
@@ -28,6 +29,7 @@ use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};
 use crate::request::Stop;
 
+use effort::Effort;
 use object::{NEVER, Span};
 use registers::Registers;
 use search::{anneal, first_order};
@@ -51,7 +53,9 @@ pub(super) fn of_registers(
         registers.push(&effect.found, &effect.stored, span.returned == NEVER);
     }
 
-    let order = anneal(&mut registers, &spans, first_order(&spans), stop)?;
+    // There is one try only: an exact search follows, which often shows soon that there is no order.
+    let effort = &mut Effort::for_calls(spans.len());
+    let order = anneal(&mut registers, &spans, first_order(&spans), effort, stop)?;
     Some(named(&order, &spans))
 }
 
@@ -65,10 +69,15 @@ pub(super) fn of_sums(model: &AnyModel, calls: &Calls<AnyOp>, stop: Stop<'_>) ->
         return None;
     }
 
+    Effort::for_calls(sums.calls.len()).retry(|effort| try_sums(&sums, effort, stop))
+}
+
+fn try_sums(sums: &Sums, effort: &mut Effort, stop: Stop<'_>) -> Option<Vec<u32>> {
     let mut all: Vec<_> = sums.calls.iter().map(|(call, _)| span(call)).collect();
-    let merged = match sums.least.len() {
-        1 => vec![None; all.len()],
-        _ => merge_reads(&sums, &mut all),
+    // Merging reads is a guess, so the second try does without it.
+    let merged = match sums.least.len() > 1 && effort.failures() != 1 {
+        true => merge_reads(sums, &mut all),
+        false => vec![None; all.len()],
     };
     let mut is_left = vec![true; all.len()];
     for read in merged.iter().flatten() {
@@ -91,7 +100,7 @@ pub(super) fn of_sums(model: &AnyModel, calls: &Calls<AnyOp>, stop: Stop<'_>) ->
     let mut accounts = Accounts::new(steps, &least.collect::<Vec<_>>(), crashed);
 
     let mut order = Vec::new();
-    for call in anneal(&mut accounts, &spans, first_order(&spans), stop)? {
+    for call in anneal(&mut accounts, &spans, first_order(&spans), effort, stop)? {
         let first = Some(left[call as usize]);
         order.extend(std::iter::successors(first, |read| merged[*read as usize]));
     }
@@ -114,10 +123,12 @@ pub(super) fn of_stack(records: OpRecords<'_>, stop: Stop<'_>) -> Option<Vec<u32
         brackets.push(Bracket { is_push, value });
     }
 
-    let order = first_order(&spans);
-    let mut stack = Stack::new(&brackets, &spans, &order);
-    let order = anneal(&mut stack, &spans, order, stop)?;
-    Some(named(&stack.completed(&order).ok()?, &spans))
+    Effort::for_calls(spans.len()).retry(|effort| {
+        let order = first_order(&spans);
+        let mut stack = Stack::new(&brackets, &spans, &order);
+        let order = anneal(&mut stack, &spans, order, effort, stop)?;
+        Some(named(&stack.completed(&order).ok()?, &spans))
+    })
 }
 
 fn span(call: &Call) -> Span {

@@ -4,14 +4,11 @@ use std::ops::Range;
 
 use tribunal_histories::SortByIndex;
 
+use super::effort::Effort;
 use super::noise::{Noise, Temperature};
 use super::object::{NEVER, Object, Others, Schedule, Span, WRONG};
 
-/// How many places are tried at most: this many, plus some for each call.
-const WORK: u64 = 120_000_000;
-const WORK_PER_CALL: u64 = 15_000;
-
-/// The search also ends if it has not got closer for as long as it took to get there, and for so much work for each call
+/// The search ends if it has not got closer for as long as it took to get there, and for so much work for each call
 /// in flight. Most histories without an order end like that.
 const PATIENCE: u64 = 2_000_000;
 
@@ -45,10 +42,14 @@ pub(super) fn anneal(
     object: &mut dyn Object,
     spans: &[Span],
     order: Vec<u32>,
+    effort: &mut Effort,
     stop: &dyn Fn() -> bool,
 ) -> Option<Vec<u32>> {
     let mut search = Search::new(object, spans, order);
-    let work_max = WORK + WORK_PER_CALL * spans.len() as u64;
+    for _ in 0..effort.failures() {
+        // Each try begins elsewhere in the same random numbers.
+        search.noise.below(2);
+    }
     let patience = PATIENCE * search.width as u64;
     let (mut fewest, mut closer_at) = (usize::MAX, 0);
 
@@ -63,9 +64,14 @@ pub(super) fn anneal(
 
         search.weigh(&wrong);
         for region in search.regions(&wrong) {
-            if search.work > work_max.min(2 * closer_at + patience) || stop() {
+            if stop() {
                 return None;
             }
+            if search.work > effort.left().min(2 * closer_at + patience) {
+                effort.fail(search.work, fewest);
+                return None;
+            }
+
             let is_stuck = search.work > closer_at + closer_at / 8 + patience / 16;
             let melts = is_stuck && search.noise.below(MELTS_ONE_IN) == 0;
             match search.schedule.undoes && search.work > WARM_UP_PER_CALL * spans.len() as u64 {

@@ -2,6 +2,7 @@
 
 use tribunal_histories::{Invalid, Synthesis, SyntheticModel};
 
+use super::effort::Effort;
 use super::noise::Noise;
 use super::object::Span;
 use super::search::{anneal, first_order};
@@ -14,14 +15,14 @@ use crate::model::{CasRegister, LinearizableSet, Model, Stack};
 use crate::request::CheckRequest;
 
 /// Returns whether a legal order is found of what 25 clients did to an object with a few values.
-fn is_found<M: Model + 'static>(seed: u64, invalid: Option<Invalid>) -> bool {
+fn is_found<M: Model + 'static>(operations: u64, seed: u64, invalid: Option<Invalid>) -> bool {
     let synthesis = Synthesis {
         concurrency: 25,
         unique: false,
         crashed: seed * 10,
         invalid,
         seed,
-        ..Synthesis::new(SyntheticModel::named(M::NAME).unwrap(), 300)
+        ..Synthesis::new(SyntheticModel::named(M::NAME).unwrap(), operations)
     };
     let history = synthesis.history();
     let model = model_of::<M>(&CheckRequest::new(M::NAME)).unwrap();
@@ -30,7 +31,7 @@ fn is_found<M: Model + 'static>(seed: u64, invalid: Option<Invalid>) -> bool {
     let positions: Vec<_> = history.invocations().collect();
 
     let rounds = std::cell::Cell::new(0);
-    let stop = || rounds.replace(rounds.get() + 1) > 2_000;
+    let stop = || rounds.replace(rounds.get() + 1) > 7 * operations;
     let order = match M::NAME {
         Stack::NAME => of_stack(split.records(partition), &stop),
         _ => of_registers(
@@ -50,11 +51,32 @@ fn is_found<M: Model + 'static>(seed: u64, invalid: Option<Invalid>) -> bool {
 #[test]
 fn orders_of_many_clients_are_found_where_there_are_some() {
     for seed in 0..3 {
-        assert!(is_found::<Stack>(seed, None), "{seed}");
-        assert!(is_found::<CasRegister>(seed, None), "{seed}");
-        assert!(is_found::<LinearizableSet>(seed, None), "{seed}");
+        assert!(is_found::<Stack>(300, seed, None), "{seed}");
+        assert!(is_found::<CasRegister>(300, seed, None), "{seed}");
+        assert!(is_found::<LinearizableSet>(300, seed, None), "{seed}");
     }
-    assert!(!is_found::<CasRegister>(0, Some(Invalid::Late)));
+    assert!(!is_found::<CasRegister>(300, 0, Some(Invalid::Late)));
+}
+
+#[test]
+fn wrong_pairs_of_a_long_stack_find_each_other() {
+    assert!(is_found::<Stack>(3_000, 0, None));
+}
+
+#[test]
+fn only_a_try_that_came_close_is_repeated() {
+    let tries = |work: u64, wrong: usize| {
+        let mut tries = 0;
+        Effort::for_calls(0).retry(|effort| {
+            tries += 1;
+            effort.fail(work, wrong);
+            None::<()>
+        });
+        tries
+    };
+    assert_eq!(tries(1_000, 1), 3);
+    assert_eq!(tries(1_000, 50), 1);
+    assert_eq!(tries(u64::MAX, 1), 1);
 }
 
 /// Returns the calls of many clients on some accounts. Each call takes effect at its index, and overlaps about `width`
@@ -93,7 +115,8 @@ fn updates_find_their_places_between_reads() {
     for (accounts, count, width) in [(4, 400, 20), (1, 2_000, 40)] {
         let (spans, steps) = updates_and_reads(accounts, count, width);
         let mut object = Accounts::new(steps, &vec![i64::MIN; accounts], Vec::new());
-        let order = anneal(&mut object, &spans, first_order(&spans), &|| false).unwrap();
+        let effort = &mut Effort::for_calls(spans.len());
+        let order = anneal(&mut object, &spans, first_order(&spans), effort, &|| false).unwrap();
         assert_eq!(order.len(), spans.len());
 
         let (_, steps) = updates_and_reads(accounts, count, width);

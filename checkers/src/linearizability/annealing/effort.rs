@@ -1,0 +1,55 @@
+//! Limits the work of annealing, and decides whether it begins again.
+//!
+//! For example, 998 of 1,000 results are right after a second, and the other two stay wrong. Then the order has frozen
+//! in a way that no single move improves. With other random numbers, it mostly freezes in a better way.
+
+/// How many places are tried at most: this many, plus some for each call.
+const WORK: u64 = 200_000_000;
+const WORK_PER_CALL: u64 = 15_000;
+
+/// Annealing begins again only if it has left at most this many results wrong, and only so often.
+const WRONG_MAX: usize = 4;
+const RESTARTS_MAX: usize = 2;
+
+pub(super) struct Effort {
+    left: u64,
+    failures: usize,
+    was_close: bool,
+}
+
+impl Effort {
+    pub(super) fn for_calls(calls: usize) -> Self {
+        Self {
+            left: WORK + WORK_PER_CALL * calls as u64,
+            failures: 0,
+            was_close: false,
+        }
+    }
+
+    /// Repeats a try for as long as it nearly succeeds.
+    pub(super) fn retry<T>(mut self, mut one: impl FnMut(&mut Self) -> Option<T>) -> Option<T> {
+        loop {
+            let found = one(&mut self);
+            let was_close = std::mem::take(&mut self.was_close);
+            if found.is_some() || !was_close || self.failures > RESTARTS_MAX {
+                return found;
+            }
+        }
+    }
+
+    /// Returns how many more places may be tried.
+    pub(super) fn left(&self) -> u64 {
+        self.left
+    }
+
+    pub(super) fn failures(&self) -> usize {
+        self.failures
+    }
+
+    /// Records a try that has done so much work, and left so many results wrong at best.
+    pub(super) fn fail(&mut self, work: u64, wrong: usize) {
+        self.left = self.left.saturating_sub(work);
+        self.failures += 1;
+        self.was_close = wrong <= WRONG_MAX && self.left > 0;
+    }
+}
