@@ -17,6 +17,8 @@
 mod answer;
 mod apart;
 mod contents;
+#[cfg(test)]
+mod crashing;
 mod ordering;
 mod pool;
 mod priority_queue;

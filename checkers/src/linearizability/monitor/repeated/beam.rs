@@ -126,46 +126,17 @@ fn path(extended: &[Option<(u32, Pair)>], mut last: Option<(u32, Pair)>) -> Vec<
 
 #[cfg(test)]
 mod tests {
-    use std::collections::VecDeque;
-
     use super::super::super::apart::told_apart;
-    use super::super::super::record::{NEVER, OpRecord, OpRecords, RecordKind};
+    use super::super::super::crashing::crashing;
+    use super::super::super::record::{NEVER, OpRecords};
     use super::super::super::{MonitorAnswer, Question, ask};
-    use super::super::digest;
     use super::*;
     use crate::model::ObjectKind;
-
-    /// Returns what a few clients did to a queue. Every twentieth operation crashes, and half of these take effect. Also
-    /// returns how many do.
-    fn crashing(seed: usize, operations: u32) -> (Vec<OpRecord>, usize) {
-        let mut draws = (seed << 20..).map(|index| (digest(index) >> 40) as u32);
-        let mut below = |bound: u32| draws.next().unwrap() % bound;
-        let (mut queue, mut effects) = (VecDeque::new(), 0);
-
-        let operation = |index: u32| {
-            let has_crashed = below(20) == 0;
-            let has_effect = !has_crashed || below(2) == 0;
-            effects += usize::from(has_crashed && has_effect);
-            let record = if queue.is_empty() || below(2) == 0 {
-                let value = below(5);
-                queue.extend(has_effect.then_some(value));
-                OpRecord::new(RecordKind::Put, value)
-            } else {
-                match queue.pop_front_if(|_| has_effect) {
-                    Some(value) if !has_crashed => OpRecord::new(RecordKind::Take, value),
-                    _ => OpRecord::new(RecordKind::TakeSome, NEVER),
-                }
-            };
-            let returned = 8 * index + 9 * below(3) + 1;
-            record.between(8 * index, if has_crashed { NEVER } else { returned })
-        };
-        ((0..operations).map(operation).collect(), effects)
-    }
 
     #[test]
     fn about_as_few_crashed_operations_are_used_as_took_effect() {
         for seed in 0..8 {
-            let (op_records, effects) = crashing(seed, 2_000);
+            let (op_records, effects) = crashing(&ObjectKind::Fifo, seed, 2_000);
             let records = OpRecords {
                 op_records: &op_records,
                 values: 5,

@@ -363,7 +363,7 @@ impl Pairing {
 }
 
 /// Returns a crashed enqueue's share of the digest.
-fn digest(index: usize) -> u64 {
+pub(super) fn digest(index: usize) -> u64 {
     const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
     let mixed = (index as u64 + 1).wrapping_mul(FACTOR);
     (mixed ^ (mixed >> 32)).wrapping_mul(FACTOR)

@@ -13,9 +13,9 @@ use tribunal_histories::SortByIndex;
 use super::super::apart;
 use super::progress::{Operations, Progress};
 
-/// How many guesses are kept at first, and how often that may be doubled where none can go on.
-const WIDTH: usize = 8;
-const DOUBLINGS_MAX: u32 = 7;
+/// How many guesses are kept in the first and the second try, and how often that may be doubled where none can go on.
+const WIDTHS: [usize; 2] = [8, 32];
+const DOUBLINGS_MAX: u32 = 6;
 
 /// The most guesses that are kept with the same values on the stack. They differ only in who pushed these.
 const ALIKE_MAX: usize = 2;
@@ -23,9 +23,9 @@ const ALIKE_MAX: usize = 2;
 /// The search can go back to each so many pops.
 const STAGE: usize = 16;
 
-/// How many guesses are extended at most: this many, plus some for each pop.
-const EXTENDED: usize = 100_000;
-const EXTENDED_PER_POP: usize = 2 * WIDTH;
+/// How many choices are looked at in both tries: this many, plus some for each pop.
+const CHOICES: usize = 3_000_000;
+const CHOICES_PER_POP: usize = 600;
 
 #[derive(Clone, Default)]
 struct Guess {
@@ -39,7 +39,7 @@ struct Beam<'a> {
     all: &'a Operations,
     /// The elements that guesses have removed, each with the index of the one before.
     removed: Vec<(Option<u32>, apart::Element)>,
-    /// How many more guesses may be extended.
+    /// How many more choices may be looked at.
     left: usize,
 }
 
@@ -53,9 +53,9 @@ pub(super) fn elements(all: &Operations) -> Option<Vec<apart::Element>> {
     let mut beam = Beam {
         all,
         removed: Vec::new(),
-        left: EXTENDED + EXTENDED_PER_POP * all.pops.len(),
+        left: CHOICES + CHOICES_PER_POP * all.pops.len(),
     };
-    let mut last = beam.run()?.last;
+    let mut last = WIDTHS.into_iter().find_map(|width| beam.run(width))?.last;
 
     let mut elements = Vec::new();
     while let Some(index) = last {
@@ -69,7 +69,7 @@ pub(super) fn elements(all: &Operations) -> Option<Vec<apart::Element>> {
 
 impl Beam<'_> {
     /// Returns the most likely guess that has done all pops.
-    fn run(&mut self) -> Option<Guess> {
+    fn run(&mut self, width: usize) -> Option<Guess> {
         let mut stages = vec![vec![Guess::default()]];
         let (mut stuck_at, mut doublings) = (0, 0);
 
@@ -83,8 +83,7 @@ impl Beam<'_> {
 
             let mut guesses = stage.clone();
             for _ in 0..STAGE.min(self.all.pops.len() - STAGE * (stages.len() - 1)) {
-                self.left = self.left.checked_sub(guesses.len())?;
-                guesses = self.extend(guesses, WIDTH << doublings);
+                guesses = self.extend(guesses, width << doublings)?;
             }
 
             if guesses.is_empty() {
@@ -98,14 +97,15 @@ impl Beam<'_> {
         None
     }
 
-    /// Returns the most likely guesses with one more pop, best first.
-    fn extend(&mut self, mut guesses: Vec<Guess>, width: usize) -> Vec<Guess> {
+    /// Returns the most likely guesses with one more pop, best first. Returns `None` at the limit.
+    fn extend(&mut self, mut guesses: Vec<Guess>, width: usize) -> Option<Vec<Guess>> {
         let mut choices = Vec::new();
         for (index, guess) in guesses.iter_mut().enumerate() {
             let own = guess.reached.choices(self.all).into_iter();
             choices.extend(own.map(|choice| (guess.unlikely + choice.unlikely, index, choice)));
         }
-        choices.order_by_key(|(unlikely, ..)| *unlikely);
+        self.left = self.left.checked_sub(choices.len())?;
+        choices.order_fast_by_key(|(unlikely, ..)| *unlikely);
 
         let mut kept = Vec::new();
         let (mut seen, mut alike) = (FxHashSet::default(), FxHashMap::<u64, usize>::default());
@@ -133,6 +133,44 @@ impl Beam<'_> {
                 break;
             }
         }
-        kept
+        Some(kept)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::super::crashing::crashing;
+    use super::super::super::record::{NEVER, OpRecords};
+    use super::super::super::{MonitorAnswer, Question, ask};
+    use super::*;
+    use crate::model::ObjectKind;
+
+    #[test]
+    fn about_as_few_crashed_operations_are_used_as_took_effect() {
+        for seed in 0..8 {
+            let (op_records, effects) = crashing(&ObjectKind::Lifo, seed, 2_000);
+            let records = OpRecords {
+                op_records: &op_records,
+                values: 5,
+                end: NEVER,
+            };
+
+            let elements = elements(&Operations::of(records).unwrap()).unwrap();
+            let (op_records, values) = apart::told_apart(records, &elements);
+            let crashed = op_records.iter().filter(|one| one.returned >= NEVER - 1);
+            let used = crashed.count();
+            assert!(
+                (1..=effects * 3 / 2).contains(&used),
+                "{seed}: {used} of {effects}"
+            );
+
+            let apart = OpRecords {
+                op_records: &op_records,
+                values,
+                end: NEVER,
+            };
+            let answer = ask(&ObjectKind::Lifo, apart, Question::Order);
+            assert!(matches!(answer, MonitorAnswer::Order(_)), "{seed}");
+        }
     }
 }
