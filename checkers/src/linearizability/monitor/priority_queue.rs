@@ -247,3 +247,36 @@ pub(super) fn by_moment(placed: &[(u32, u32)], moments: usize) -> Vec<u32> {
     }
     order
 }
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::super::record::{NEVER, OpRecord, OpRecords, RecordKind};
+    use super::super::{MonitorAnswer, contents};
+    use super::*;
+
+    #[test]
+    fn an_element_that_blocks_all_removals_is_not_named_for_each() {
+        const ELEMENTS: u32 = 10_000;
+        let put = |value| OpRecord::new(RecordKind::Put, value).between(4 * value, 4 * value + 1);
+        let take =
+            |value| OpRecord::new(RecordKind::Take, value).between(4 * value + 2, 4 * value + 3);
+        let mut op_records = vec![put(0)];
+        op_records.extend((1..ELEMENTS).flat_map(|value| [put(value), take(value)]));
+        let records = OpRecords {
+            op_records: &op_records,
+            values: ELEMENTS as usize,
+            end: NEVER,
+        };
+
+        let most = Cell::new(0);
+        let answer = contents::judge(records, leaves_before, |all| {
+            let Conflicts(conflicts) = arrange(all, Question::Order).unwrap_err();
+            most.set(most.get().max(conflicts.len()));
+            Err(Conflicts(conflicts))
+        });
+        assert!(matches!(answer, MonitorAnswer::Conflict(_)));
+        assert_eq!(most.get(), LOOKED_MAX / ELEMENTS as usize);
+    }
+}
