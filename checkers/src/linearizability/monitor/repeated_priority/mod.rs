@@ -16,6 +16,8 @@
 //! a removal returns, a crashed removal has to take one out before. Then everything is judged again. A wrong choice
 //! cannot cause a wrong answer: an order is verified like any other, and if none is found, the monitor is undecided.
 
+mod line;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_histories::{SortByIndex, SortedMap};
@@ -23,6 +25,7 @@ use tribunal_histories::{SortByIndex, SortedMap};
 use super::answer::Question;
 use super::priority_queue::{Free, by_moment};
 use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
+use line::Delay;
 
 /// How many events are looked at in all rounds.
 const LOOKED_MAX: usize = 16_000_000;
@@ -37,21 +40,36 @@ struct OfValue {
     insertions: Vec<Span>,
     removals: Vec<Span>,
     crashed_insertions: Vec<(u32, u32)>,
+    /// The removals for which a delay of another one was tried.
+    tried: BTreeSet<u32>,
 }
 
 type Span = (u32, u32, u32);
 
-/// An operation in flight: the moment before which it must take effect, its invocation, and its first moment.
-type Pending = (u32, u32, u32);
-
 /// A removal that has no moment before this one, although it may be possible if a smaller element leaves.
 struct Blocked(u32);
+
+/// When a removal waits for a shorter one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Delaying {
+    /// Only if no crashed insertion is left for that one.
+    IfNecessary,
+    /// Whenever that saves a crashed insertion. It takes a pass over the value to find out.
+    IfUseful,
+}
 
 /// The moments at which elements of each value are there.
 type Presence = SortedMap<u32, Vec<(u32, u32)>>;
 
 /// Returns the operations in a legal order, if one is found.
 pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u32>> {
+    let has_crashed = || records.iter().any(|one| one.returned == NEVER);
+    let is_worth_more = || question == Question::Order && has_crashed();
+    order_with(records, question, Delaying::IfNecessary)
+        .or_else(|| is_worth_more().then(|| order_with(records, question, Delaying::IfUseful))?)
+}
+
+fn order_with(records: OpRecords<'_>, question: Question, delaying: Delaying) -> Option<Vec<u32>> {
     let looked_max = match question {
         Question::Order => LOOKED_MAX,
         Question::Existence => FEW_LOOKED,
@@ -60,6 +78,7 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
     let positions: Vec<u32> = positions.filter(|position| *position != NEVER).collect();
     let all = || Free::over(positions.iter().copied());
     let free = all();
+
     let mut values: BTreeMap<u32, OfValue> = BTreeMap::new();
     let (mut nothing, mut crashed): (Vec<Span>, Vec<(u32, u32)>) = (Vec::new(), Vec::new());
     for one in records.iter() {
@@ -85,7 +104,7 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
     // happen, and the one since which the element has been there. Before that, one would be taken that others need.
     let mut due: Vec<(u32, u32, u32)> = Vec::new();
     let mut looked_left = looked_max + positions.len();
-    loop {
+    for _ in 0..=looked_max / positions.len().max(1) {
         let assigned = assigned(&due, &crashed)?;
         let mut round = Round {
             free: all(),
@@ -93,26 +112,29 @@ pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u3
             puts: Vec::new(),
             presence: SortedMap::new(),
             shortage: None,
+            delaying,
             looked_left: &mut looked_left,
         };
-        match round.run(&values, &nothing, &assigned) {
+        match round.run(&mut values, &nothing, &assigned) {
             Ok(()) => {
                 round.placed.append(&mut round.puts);
                 return Some(by_moment(&round.placed, round.free.len()));
             }
-            Err(Some(Blocked(deadline))) => {
-                // An element that nobody is seen to remove stays long. Others are there only by chance.
-                let is_there = |(from, until): &&(u32, u32)| *from < deadline && deadline <= *until;
-                let there = round
-                    .presence
-                    .iter()
-                    .filter_map(|(value, spans)| Some((*value, *spans.iter().find(is_there)?)));
-                let (value, (since, _)) = there.max_by_key(|(_, (from, until))| until - from)?;
-                due.push((deadline, since, value));
-            }
-            Err(None) => return None,
+            Err(blocked) => due.push(in_the_way(&round.presence, &blocked?)?),
         }
     }
+    None
+}
+
+/// Returns the deadline of a blocked removal, since when the element in its way has been there, and its value.
+fn in_the_way(presence: &Presence, &Blocked(deadline): &Blocked) -> Option<(u32, u32, u32)> {
+    let is_there = |(from, until): &&(u32, u32)| *from < deadline && deadline <= *until;
+    let there = { presence.iter() }
+        .filter_map(|(value, spans)| Some((*value, *spans.iter().find(is_there)?)));
+
+    // An element that nobody is seen to remove stays long. Others are there only by chance.
+    let (value, (since, _)) = there.max_by_key(|(_, (from, until))| until - from)?;
+    Some((deadline, since, value))
 }
 
 /// Assigns a crashed removal to each value in need: the earlier the deadline, the earlier the removal. Returns `None` if
@@ -140,6 +162,7 @@ struct Round<'a> {
     /// Set when the crashed insertions of a value have run out: the first removal that used one although an element
     /// was there by its return, if there is such a removal.
     shortage: Option<Option<Blocked>>,
+    delaying: Delaying,
     /// How many more events may be looked at.
     looked_left: &'a mut usize,
 }
@@ -148,7 +171,7 @@ impl Round<'_> {
     /// Places all operations. Fails with the removal that is blocked by smaller elements, if that is why.
     fn run(
         &mut self,
-        values: &BTreeMap<u32, OfValue>,
+        values: &mut BTreeMap<u32, OfValue>,
         nothing: &[Span],
         assigned: &[(u32, Span)],
     ) -> Result<(), Option<Blocked>> {
@@ -156,7 +179,7 @@ impl Round<'_> {
             let more = assigned.iter().filter(|(other, _)| other == value);
             let mut removals = of_value.removals.clone();
             removals.extend(more.map(|(_, span)| *span));
-            let there = self.place_fairly(of_value, &mut removals)?;
+            let there = self.place_fairly(of_value, removals)?;
             for (from, until) in &there {
                 self.free.occupy(*from, *until);
             }
@@ -178,190 +201,35 @@ impl Round<'_> {
     /// what another one needs.
     fn place_fairly(
         &mut self,
-        of_value: &OfValue,
-        removals: &mut [Span],
+        of_value: &mut OfValue,
+        mut removals: Vec<Span>,
     ) -> Result<Vec<(u32, u32)>, Option<Blocked>> {
         let (placed, puts) = (self.placed.len(), self.puts.len());
-        loop {
-            let events = 2 * (of_value.insertions.len() + removals.len());
-            *self.looked_left = self.looked_left.checked_sub(events.max(1)).ok_or(None)?;
+        let place = |round: &mut Self, of_value: &OfValue, removals: &[Span]| {
+            round.placed.truncate(placed);
+            round.puts.truncate(puts);
+            round.place(of_value, removals)
+        };
 
-            let line = self.place(of_value, removals)?;
-            let Some((removal, moment)) = line.hasty.filter(|_| line.is_short) else {
+        loop {
+            let line = place(self, of_value, &removals)?;
+            let is_untried = |delay: &&Delay| of_value.tried.insert(delay.starved);
+            if self.delaying == Delaying::IfUseful
+                && let Some(delay) = line.delays.iter().find(is_untried)
+            {
+                let delayed = delay.of(&removals);
+                if place(self, of_value, &delayed).is_ok_and(|then| delay.helps(&line, &then)) {
+                    removals = delayed;
+                    of_value.removals = delay.of(&of_value.removals);
+                }
+            } else if let Some(delay) = line.delays.last().filter(|_| line.is_short) {
+                removals = delay.of(&removals);
+            } else {
                 if line.is_short {
                     self.shortage.get_or_insert(line.first_blocked.map(Blocked));
                 }
                 return Ok(line.there);
-            };
-
-            self.placed.truncate(placed);
-            self.puts.truncate(puts);
-            for (from, ..) in removals.iter_mut().filter(|span| span.2 == removal) {
-                *from = moment;
             }
-        }
-    }
-
-    /// Places the operations on one value, each removal as early as possible.
-    fn place(&mut self, of_value: &OfValue, removals: &[Span]) -> Result<Line, Option<Blocked>> {
-        let begins =
-            |(from, until, operation): &Span, is_put| (*from, true, is_put, *until, *operation);
-        let ends =
-            |(from, until, operation): &Span, is_put| (*until, false, is_put, *from, *operation);
-        let puts = of_value.insertions.iter();
-        let mut events: Vec<_> = puts
-            .flat_map(|span| [begins(span, true), ends(span, true)])
-            .collect();
-        let takes = removals.iter();
-        events.extend(takes.flat_map(|span| [begins(span, false), ends(span, false)]));
-        // Two removals may have to happen before the same moment.
-        events.order_fast();
-
-        let crashed = &removals[of_value.removals.len()..];
-        let is_crashed = |removal| crashed.iter().any(|(_, _, other)| *other == removal);
-        let mut line = Line {
-            crashed: of_value.crashed_insertions.iter().copied().collect(),
-            ..Line::default()
-        };
-        for (moment, is_begin, is_put, other, operation) in events {
-            self.serve(&mut line, moment);
-            line.now = moment;
-            let own = (moment, operation, other);
-            match (is_begin, is_put) {
-                (true, true) => _ = line.flying.insert((other, operation, moment)),
-                (true, false) => _ = line.waiting.insert((other, operation, moment)),
-                (false, true) if line.flying.remove(&own) => {
-                    match self.partner(&mut line.waiting, own) {
-                        Some((at, removal)) => {
-                            self.placed.extend([(at, operation), (at, removal.1)]);
-                            line.served.push(removal);
-                        }
-                        None => {
-                            self.puts.push((moment - 1, operation));
-                            line.add(moment);
-                        }
-                    }
-                }
-                (false, false) if line.waiting.remove(&own) => {
-                    match self.partner(&mut line.flying, own) {
-                        Some((at, insertion)) => {
-                            self.placed.extend([(at, insertion.1), (at, operation)])
-                        }
-                        // Since this crashed removal was found to be needed, others have taken the element.
-                        None if line.count == 0 && is_crashed(operation) => {}
-                        None => self.rescue(&mut line, (other, moment, operation))?,
-                    }
-                }
-                (false, _) => {}
-            }
-        }
-        self.serve(&mut line, self.free.end());
-        if line.count > 0 {
-            line.there.push((line.since, self.free.end()));
-        }
-        Ok(line)
-    }
-
-    /// Finds a partner for an operation that returns: of the insertions or removals in flight with which it shares a
-    /// free moment, the one that returns first. Returns that moment and the partner.
-    fn partner(
-        &mut self,
-        others: &mut BTreeSet<Pending>,
-        (until, _, from): Pending,
-    ) -> Option<(u32, Pending)> {
-        let mut shared = others
-            .iter()
-            .map(|other| (self.free.find(from.max(other.2)), *other));
-        let (moment, other) = shared.find(|(moment, _)| *moment < until)?;
-        others.remove(&other);
-        Some((moment, other))
-    }
-
-    /// Lets waiting removals take effect at the free moments before the given one, as long as there are elements.
-    fn serve(&mut self, line: &mut Line, until: u32) {
-        while line.count > 0 && !line.waiting.is_empty() {
-            let moment = self.free.find(line.now);
-            if moment >= until {
-                return;
-            }
-            line.now = moment;
-            line.take(moment);
-            let removal = line.waiting.pop_first();
-            self.placed
-                .extend(removal.map(|removal| (moment, removal.1)));
-            line.served.extend(removal);
-        }
-    }
-
-    /// Gives a removal that returns the element of a crashed insertion.
-    fn rescue(&mut self, line: &mut Line, removal: Span) -> Result<(), Option<Blocked>> {
-        let (from, until, operation) = removal;
-        let earliest = self.free.find(from);
-        if earliest >= until {
-            return Err(Some(Blocked(until)));
-        }
-
-        line.served.retain(|(other_until, ..)| *other_until > until);
-        let hasty = line.served.iter().rfind(|(.., begun)| *begun < earliest);
-        if let Some((_, other, _)) = hasty.filter(|_| !line.is_short) {
-            line.hasty = Some((*other, earliest));
-        }
-
-        if !line.is_short && (line.count > 0 || !line.flying.is_empty()) {
-            line.first_blocked.get_or_insert(until);
-        }
-        let first = line
-            .crashed
-            .first()
-            .map(|(begun, insertion)| (self.free.find(from.max(*begun)), *insertion));
-        match first.filter(|(moment, _)| *moment < until) {
-            Some((moment, insertion)) => {
-                line.crashed.pop_first();
-                self.placed
-                    .extend([(moment, insertion), (moment, operation)]);
-            }
-            None => line.is_short = true,
-        }
-        Ok(())
-    }
-}
-
-/// The elements of one value, as time goes by.
-#[derive(Debug, Default)]
-struct Line {
-    now: u32,
-    /// How many are there, and since when there has been one.
-    count: usize,
-    since: u32,
-    /// When some were there before.
-    there: Vec<(u32, u32)>,
-    /// Insertions in flight that have not taken effect, and removals.
-    flying: BTreeSet<Pending>,
-    waiting: BTreeSet<Pending>,
-    /// The crashed insertions that have not been used, by the moments at which they began.
-    crashed: BTreeSet<(u32, u32)>,
-    /// The return of the first removal that needed one of these although an element was there.
-    first_blocked: Option<u32>,
-    /// True once a removal has found no element at all.
-    is_short: bool,
-    /// The removals that took effect before they returned, unless they are known to be over.
-    served: Vec<Pending>,
-    /// Until then, the last removal that could have waited for one that needed a crashed insertion, and until when.
-    hasty: Option<(u32, u32)>,
-}
-
-impl Line {
-    fn add(&mut self, moment: u32) {
-        if self.count == 0 {
-            self.since = moment;
-        }
-        self.count += 1;
-    }
-
-    fn take(&mut self, moment: u32) {
-        self.count -= 1;
-        if self.count == 0 {
-            self.there.push((self.since, moment));
         }
     }
 }
@@ -369,7 +237,7 @@ impl Line {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use RecordKind::{Put, Take, TakeSome};
+    use RecordKind::{Put, Take, TakeNone, TakeSome};
 
     /// Takes the kind, the value, the invocation and the return of each operation.
     fn order_of(operations: &[(RecordKind, u32, u32, u32)]) -> Option<Vec<u32>> {
@@ -400,6 +268,42 @@ mod tests {
             (Take, 2, 14, 15),
         ];
         assert_eq!(order_of(&operations), Some(vec![2, 0, 4, 6, 9, 8, 12, 14]));
+    }
+
+    #[test]
+    fn a_removal_waits_rather_than_cause_an_element_that_nobody_removes() {
+        // With the crashed insertion for the short removal, the last 1 would stay, and be in the way of the 2.
+        let operations = [
+            (Put, 1, 0, NEVER),
+            (Take, 1, 1, 8),
+            (Put, 1, 2, 3),
+            (Take, 1, 4, 5),
+            (Put, 1, 6, 7),
+            (Put, 2, 9, 10),
+            (Take, 2, 11, 12),
+        ];
+        assert_eq!(order_of(&operations), Some(vec![2, 4, 6, 1, 9, 11]));
+    }
+
+    #[test]
+    fn a_crashed_removal_takes_nothing_from_an_insertion_in_flight() {
+        // The crashed removal for the second 1 is not needed, as above. The last 1 is for the last removal.
+        let operations = [
+            (TakeSome, NEVER, 0, NEVER),
+            (TakeSome, NEVER, 1, NEVER),
+            (Put, 1, 2, 3),
+            (Put, 3, 4, 5),
+            (Take, 3, 6, 7),
+            (Take, 1, 8, 10),
+            (Put, 1, 9, 11),
+            (Put, 2, 12, 13),
+            (Take, 2, 14, 16),
+            (Put, 1, 15, 17),
+            (Take, 1, 18, 19),
+            (TakeNone, NEVER, 20, 21),
+        ];
+        let expected = vec![2, 0, 4, 6, 9, 8, 12, 14, 15, 18, 20];
+        assert_eq!(order_of(&operations), Some(expected));
     }
 
     #[test]
