@@ -4,6 +4,7 @@
 //! nobody read. The *chain* of x is T1, T2, because every read of a list is a prefix of the longest one. T3 is a
 //! *loose* writer: it comes after the chain. No read of a register shows an order, so all its writers are loose.
 mod chains;
+mod halves;
 mod reads;
 mod recorded;
 mod versions;
@@ -209,15 +210,10 @@ pub(super) fn read(
     initial: &Value,
     stop: &dyn Fn() -> bool,
 ) -> Result<CommittedStore, NotJudged> {
-    let mut reader = TransactionReader::new(history, objects);
-    for (count, operation) in history.operations().enumerate() {
-        if count.is_multiple_of(ASK_EVERY) && stop() {
-            return Err(NotJudged::Stopped);
-        }
-        reader
-            .operation(operation)
-            .map_err(|misfit| NotJudged::Misfit(operation, misfit))?;
-    }
+    let mut reader = match objects == Objects::Registers && history.len() >= halves::EVENTS_MIN {
+        true => TransactionReader::of_halves(history, stop)?,
+        false => TransactionReader::of_part(history, objects, 0..history.len(), stop)?,
+    };
     reader.index(None)?;
     Ok(reader.store(initial))
 }

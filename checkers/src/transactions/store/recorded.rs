@@ -60,6 +60,22 @@ impl Raws {
         })
     }
 
+    /// Appends later transactions, with a function that renumbers their steps.
+    pub(super) fn append(
+        &mut self,
+        later: Self,
+        renumber: impl Fn(u32, TxnStep) -> (u32, TxnStep),
+    ) {
+        let before = narrowed(self.steps.len());
+        self.txns.extend(later.txns.into_iter().map(|txn| Raw {
+            steps_end: before + txn.steps_end,
+            ..txn
+        }));
+        let steps = later.steps.into_iter();
+        self.steps
+            .extend(steps.map(|(key, step)| renumber(key, step)));
+    }
+
     /// Ends the transaction whose steps were added last.
     fn end(&mut self, operation: Operation) {
         self.txns.push(Raw {
@@ -104,13 +120,17 @@ pub(super) struct KeyNumbers {
 }
 
 impl KeyNumbers {
-    #[inline]
+    #[inline(always)]
     pub(super) fn number(&mut self, key: Packed<'_>, values: &mut Values) -> u32 {
-        let names = &mut self.names;
-        let number = self.numbers.entry(number_of(key, values));
+        let known = self.numbers.get(&number_of(key, values)).copied();
+        known.unwrap_or_else(|| self.of_value(key.value(), values))
+    }
+
+    pub(super) fn of_value(&mut self, key: Value, values: &mut Values) -> u32 {
+        let number = self.numbers.entry(values.intern(key.clone()).number());
         *number.or_insert_with(|| {
-            names.push(key.value());
-            u32::try_from(names.len() - 1).expect("fewer than 2^32 keys")
+            self.names.push(key);
+            narrowed(self.names.len() - 1)
         })
     }
 }
