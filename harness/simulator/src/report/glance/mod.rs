@@ -66,7 +66,7 @@ impl Glance {
                 headline,
                 because: None,
                 moments: moments::of_history(history, &marked),
-                all: history.operations().count(),
+                all: history.invocations().count(),
                 has_steps: false,
                 scene: scene::of_history(history, &marked),
                 cycle: None,
