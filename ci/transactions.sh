@@ -12,6 +12,16 @@ files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
 . ci/measured.sh
 
+# timed COMMAND…: its seconds.
+timed() {
+    local begin=$EPOCHREALTIME
+    "$@" >"$files/out" 2>&1 || true
+    awk -v from="$begin" -v to="$EPOCHREALTIME" 'BEGIN { print to - from }'
+}
+
+# median COLUMN: the middle one of seven times.
+median() { cut -d ' ' -f "$1" "$files/times" | sort -g | sed -n 4p; }
+
 # row NAME MODEL LEVEL ARGUMENTS: the same history for both.
 row() {
     local name=$1 model=$2 level=$3 part wanted=no
@@ -20,8 +30,16 @@ row() {
     [ "$wanted" = yes ] || [ ${#only[@]} -eq 0 ] || return 0
     "$tribunal" generate --quiet --model "txn-$model" "$@" -o "$files/ours.jsonl"
     tail -n +2 "$files/ours.jsonl" >"$files/theirs.jsonl" # adya does not know the header
-    read -r code seconds memory < <(measured "$tribunal" check "$files/ours.jsonl" --model "txn-$model" --level "$level")
-    read -r other more room < <(measured "$adya" check -m "${model/txn-/}" -c "$level" "$files/theirs.jsonl")
+    local ours=("$tribunal" check "$files/ours.jsonl" --model "txn-$model" --level "$level")
+    local theirs=("$adya" check -m "${model/txn-/}" -c "$level" "$files/theirs.jsonl")
+    read -r code seconds memory < <(measured "${ours[@]}")
+    read -r other more room < <(measured "${theirs[@]}")
+
+    # Looking at the memory takes as long as the shortest checks. So these are timed again, by turns.
+    if [ "${more%.*}" -lt 10 ]; then
+        for _ in 1 2 3 4 5 6 7; do echo "$(timed "${ours[@]}") $(timed "${theirs[@]}")"; done >"$files/times"
+        seconds=$(median 1) more=$(median 2)
+    fi
     awk -v n="$name" -v c="$code" -v s="$seconds" -v m="$memory" -v d="$other" -v t="$more" -v r="$room" \
         'BEGIN { printf "%-44s %4s %7.3f %6d   %4s %7.3f %6d   %5.1fx %5.1fx\n", n, c, s, m, d, t, r, t / s, m ? r / m : 0 }'
 }
