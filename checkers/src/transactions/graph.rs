@@ -320,6 +320,7 @@ impl<'a> PathSearch<'a> {
                 if self.component[edge.to as usize] != self.current {
                     continue;
                 }
+
                 let before = &mut self.before[edge.to as usize];
                 if before.0 == self.searches {
                     continue;
@@ -328,6 +329,7 @@ impl<'a> PathSearch<'a> {
                 if edge.to == to {
                     return Some(self.way_back(from, to));
                 }
+
                 // A start and its commit belong to the same transaction, so the edge between them has length 0, and
                 // goes to the front of the queue.
                 match edge.weight() {

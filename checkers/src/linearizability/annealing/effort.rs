@@ -3,7 +3,7 @@
 //! For example, 998 of 1,000 results are right after a second, and the other two stay wrong. Then the order has frozen
 //! in a way that no single move improves. With other random numbers, it mostly freezes in a better way.
 
-/// How many places are tried at most: this many, plus some for each call.
+/// The most places that are tried: this many, plus some for each call.
 const WORK: u64 = 200_000_000;
 const WORK_PER_CALL: u64 = 15_000;
 

@@ -73,6 +73,7 @@ impl<'a> Pipeline<'a> {
             self.place.line += lines;
             columns = Some(opened);
         }
+
         let scanner = match (format, &columns) {
             (Format::Operations, _) => Some(Scanner::Objects),
             (Format::Table, columns) => columns.as_ref().map(Scanner::Rows),
@@ -84,11 +85,13 @@ impl<'a> Pipeline<'a> {
             self.read_rest(events)?;
             return Ok(self.read);
         };
+
         let form = columns.as_ref().map(|columns| columns.form);
         self.let_operations(form.unwrap_or(match format {
             Format::Operations => LineKind::Operations,
             _ => LineKind::Events,
         }));
+
         let mut chunks = Chunks::new(input, scanner.last_end(), self.chunk_bytes);
         let rest = self.scan(scanner, &mut chunks)?;
         self.read_rest(self.place.read(scanner, chunks.into_rest(rest)))?;

@@ -4,7 +4,7 @@
 //! before it, and a 3 less, so the two counts have a distance of 2. In a legal order, each pop leaves the counts that its
 //! push found.
 
-/// How many counts there are. If there are more values, some share one.
+/// The number of counts. If there are more values, some share one.
 const LANES: usize = 8;
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -44,7 +44,7 @@ impl Delay {
 #[derive(Debug, Default)]
 pub(super) struct Line {
     now: u32,
-    /// How many are there, and since when there has been one.
+    /// The number of elements that are there, and the moment since which there has been one.
     count: usize,
     since: u32,
     /// When some were there before.

@@ -49,7 +49,7 @@ type Span = (u32, u32, u32);
 /// A removal that has no moment before this one, although it may be possible if a smaller element leaves.
 struct Blocked(u32);
 
-/// When a removal waits for a shorter one.
+/// The rule by which a removal waits for a shorter one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Delaying {
     /// Only if no crashed insertion is left for that one.
@@ -163,7 +163,7 @@ struct Round<'a> {
     /// was there by its return, if there is such a removal.
     shortage: Option<Option<Blocked>>,
     delaying: Delaying,
-    /// How many more events may be looked at.
+    /// The number of events that may still be looked at.
     looked_left: &'a mut usize,
 }
 

@@ -13,7 +13,7 @@ use tribunal_histories::SortByIndex;
 use super::super::apart;
 use super::progress::{Operations, Progress};
 
-/// How many guesses are kept in the first and the second try, and how often that may be doubled where none can go on.
+/// The number of guesses that each of two tries keeps, and the most doublings of it where no guess can go on.
 const WIDTHS: [usize; 2] = [8, 32];
 const DOUBLINGS_MAX: u32 = 6;
 
@@ -23,7 +23,7 @@ const ALIKE_MAX: usize = 2;
 /// The search can go back to each so many pops.
 const STAGE: usize = 16;
 
-/// How many choices are looked at in both tries: this many, plus some for each pop.
+/// The most choices that both tries look at: this many, plus some for each pop.
 const CHOICES: usize = 3_000_000;
 const CHOICES_PER_POP: usize = 600;
 
@@ -39,7 +39,7 @@ struct Beam<'a> {
     all: &'a Operations,
     /// The elements that guesses have removed, each with the index of the one before.
     removed: Vec<(Option<u32>, apart::Element)>,
-    /// How many more choices may be looked at.
+    /// The number of choices that may still be looked at.
     left: usize,
 }
 

@@ -1,4 +1,4 @@
-//! What is on the stack after some pops, and which element the next pop may remove.
+//! Tracks the elements on the stack, and lists those that the next pop may remove.
 
 use rustc_hash::FxHashMap;
 
@@ -58,7 +58,7 @@ struct Element {
     pushed_by: u32,
 }
 
-/// How far a search has come.
+/// The state of a search after some pops.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Progress {
     /// The elements on the stack. Those whose pushes returned are sorted by the invocations of these.

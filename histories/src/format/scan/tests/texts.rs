@@ -237,6 +237,7 @@ pub(super) fn operations_text(
         field(&["200", "1713870000037000001"]),
         prop_oneof![12 => Just(0), 1 => 0..7_usize],
     );
+
     let row = fields.prop_map(move |(process, f, key, value, output, start, end, turn)| {
         let mut fields: Vec<_> = NAMES
             .into_iter()
