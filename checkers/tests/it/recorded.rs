@@ -1,4 +1,4 @@
-//! Tests recorded histories with known verdicts: our own, and those of other projects if they are available.
+//! Tests recorded histories with known verdicts: our own, and on request those of other projects.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -94,12 +94,10 @@ fn our_own_histories() {
 }
 
 #[test]
-fn the_histories_of_others() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories");
-    if !folder.is_dir() {
-        skipped(&folder);
-        return;
-    }
+#[ignore = "needs a folder of histories from other tools in TRIBUNAL_TEST_HISTORIES"]
+fn external_histories() {
+    let folder = std::env::var_os("TRIBUNAL_TEST_HISTORIES");
+    let folder = PathBuf::from(folder.expect("TRIBUNAL_TEST_HISTORIES is not set"));
     let ours = ["cas-register", "kv", "multi-register", "counter", "set"];
     let rows = table(&folder, [0, 2, 3, 4]);
     let rows: Vec<_> = rows
@@ -111,9 +109,4 @@ fn the_histories_of_others() {
         let states = judge(row);
         assert!(states < 300_000, "{}: {states} states", row.path.display());
     }
-}
-
-#[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-fn skipped(folder: &Path) {
-    eprintln!("skipped: there is no {}", folder.display());
 }

@@ -12,7 +12,7 @@ mod rows;
 use std::fmt::Write as _;
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -294,14 +294,15 @@ fn json_lines() {
     }
 }
 
-/// Measures the logs that Porcupine's own benchmark uses, if they exist. Prints the sum of the shortest of five times
-/// for each log, and requires the expected verdicts.
+/// Measures the logs that Porcupine's own benchmark uses, in `TRIBUNAL_TEST_HISTORIES`. Prints the sum of the shortest
+/// of five times for each log, and requires the expected verdicts.
 fn etcd() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories");
-    let Ok(table) = fs::read_to_string(folder.join("EXPECTED.tsv")) else {
-        println!("etcd logs: skipped, there is no {}", folder.display());
+    let Some(folder) = std::env::var_os("TRIBUNAL_TEST_HISTORIES").map(PathBuf::from) else {
+        println!("etcd logs: skipped, because TRIBUNAL_TEST_HISTORIES is not set");
         return;
     };
+    let table =
+        fs::read_to_string(folder.join("EXPECTED.tsv")).expect("the folder has EXPECTED.tsv");
     let rows = table
         .lines()
         .filter(|row| row.starts_with("porcupine-etcd/"));

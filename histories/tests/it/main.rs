@@ -3,6 +3,6 @@
 mod corpus;
 mod errors;
 mod hostile;
+mod other_tools;
 mod records;
 mod round_trip;
-mod shared_files;

@@ -380,24 +380,20 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn recorded_histories_are_scanned_as_they_are_read() {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let shared = here.join("../../shared/histories");
-    let mut paths = files(&here.join("corpus"));
+    scan_and_read_all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus"));
+}
 
-    if shared.is_dir() {
-        paths.extend(files(&shared));
-    } else {
-        #[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-        {
-            eprintln!(
-                "skipped the histories of others: there is no {}",
-                shared.display()
-            );
-        }
-    }
+#[test]
+#[ignore = "needs a folder of histories from other tools in TRIBUNAL_TEST_HISTORIES"]
+fn external_histories_are_scanned_as_they_are_read() {
+    let folder = std::env::var_os("TRIBUNAL_TEST_HISTORIES");
+    scan_and_read_all(folder.expect("TRIBUNAL_TEST_HISTORIES is not set").as_ref());
+}
 
+/// Checks that the scanners and the readers agree on each history in a folder.
+fn scan_and_read_all(folder: &Path) {
     let mut compared = 0;
-    for path in paths {
+    for path in files(folder) {
         let text = fs::read(&path).unwrap();
         let Ok(format @ (Format::Jsonl | Format::Edn)) = Format::guess(&text) else {
             continue;
