@@ -11,38 +11,40 @@ seeds=${1:-100000}
 
 step() { printf '\n== %s\n' "$*"; "$@"; }
 
+step ci/install.sh tools
 step cargo build --release --quiet
 step target/release/tribunal simulate --workload register,kv,append --seeds "0..$seeds"
 step target/release/tribunal simulate --workload any --seeds "0..$((seeds / 10))"
 step target/release/tribunal bugs
-step ci/learning.sh
+step ci/bench/learning.sh
 step target/release/tribunal bugs --by searches --quiet || true # a score, not a test
-step ci/exploration.sh target/release/tribunal
+step ci/tests/exploration.sh target/release/tribunal
 step target/release/tribunal explore all --grid --time 30m --threads 2
-step ci/reductions.sh target/release/tribunal
-step ci/shortest.sh
+step ci/tests/reductions.sh target/release/tribunal
+step ci/bench/shortest.sh
 step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s
 step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s --bugs CL5 --expect invalid
 step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" cargo test --quiet -p tribunal-histories
 step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" HISTORIES=96000 TRANSACTIONS=1000000 cargo test --quiet -p tribunal-checkers --lib
 step cargo test --quiet -p tribunal-exploration state_counts -- --include-ignored
 step cargo build --release --quiet --example maelstrom
-step ci/audit.sh
+step ci/bench/audit.sh
 step ci/servers.sh
-step ci/hosts.sh
-step ci/libraries.sh
-step ci/packages.sh
-step ci/comparisons.sh
+step ci/tests/hosts.sh
+step ci/tests/libraries.sh
+step ci/release/packages.sh
+step ci/release/recipes.sh
+step ci/bench/comparisons.sh
 step env -C harness/examples/library cargo test --quiet -p cached
-step ci/columns.sh
+step ci/tests/columns.sh
 step cargo bench -p tribunal-histories --bench reading
 step cargo bench -p tribunal-exploration --bench exploration
-step cargo clippy --quiet --locked --all-targets --manifest-path ci/peers/Cargo.toml -- -D warnings
-step ci/linearizability.sh
-step ci/transactions.sh
-step ci/lengths.sh
-step ci/answered.sh 7
-step ci/specifications.sh
+step cargo clippy --quiet --locked --all-targets --manifest-path ci/bench/peers/Cargo.toml -- -D warnings
+step ci/bench/linearizability.sh
+step ci/bench/transactions.sh
+step ci/bench/lengths.sh
+step ci/bench/answered.sh 7
+step ci/tests/specifications.sh
 step cargo bench -p tribunal --bench throughput
 step cargo bench -p tribunal --bench memory
 command -v cargo-deny >/dev/null || step cargo install --locked cargo-deny

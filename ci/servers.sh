@@ -40,12 +40,12 @@ german() {
 }
 
 short() {
-    ci/install-etcd.sh
+    ci/install.sh etcd
     audit valid etcd --time-limit 5 --rate 200
 }
 
 etcd() {
-    ci/install-etcd.sh
+    ci/install.sh etcd
     audit valid etcd --nodes 5 --time-limit 60
     audit valid etcd --workload kafka --nemesis disk --time-limit 20
     audit valid etcd --nemesis wipe --time-limit 10
@@ -57,7 +57,7 @@ etcd() {
 }
 
 mariadb() {
-    ci/install-mariadb.sh
+    ci/install.sh mariadb
     levels valid mariadb/read-committed --consistency-models strong-read-committed
     levels invalid mariadb/repeatable-read --consistency-models snapshot-isolation
     levels valid mariadb/repeatable-read --set snapshot=ON --consistency-models strong-snapshot-isolation
@@ -65,15 +65,14 @@ mariadb() {
 }
 
 nats() {
-    ci/install-nats.sh
+    ci/install.sh nats
     audit valid nats --nemesis kill,pause --time-limit 20
     audit valid nats --nemesis wipe --time-limit 20 --rate 30
     audit invalid nats --nemesis disk --time-limit 20 --seeds 0..5
 }
 
 postgres() {
-    ci/install-postgres.sh
-    ci/install-patroni.sh
+    ci/install.sh postgres patroni
     levels valid postgres/read-committed --consistency-models strong-read-committed
     levels invalid postgres/read-committed --consistency-models snapshot-isolation
     levels valid postgres/repeatable-read --consistency-models strong-snapshot-isolation
@@ -90,7 +89,7 @@ postgres() {
 }
 
 redis() {
-    ci/install-redis.sh
+    ci/install.sh redis
     audit invalid redis/failover --nemesis partition --time-limit 12 --seed 9
     audit invalid redis/cluster --nemesis partition:primaries --time-limit 12
     audit valid redis/cluster --set stay=yes --nemesis partition:primaries --time-limit 12
@@ -100,7 +99,7 @@ redis() {
 }
 
 zookeeper() {
-    ci/install-zookeeper.sh
+    ci/install.sh zookeeper
     audit valid zookeeper --time-limit 20 --seed 2
     audit invalid zookeeper --nemesis disk --time-limit 20 --seed 2
     audit invalid zookeeper/local --nemesis partition --time-limit 12 --concurrency 2n --seeds 0..5

@@ -1,0 +1,19 @@
+name: nightly
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  nightly:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    # The audits expect Debian 12's versions of the servers, and need root, namespaces and FUSE.
+    container:
+      image: rust:1-bookworm
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v6
+      - run: git config --global --add safe.directory "$PWD"
+      - run: ci/nightly.sh

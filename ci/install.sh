@@ -1,0 +1,84 @@
+#!/usr/bin/env bash
+# Installs what tests and audits need, unless it is there already. Programs come from Debian's packages, and no service is
+# started: audits start their own servers. axe-core and the Python linters go into target/.
+# usage: ci/install.sh NAME...
+#   servers   etcd mariadb nats patroni postgres redis zookeeper
+#   tools     axe chromium hosts linters tools
+set -euo pipefail
+target=$(cd "$(dirname "$0")/.." && pwd)/target
+
+fail() {
+    echo "ci/install.sh: $*" >&2
+    exit 1
+}
+
+has() {
+    local program
+    for program; do command -v "$program" >/dev/null || return 1; done
+}
+
+has_python_module() { /usr/bin/python3 -c "import $1" 2>/dev/null; }
+
+as_root() {
+    if [ "$(id -u)" = 0 ]; then "$@"; else sudo --non-interactive "$@"; fi
+}
+
+apt_install() {
+    has apt-get || fail "there is no apt-get: install $* with your package manager"
+    as_root apt-get update --quiet --quiet
+    # Debian's scripts do not start services in run level 1.
+    as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
+        apt-get install --quiet --quiet --yes --no-install-recommends "$@" >/dev/null
+    echo "installed $*"
+}
+
+install_postgres() {
+    [ -z "$(find /usr/lib/postgresql -name initdb 2>/dev/null)" ] || return 0
+    # Without this, the package creates a cluster and starts it.
+    as_root mkdir -p /etc/postgresql-common/createcluster.d
+    echo "create_main_cluster = false" | as_root tee /etc/postgresql-common/createcluster.d/tribunal.conf >/dev/null
+    apt_install postgresql
+}
+
+install_axe() {
+    [ ! -f "$target/axe/node_modules/axe-core/axe.min.js" ] || return 0
+    has npm || apt_install npm
+    mkdir -p "$target/axe"
+    npm install --prefix "$target/axe" --no-save --no-audit --no-fund --ignore-scripts --loglevel=error axe-core@4.14.1
+}
+
+install_linters() {
+    has shellcheck || apt_install shellcheck
+    has "$target/linters/bin/ruff" "$target/linters/bin/mypy" && return 0
+    install_one tools
+    python3 -m venv "$target/linters"
+    "$target/linters/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.17.8' 'mypy==2.5.0'
+}
+
+install_one() {
+    case $1 in
+    axe) install_axe ;;
+    chromium) has chromium || apt_install chromium ;;
+    etcd) has etcd || apt_install etcd-server ;;
+    hosts) has sshd nft ip || apt_install openssh-server nftables iproute2 ;;
+    linters) install_linters ;;
+    mariadb) { has /usr/sbin/mariadbd && has_python_module pymysql; } || apt_install mariadb-server-core python3-pymysql ;;
+    nats) has nats-server || apt_install nats-server ;;
+    patroni)
+        install_postgres
+        install_one etcd
+        has patroni || apt_install patroni python3-etcd
+        ;;
+    postgres) install_postgres ;;
+    redis) has redis-server || apt_install redis-server ;;
+    tools) { has cc unshare && python3 -c "import ensurepip" 2>/dev/null; } || apt_install gcc libc6-dev python3-venv util-linux ;;
+    zookeeper)
+        { [ -e /usr/share/java/zookeeper.jar ] && has_python_module kazoo; } ||
+            apt_install zookeeper default-jre-headless python3-kazoo
+        ;;
+    *) fail "unknown name '$1'; the names are at the top of this script" ;;
+    esac
+}
+
+[ $# -gt 0 ] || fail "usage: ci/install.sh NAME..."
+for name; do install_one "$name"; done
