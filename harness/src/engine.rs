@@ -1,5 +1,5 @@
 //! The first interface for protocols of other crates. It remains for programs that already use it. New programs use
-//! [`runner`](crate::runner), with which this interface registers its protocols. No other code depends on it.
+//! [`runner`](tribunal_simulator::runner), with which this interface registers its protocols. No other code depends on it.
 
 #![expect(deprecated, reason = "these names are kept for programs of others")]
 
@@ -7,27 +7,27 @@ use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::net::SocketAddr;
 
+use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, ReplayComparison};
+use tribunal_audit::live::node_process::NodeArgs;
 use tribunal_checkers::Limits;
 use tribunal_checkers::properties::PropertyInfo;
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::story::StepReport;
 use tribunal_exploration::Progress;
 use tribunal_histories::Trace;
 use tribunal_protocols::any::implementation;
 use tribunal_protocols::explored::{Explored, SearchPreset};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::scenario::{Scenario, ScenarioError};
+use tribunal_simulator::explore::{Exploration, ExploreError, ExploreRequest};
+use tribunal_simulator::nearest::Watch;
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::replay::{ReplayError, Replayed};
+use tribunal_simulator::runner::{Execution, Registration, Runner, SeededSystem, register};
+use tribunal_simulator::shrink::Shrunk;
 
-use crate::cross_replay::{CrossError, ReplayBackend, ReplayComparison};
-use crate::explore::{Exploration, ExploreError, ExploreRequest};
-use crate::judge::Outcomes;
-use crate::nearest::Watch;
-use crate::plan::Plan;
-use crate::replay::{ReplayError, Replayed, StepReport};
-use crate::runner::{Execution, Registration, Runner, SeededSystem, register};
-use crate::runtime::live::node_process::NodeArgs;
-use crate::shrink::Shrunk;
-
-pub use crate::runner::PlanError;
-pub use crate::runtime::live::node_process::NodeError;
+pub use tribunal_audit::live::node_process::NodeError;
+pub use tribunal_simulator::runner::PlanError;
 
 /// Runs a protocol of another crate. The methods after [`run`](Self::run) may be implemented, but are never called:
 /// whatever needs steps uses the nodes of [`serving`].

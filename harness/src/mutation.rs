@@ -9,21 +9,21 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use tribunal_checkers::{Answer, Limits};
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes, takes_time};
 use tribunal_exploration::{Progress, Reductions};
 use tribunal_histories::Trace;
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::scenario::{SCENARIOS, Scenario};
+use tribunal_simulator::explore::{ExploreError, ExploreRequest, explore_protocol};
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::replay::replay;
+use tribunal_simulator::runner::{PlanError, runner};
+use tribunal_simulator::scenario;
+use tribunal_simulator::shrink;
 
 use crate::cli::explore::flags::Args;
-use crate::experiment::Experiment;
-use crate::explore::{ExploreError, ExploreRequest, explore_protocol};
-use crate::judge::{LINEARIZABILITY, LIVENESS, Outcomes, takes_time};
-use crate::plan::Plan;
-use crate::replay::replay;
-use crate::runner::{PlanError, runner};
-use crate::scenario;
-use crate::shrink;
 use crate::spread;
 
 /// The ways that this build can try, in the order of their lists.

@@ -2,6 +2,8 @@
 
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_engine::judge::LINEARIZABILITY;
+use tribunal_engine::quantity::grouped;
 use tribunal_exploration::{
     Budget, Cut, Limits, Progress, QuestionError, Reductions, SearchConfig, Strategy, explore,
 };
@@ -10,9 +12,7 @@ use tribunal_protocols::Bugs;
 use tribunal_protocols::any::{AnyConfig, Implementation};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 
-use crate::judge::LINEARIZABILITY;
 use crate::plan::with_fields;
-use crate::quantity::grouped;
 use crate::replay::{ReplayError, record, replay};
 use crate::runner::NoSteps;
 use crate::shrink::shrink;
@@ -224,7 +224,7 @@ pub fn serve(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
     address: std::net::SocketAddr,
-    draw: fn(&crate::report::Story) -> String,
+    draw: fn(&tribunal_engine::story::Story) -> String,
 ) -> Result<(), ExploreError> {
     let config = search_config(protocol, request)?;
     let limits = tribunal_checkers::Limits::default();

@@ -11,23 +11,22 @@
 //! is searched for that fails as well, with fewer nodes, operations or faults.
 
 use tribunal_checkers::{Answer, Limits, Verdict};
+use tribunal_engine::command;
+use tribunal_engine::finding::{Finding, RunRecord, Shrinking, SmallerRun};
+use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
+use tribunal_engine::story::{NO_RETURN, Story, changes, heading, listed, row};
 use tribunal_histories::{History, Kind, Trace, TraceLine};
 use tribunal_protocols::any::Implementation;
 
-use crate::command;
-use crate::judge::{LIVENESS, Outcomes, takes_time};
 use crate::nearest::{STATES_MAX, shorten, until};
 use crate::no_return::point_of_no_return;
 use crate::plan::Plan;
 use crate::replay::{ReplayError, Replayed, replay};
-use crate::report::{
-    Finding, NO_RETURN, RunRecord, Shrinking, SmallerRun, Story, changes, heading, listed, row,
-};
 use crate::runner::runner;
 use crate::shrink::shrink;
 use crate::smaller::{record, smaller};
 
-pub use crate::investigation::{Case, Effort, Investigation};
+pub use tribunal_engine::investigation::{Case, Effort, Investigation};
 
 /// The longest trace that is listed completely if its steps cannot be replayed.
 const LINES_MAX: usize = 60;
@@ -222,12 +221,16 @@ pub fn narrate(
 }
 
 #[cfg(test)]
+mod table_tests;
+
+#[cfg(test)]
 mod tests {
     use std::cell::Cell;
     use std::path::Path;
 
+    use tribunal_engine::experiment::Experiment;
+
     use super::*;
-    use crate::experiment::Experiment;
 
     #[test]
     fn a_liveness_failure_is_told_by_a_smaller_run() {

@@ -14,43 +14,24 @@
 //! [simulator](runtime::sim) drives the nodes with them, [`judge`](mod@judge) merges the verdicts, and
 //! [`investigate`](mod@investigate) replays, shrinks and explains what fails.
 
-#[doc(hidden)]
-pub mod command;
+mod compat;
 mod conditions;
-pub mod coverage;
-#[doc(hidden)]
-pub mod deadline;
-pub mod experiment;
 pub mod explore;
-pub mod generator;
-pub mod guide;
 pub mod investigate;
-mod investigation;
-pub mod judge;
 #[doc(hidden)]
 pub mod nearest;
-pub mod nemesis;
 mod no_return;
-pub mod orchestrator;
 pub mod plan;
-#[doc(hidden)]
-pub mod quantity;
 pub mod replay;
-pub mod report;
 mod run;
 pub mod runner;
 pub mod runtime;
 pub mod scenario;
 pub mod shrink;
 mod smaller;
-#[doc(hidden)]
-pub mod spelling;
-pub mod sweep;
 pub mod testing;
-#[doc(hidden)]
-pub mod totals;
-pub mod workload;
 
+pub use compat::*;
 pub use testing::asynchronous::{self, SimulateAsync, simulate_async};
 pub use testing::{Explore, Simulate, explore, explore_opaque, page_of, simulate, simulate_nodes};
 pub use tribunal_protocols::{actor, draw, state_machine};

@@ -15,6 +15,8 @@ use std::time::Duration;
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_checkers::{CheckerEntry, Limits};
+use tribunal_engine::delta::DeltaDebugging;
+use tribunal_engine::judge::judges_ends;
 use tribunal_exploration::{
     Budget, Cut, Limits as Bounds, MessageScope, Progress, Reductions, SearchConfig, TraceBounds,
     WRONG_HISTORY, explore,
@@ -22,9 +24,7 @@ use tribunal_exploration::{
 use tribunal_histories::Trace;
 use tribunal_protocols::any::Implementation;
 
-use crate::judge::judges_ends;
 use crate::replay::ReplayError;
-use crate::shrink::delta::DeltaDebugging;
 use crate::shrink::{Shrinker, Shrunk, TakenSteps, shrink};
 
 pub use crate::shrink::SearchReport;

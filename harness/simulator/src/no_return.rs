@@ -8,13 +8,13 @@
 //! because it is violated by the step that is wrong.
 
 use tribunal_checkers::Answer;
+use tribunal_engine::judge::{LIVENESS, violated_by};
 use tribunal_exploration::{Recovery, ending, recovery};
 use tribunal_histories::{EventRecord, Kind, Observation, Trace, TraceLine};
 use tribunal_protocols::any::{AnyDatum, Implementation};
 use tribunal_protocols::cluster::Observer;
 use tribunal_protocols::{Cluster, Step};
 
-use crate::judge::{LIVENESS, violated_by};
 use crate::replay::setup_of;
 
 /// A cluster after some steps, and what its clients have seen.

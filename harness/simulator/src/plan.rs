@@ -3,25 +3,30 @@
 //! For example, `tribunal simulate --protocol raft --nodes 3 --workload kv --nemesis kill` is a plan. With seed 7, it
 //! always gives the same configuration, nemesis and [`Settings`].
 
+pub mod command;
 mod drawn;
 mod experiment;
+#[cfg(test)]
+mod workload_tests;
 
 use std::str::FromStr;
 use std::sync::Arc;
 
 use tribunal_checkers::Limits;
+use tribunal_engine::guide::{Part, Recipe};
+use tribunal_engine::nemesis::{
+    self, Capability, LeftOut, MissingCapability, Nemesis, Selection, Strikes,
+};
+use tribunal_engine::workload;
 use tribunal_histories::{NodeId, NodeSet};
 use tribunal_protocols::Bugs;
 use tribunal_protocols::any::{AnyConfig, Erasable, Implementation};
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::registry::Protocol;
 
 use crate::conditions::Conditions;
-use crate::draw::{Domain, Draw};
-use crate::guide::{Part, Recipe};
-use crate::nemesis::{self, Capability, LeftOut, MissingCapability, Nemesis, Selection, Strikes};
 use crate::runtime::sim::Choice::{self, Latency, Pct, Random};
 use crate::runtime::sim::{Echoes, Pace, SYNC_MAX_US, Settings};
-use crate::workload;
 
 pub use crate::runtime::sim::Driver;
 

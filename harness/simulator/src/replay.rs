@@ -4,8 +4,6 @@
 //! step delivers it. If there is no such packet, the protocol has changed since the trace was written, and the replay
 //! ends with a [`ReplayError`].
 
-mod node_snapshot;
-
 use tribunal_checkers::{Answer, Limits, Verdict};
 use tribunal_exploration::{PATIENCES, Recovery, SETTLED, ending, recovery};
 use tribunal_histories::{
@@ -13,13 +11,13 @@ use tribunal_histories::{
     trace::TRACE_VERSION,
 };
 use tribunal_protocols::any::Implementation;
-use tribunal_protocols::cluster::{Address, NoSuchStep, Setup, SharedPacket};
+use tribunal_protocols::cluster::{NoSuchStep, Setup, SharedPacket};
 use tribunal_protocols::{Cluster, Step};
 
-pub(crate) use node_snapshot::Fact;
-pub use node_snapshot::NodeSnapshot;
+pub use tribunal_engine::story::{NodeSnapshot, StepReport};
 
-use crate::judge::{Judged, LIVENESS, history_of, holds, violated_by};
+use tribunal_engine::judge::{Judged, LIVENESS, history_of, holds, violated_by};
+
 use crate::runtime::sim::RunObserver;
 
 /// Why a trace cannot be replayed.
@@ -48,29 +46,6 @@ pub enum ReplayError {
 /// The former name of [`StepReport`].
 #[deprecated(note = "renamed to `StepReport`")]
 pub type Moment<'a> = StepReport<'a>;
-
-/// What one step of a replay changed.
-#[derive(Debug)]
-pub struct StepReport<'a> {
-    /// The protocol.
-    pub protocol: &'a str,
-    /// The number of the step, from 1.
-    pub step: usize,
-    /// Its name.
-    pub name: &'a str,
-    /// The nodes before the step.
-    pub before: &'a [NodeSnapshot],
-    /// The nodes after the step.
-    pub after: &'a [NodeSnapshot],
-    /// The events of the clients' history in this step.
-    pub events: &'a [EventRecord],
-    /// True if this is the first step that violates a property.
-    pub is_wrong: bool,
-    /// The node or client at which it happens, if there is one.
-    pub at: Option<Address>,
-    /// If the step delivers a message: its sender, and the step in which it was sent.
-    pub sent: Option<(Address, usize)>,
-}
 
 /// The result of a replay.
 #[derive(Debug)]

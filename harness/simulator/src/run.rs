@@ -2,16 +2,16 @@
 
 use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::generator::{Generator, phases, sleep};
+use tribunal_engine::guide::Situations;
+use tribunal_engine::judge::{
+    Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
+};
+use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
 
 use crate::conditions::Conditions;
-use crate::generator::{Generator, phases, sleep};
-use crate::guide::Situations;
-use crate::judge::{
-    Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
-};
-use crate::orchestrator::Orchestrator;
 use crate::plan::Plan;
 use crate::replay;
 use crate::runtime::sim::{

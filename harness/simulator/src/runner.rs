@@ -5,13 +5,13 @@ use std::sync::{Mutex, PoisonError};
 use std::{fmt, iter};
 
 use tribunal_checkers::properties::{self, PropertyInfo};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::MissingCapability;
 use tribunal_histories::{Additions, Value};
 use tribunal_protocols::any::{Implementation, implementation, renamed};
 use tribunal_protocols::explored::{Explored, SearchPreset};
 use tribunal_protocols::registry::{self, Protocol};
 
-use crate::judge::Outcomes;
-use crate::nemesis::MissingCapability;
 use crate::plan::Plan;
 use crate::run;
 
@@ -309,10 +309,10 @@ pub fn runner(protocol: &Protocol) -> Runner {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::workload::Entry;
     use tribunal_protocols::registry::PROTOCOLS;
 
     use super::*;
-    use crate::workload::Entry;
 
     #[test]
     fn every_protocol_serves_workloads_that_there_are() {

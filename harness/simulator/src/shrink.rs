@@ -17,19 +17,19 @@
 //! Without planted bugs, there is no correct cluster to compare with. Some checkers judge the final state: for example,
 //! all nodes must agree after gossip. For these, everything stays that happened after the last change by a client.
 
-pub mod delta;
-
 use serde::Serialize;
 use tribunal_checkers::{Answer, CheckRequest, Limits};
+use tribunal_engine::judge::{Judged, broken_isolation, judges_ends, violated_by};
 use tribunal_exploration::{Cut, MessageScope, Progress};
 use tribunal_histories::{EventRecord, Trace, TraceHeader};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::{Bugs, CrashLoss, Step};
 
-use crate::judge::{Judged, broken_isolation, judges_ends, violated_by};
 use crate::replay::{ObservedCluster, ReplayError, header, setup_of};
-use delta::{DeltaDebugging, groups};
+pub use tribunal_engine::delta;
+use tribunal_engine::delta::{DeltaDebugging, groups};
+use tribunal_engine::finding::Shrinking;
 
 /// A search for shorter traces around a known one, in one scope.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -76,6 +76,18 @@ impl Shrunk {
             minimal,
             trace,
             searches: Vec::new(),
+        }
+    }
+}
+
+impl From<&Shrunk> for Shrinking {
+    fn from(shrunk: &Shrunk) -> Self {
+        Self {
+            from: shrunk.from,
+            to: shrunk.to,
+            tried: shrunk.tried,
+            minimal: shrunk.minimal,
+            run: None,
         }
     }
 }

@@ -12,15 +12,15 @@
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::finding::{SEEDS_TRIED, SmallerRun};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::{FAMILIES, Selection};
+use tribunal_engine::sweep::{Options, sweep};
 use tribunal_histories::Trace;
 
-use crate::experiment::Experiment;
-use crate::judge::Outcomes;
-use crate::nemesis::{FAMILIES, Selection};
 use crate::plan::Plan;
-use crate::report::{SEEDS_TRIED, SmallerRun};
 use crate::runner::runner;
-use crate::sweep::{Options, sweep};
 
 /// After how many runs the search ends.
 const RUNS_MAX: usize = 10_000;

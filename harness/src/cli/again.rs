@@ -1,6 +1,6 @@
 //! The command of this process with other seeds. It is short, because it contains only what the user typed.
 
-use crate::command::{program, quoted};
+use tribunal_engine::command::{program, quoted};
 
 /// Flags with a value that select the runs or describe how the answer is shown.
 const LEFT_OUT: [&str; 14] = [

@@ -4,13 +4,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::coverage::Topic;
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::investigation::Effort;
+use tribunal_engine::quantity;
+use tribunal_report::terminal::{print, show};
 
 use super::{Exit, named};
-use crate::coverage::Topic;
-use crate::deadline::Deadline;
-use crate::investigate::Effort;
-use crate::quantity;
-use crate::report::{Conclusion, print, show};
 
 /// Flags for the answer.
 #[derive(Debug, clap::Args)]

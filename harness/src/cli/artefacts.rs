@@ -7,13 +7,14 @@ use std::path::Path;
 use chrono::SecondsFormat;
 use serde::Serialize;
 use tribunal_checkers::Verdict;
+use tribunal_engine::command;
+use tribunal_engine::finding::{Finding, RunRecord};
+use tribunal_engine::judge::Outcomes;
 use tribunal_histories::{Format, History, Trace};
+use tribunal_report::directory::{write_json, write_text, write_whole};
+use tribunal_report::pages::picture::{self, JudgedHistory};
 
 use super::{Exit, Failure, Resolved};
-use crate::command;
-use crate::judge::Outcomes;
-use crate::report::picture::{self, JudgedHistory};
-use crate::report::{Finding, RunRecord, write_json, write_text, write_whole};
 
 /// `run.json`: what was run, and whether it was completed. It is written first, and again at the end.
 #[derive(Serialize)]

@@ -6,13 +6,14 @@ use serde_json::json;
 use tribunal_exploration::Reductions;
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
+use tribunal_report::progress::Progress;
+use tribunal_report::terminal::{print, show};
 
 use super::{
     Exit, Failure, MessageFormat, OnOff, in_parallel, interrupt, interrupted, jobs,
     unless_interrupted,
 };
 use crate::mutation::{Attempt, WAYS, by_exploration, hunt};
-use crate::report::{Progress, print, show};
 
 /// Measure how many of the planted bugs are found by each method that should find them
 #[derive(Debug, clap::Args)]

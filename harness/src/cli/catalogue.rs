@@ -3,19 +3,18 @@
 //! To add a new kind of thing, add a line to [`SECTIONS`] and a function. A new thing of an existing kind only needs a
 //! line in its own registry.
 
+use tribunal_audit::maelstrom::codec::WorkloadCodec;
+use tribunal_audit::server::operations;
 use tribunal_checkers::model::Shape;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_checkers::transactions::level::{LEVELS, LevelInfo};
+use tribunal_engine::nemesis::{FAMILIES, SELECTIONS};
+use tribunal_engine::workload::{self, System};
 use tribunal_histories::{Format, SortedSet};
 use tribunal_protocols::registry::{Protocol, protocols};
 use tribunal_protocols::scenario::{SCENARIOS, Scenario};
-
-use crate::audit::file::operations;
-use crate::audit::maelstrom::codec::WorkloadCodec;
-use crate::nemesis::{FAMILIES, SELECTIONS};
-use crate::plan::{SCHEDULES, Schedule};
-use crate::runner::runner;
-use crate::workload::{self, System};
+use tribunal_simulator::plan::{SCHEDULES, Schedule};
+use tribunal_simulator::runner::runner;
 
 /// All things of one kind.
 #[derive(Debug)]

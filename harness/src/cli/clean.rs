@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use tribunal_engine::quantity::counted;
+use tribunal_report::progress::note;
+use tribunal_report::terminal;
+
 use super::{Exit, Failure};
-use crate::quantity::counted;
-use crate::report::{note, terminal};
 
 /// Remove the directories of old runs, and keep the newest ones
 #[derive(Debug, clap::Args)]

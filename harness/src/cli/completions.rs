@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use clap::Command;
 use clap_complete::Shell;
+use tribunal_report::terminal;
 
 use super::{Exit, Failure};
-use crate::report::terminal;
 
 /// Print the completions for a shell
 #[derive(Debug, clap::Args)]

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use tribunal_engine::quantity::counted;
 use tribunal_histories::format::CannotWrite;
 use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse};
+use tribunal_report::progress::note;
 
 use super::check::options::{ORDERS, PROCESS_REUSES};
 use super::check::out_of_order;
 use super::histories::{self, HistoryOutput, Torn, format_of_name};
 use super::{Exit, Failure, named};
-use crate::quantity::counted;
-use crate::report::note;
 
 const EXAMPLES: &str = "\
 Examples:

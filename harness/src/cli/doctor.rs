@@ -11,21 +11,21 @@ use std::thread;
 
 use anstyle::AnsiColor;
 use anyhow::{Context, bail, ensure};
+use tribunal_audit::server::{NetworkKind, has_clocks, has_disks, has_namespaces};
+use tribunal_audit::world::{can_run_worlds, worlds_have_disks};
 use tribunal_checkers::{
     Answer, CheckRequest, Counterexample, Evidence, Judgement, Limits, check_history,
 };
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::quantity::{counted, size};
 use tribunal_histories::{BuildOptions, Format, format};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
+use tribunal_report::terminal::print;
+use tribunal_simulator::plan::{Driver, Plan};
+use tribunal_simulator::replay::replay;
+use tribunal_simulator::runner::runner;
 
 use super::{Exit, Failure, protocol_named};
-use crate::audit::file::{NetworkKind, has_clocks, has_disks, has_namespaces};
-use crate::audit::virtual_time::{can_run_worlds, worlds_have_disks};
-use crate::experiment::Experiment;
-use crate::plan::{Driver, Plan};
-use crate::quantity::{counted, size};
-use crate::replay::replay;
-use crate::report::print;
-use crate::runner::runner;
 
 /// Test this tool itself, on this machine: determinism, planted bugs, verdicts, sockets, files.
 #[derive(Debug, clap::Args)]

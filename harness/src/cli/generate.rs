@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use tribunal_checkers::transactions::level::Isolation;
+use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::synthetic::{self, ANOMALIES, Anomaly, Invalid};
 use tribunal_histories::{Format, Kind, Synthesis, SyntheticModel};
+use tribunal_report::progress::{Progress, note};
 
 use super::histories::HistoryOutput;
 use super::{Exit, Failure, interrupt, interrupted, named, seed};
-use crate::quantity::{counted, grouped};
-use crate::report::{Progress, note};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -4,10 +4,11 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::{BuildOptions, EventWriter, Format, LoadError, Loaded, format};
+use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded, format};
+use tribunal_report::directory::write_whole;
+use tribunal_report::progress::note;
 
 use super::Failure;
-use crate::report::{note, write_whole};
 
 /// The most bytes that are written at a time.
 const BUFFER_BYTES: usize = 256 << 10;
@@ -138,15 +139,6 @@ fn reports_of_clients(folder: &Path) -> io::Result<Vec<PathBuf>> {
     }
     files.sort();
     Ok(files)
-}
-
-impl From<LoadError> for Failure {
-    fn from(error: LoadError) -> Self {
-        match error.is_io() {
-            true => Self::io(error),
-            false => Self::usage(error),
-        }
-    }
 }
 
 /// Returns the format that a file's name suggests.

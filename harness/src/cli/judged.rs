@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use quick_junit::TestCase;
+use tribunal_audit::AVAILABILITY;
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::finding::Finding;
+use tribunal_engine::judge::{LIVENESS, violated_by};
+use tribunal_engine::totals::Totals;
 use tribunal_histories::SortedMap;
-
-use crate::audit::AVAILABILITY;
-use crate::experiment::Experiment;
-use crate::judge::{LIVENESS, violated_by};
-use crate::report::junit::{self, ANSWER};
-use crate::report::{Conclusion, Finding};
-use crate::totals::Totals;
+use tribunal_report::junit::{self, ANSWER};
 
 /// The name of each thing that was judged, by the name that findings use for it.
 #[derive(Default)]

@@ -7,7 +7,6 @@ use std::io::Write;
 use anstyle::Style;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use serde_json::json;
-
 use tribunal_protocols::registry::protocols;
 
 use super::catalogue::{Entry, SECTIONS, Section};

@@ -14,7 +14,6 @@ mod clean;
 mod completions;
 mod convert;
 mod doctor;
-pub mod exit;
 pub(crate) mod explore;
 mod generate;
 mod histories;
@@ -43,13 +42,12 @@ use std::process::ExitCode;
 
 use anstream::ColorChoice;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-
-use crate::audit::file::{NetworkKind, TRIAL, try_namespaces};
-pub(crate) use crate::report::wrapped;
-use crate::runner::runner;
-use crate::runtime::live::node_process;
-use crate::runtime::live::node_process::NodeArgs;
+use tribunal_audit::live::node_process;
+use tribunal_audit::live::node_process::NodeArgs;
+use tribunal_audit::server::{NetworkKind, TRIAL, try_namespaces};
 use tribunal_protocols::registry::Protocol;
+pub(crate) use tribunal_report::paragraph::wrapped;
+use tribunal_simulator::runner::runner;
 
 pub(crate) use answer::{AnswerArgs, MessageFormat};
 pub(crate) use exit::{EXIT_CODES, Exit, Failure};
@@ -59,6 +57,7 @@ pub(crate) use plan::{planted_bugs, protocol_named};
 pub(crate) use profile::Resolved;
 pub(crate) use seeds::{SeedArgs, seed};
 pub(crate) use session::SweepCommand;
+pub use tribunal_report::exit;
 use values::{OnOff, named};
 
 /// Tests whether a distributed system keeps its promises: simulate, check, replay, shrink.
@@ -196,7 +195,7 @@ fn failed(error: &anyhow::Error) -> Exit {
         return Exit::Valid;
     }
 
-    crate::report::note(&format!("error: {error:#}"));
+    tribunal_report::progress::note(&format!("error: {error:#}"));
     match error.downcast_ref::<Failure>() {
         Some(failure) => failure.exit,
         None if io.is_some() => Exit::Io,

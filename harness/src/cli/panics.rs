@@ -3,8 +3,8 @@
 use std::panic;
 use std::thread;
 
-use crate::report::note;
-use crate::sweep::WORKER;
+use tribunal_engine::sweep::WORKER;
+use tribunal_report::progress::note;
 
 /// Reports panics from now on. A panic inside a run is a result of the sweep, and is only recorded there.
 pub(crate) fn report() {

@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
+use tribunal_audit::live;
+use tribunal_engine::nemesis::Selection;
+use tribunal_engine::quantity;
+use tribunal_engine::spelling;
+use tribunal_engine::workload::{self, TransactionShape};
 use tribunal_histories::SortedSet;
 use tribunal_protocols::Bugs;
 use tribunal_protocols::registry::{PROTOCOLS, Protocol, protocols};
 use tribunal_protocols::transaction;
+use tribunal_report::progress::note;
+use tribunal_simulator::plan::{Driver, Plan, Schedule};
+use tribunal_simulator::runner::runner;
 
 use super::{Failure, OnOff, Resolved};
-use crate::live_run;
-use crate::nemesis::Selection;
-use crate::plan::{Driver, Plan, Schedule};
-use crate::quantity;
-use crate::report::note;
-use crate::runner::runner;
-use crate::spelling;
-use crate::workload::{self, TransactionShape};
 
 /// The runtime that drives a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -208,7 +208,7 @@ impl PlanArgs {
                 ..Plan::usual(protocol, entry)
             };
             let checked = match self.is_live() {
-                true => live_run::check(&plan),
+                true => live::plan::check(&plan),
                 false => runner.check(&plan),
             };
             checked.map_err(Failure::usage)?;

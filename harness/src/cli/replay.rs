@@ -4,27 +4,32 @@ use std::fs::File;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
+use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, cross_replay};
+use tribunal_audit::{maelstrom, world};
 use tribunal_checkers::{Answer, Limits, Verdict};
+use tribunal_engine::conclusion::word;
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::quantity::grouped;
+use tribunal_engine::story::StepReport;
+use tribunal_engine::story::{Story, changes, heading, row};
 use tribunal_histories::{Trace, TraceError};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::scenario::Scenario;
+use tribunal_report::brief::Brief;
+use tribunal_report::directory::write_text;
+use tribunal_report::explain::Glance;
+use tribunal_report::pages::html;
+use tribunal_report::progress::note;
+use tribunal_report::terminal::{columns, print, show};
+use tribunal_simulator::investigate::narrate;
+use tribunal_simulator::replay::{Replayed, replay};
+use tribunal_simulator::runner::runner;
+use tribunal_simulator::scenario;
 
 use super::plan::{PlanArgs, Runtime};
 use super::{Exit, Failure, Resolved, interrupt, interrupted, seed};
-use crate::audit::{maelstrom, virtual_time};
-use crate::cross_replay::{CrossError, ReplayBackend, cross_replay};
-use crate::experiment::Experiment;
-use crate::investigate::narrate;
-use crate::judge::LIVENESS;
-use crate::quantity::grouped;
-use crate::replay::{Replayed, StepReport, replay};
-use crate::report::brief::Brief;
-use crate::report::{
-    Glance, Story, changes, columns, heading, html, note, print, row, show, word, write_text,
-};
-use crate::runner::runner;
-use crate::scenario;
 
 /// Repeat the steps of a trace, a scenario or a seed, one by one
 #[derive(Debug, clap::Args)]
@@ -181,7 +186,7 @@ fn compare(
 /// Repeats the whole run of an audit in virtual time.
 fn world(folder: &Path) -> anyhow::Result<Exit> {
     interrupt::listen()?;
-    let again = virtual_time::replay(folder, &interrupted)?;
+    let again = world::replay(folder, &interrupted)?;
     for change in &again.changes {
         note(&format!("not as it was: {change}"));
     }

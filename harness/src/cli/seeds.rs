@@ -4,9 +4,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::{quantity, sweep};
 
 use super::{AnswerArgs, Failure};
-use crate::{quantity, sweep};
 
 /// The seeds of a sweep.
 #[derive(Clone, Debug, clap::Args)]

@@ -11,13 +11,13 @@ use maud::{Markup, PreEscaped, html};
 use percent_encoding::percent_decode_str;
 use serde_json::Value as Json;
 use tiny_http::{Header, Method, Request, Response, Server};
+use tribunal_engine::quantity::grouped;
 use tribunal_histories::SortedMap;
+use tribunal_report::pages::page as pages;
+use tribunal_report::terminal::print;
 
 use super::clean::runs;
 use super::{Exit, Failure};
-use crate::quantity::grouped;
-use crate::report::page as pages;
-use crate::report::print;
 
 /// Show the runs of a directory in a browser on this machine
 #[derive(Debug, clap::Args)]

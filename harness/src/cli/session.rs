@@ -13,7 +13,26 @@ use std::time::Duration;
 use maud::{Markup, html as markup};
 use serde::Serialize;
 use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::experiment::{Experiment, Pace};
+use tribunal_engine::finding::{Finding, fingerprint};
+use tribunal_engine::investigation::{Case, Effort, Investigation};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::story::Story;
+use tribunal_engine::sweep::{self, Ended, Finish, Run, Sweep};
+use tribunal_engine::totals::Totals;
 use tribunal_histories::{History, SortedMap, Trace};
+use tribunal_report::directory::{kept, latest, run_directory, write_json, write_text};
+use tribunal_report::event::{Event, EventLog, SCHEMA};
+use tribunal_report::explain::Glance;
+use tribunal_report::pages::html;
+use tribunal_report::pages::load::charts;
+use tribunal_report::pages::run::RunPicture;
+use tribunal_report::progress::{Progress, note};
+use tribunal_report::sketch::sketch;
+use tribunal_report::terminal::{columns, print, show};
+use tribunal_report::{brief, junit, markdown};
 
 use super::artefacts::{self, RunJson};
 use super::interrupt::INTERRUPTED;
@@ -22,19 +41,6 @@ use super::plan::ANY;
 use super::{
     AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, again, interrupt, interrupted,
 };
-use crate::deadline::Deadline;
-use crate::experiment::{Experiment, Pace};
-use crate::investigate::{Case, Effort, Investigation};
-use crate::judge::Outcomes;
-use crate::report::load::charts;
-use crate::report::run::RunPicture;
-use crate::report::{
-    Conclusion, Event, EventLog, Finding, Glance, Progress, SCHEMA, Story, brief, columns,
-    fingerprint, html, junit, kept, latest, markdown, note, print, run_directory, show, sketch,
-    write_json, write_text,
-};
-use crate::sweep::{self, Ended, Finish, Run, Sweep};
-use crate::totals::Totals;
 
 /// The folder in the run's directory for the files of real processes. It has a folder for each seed.
 pub(crate) const RUNS: &str = "live";

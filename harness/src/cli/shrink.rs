@@ -3,19 +3,19 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use tribunal_audit::maelstrom;
 use tribunal_checkers::{Answer, Limits};
+use tribunal_engine::command;
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::quantity;
 use tribunal_histories::Trace;
+use tribunal_report::terminal;
+use tribunal_simulator::nearest::shorten;
+use tribunal_simulator::shrink::{Shrunk, shrink};
 
 use super::explore::{Watcher, from};
 use super::replay::{in_scratch_folder, protocol_of, read_trace};
 use super::{Exit, Failure, OnOff, artefacts, interrupt, interrupted, unless_interrupted};
-use crate::audit::maelstrom;
-use crate::command;
-use crate::deadline::Deadline;
-use crate::nearest::shorten;
-use crate::quantity;
-use crate::report::terminal;
-use crate::shrink::{Shrunk, shrink};
 
 /// Shrink a failing trace, so that it still fails for the same reason
 #[derive(Debug, clap::Args)]

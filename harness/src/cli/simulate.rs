@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use tribunal_audit::live::plan::LivePlan;
+use tribunal_engine::{quantity, sweep};
+
 use super::plan::{PlanArgs, described};
 use super::session::RUNS;
 use super::{AnswerArgs, EXIT_CODES, Exit, Resolved, SeedArgs, SweepCommand, jobs};
-use crate::live_run::LivePlan;
-use crate::{quantity, sweep};
 
 const EXAMPLES: &str = "\
 Examples:

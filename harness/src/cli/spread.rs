@@ -5,13 +5,15 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::word;
 use tribunal_protocols::Bugs;
+use tribunal_report::progress::Progress;
+use tribunal_report::terminal::{print, show};
 
 use super::{
     EXIT_CODES, Exit, Failure, MessageFormat, interrupt, interrupted, jobs, named, planted_bugs,
     protocol_named, seed, unless_interrupted,
 };
-use crate::report::{Progress, print, show, word};
 use crate::spread::measure::Trials;
 use crate::spread::{self, Case, HEAD, Judged, Row, plot, usual_trials};
 

@@ -3,9 +3,10 @@
 use std::io::{Write, stderr};
 use std::path::PathBuf;
 
+use tribunal_audit::world::{run_here, try_here};
+use tribunal_report::terminal::print;
+
 use super::Exit;
-use crate::audit::virtual_time::{run_here, try_here};
-use crate::report::print;
 
 /// A world in virtual time. Only the harness starts it
 #[derive(Debug, clap::Args)]

@@ -4,11 +4,11 @@
 use serde::Serialize;
 use tribunal_histories::Digest;
 use tribunal_protocols::Bugs;
+use tribunal_protocols::draw::{Domain, Draw};
 
 use super::Case;
 use super::rounds::{Spread, spread};
 use crate::cli::parallel::in_parallel;
-use crate::draw::{Domain, Draw};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Trials {

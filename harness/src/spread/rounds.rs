@@ -7,10 +7,9 @@
 use std::sync::Arc;
 
 use tribunal_histories::NodeId;
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::gossip::{Body, Config, Gossip, Message, Timer};
 use tribunal_protocols::{Disk, Effect, Host, Input};
-
-use crate::draw::{Domain, Draw};
 
 /// How an update spread.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -9,8 +9,9 @@
 //! | 1 | `register` on 5 nodes | `kv` on 4 nodes, with `lease_reads=true` |
 //! | 2 | `register` on 5 nodes | `append` on 3 nodes, of which one stays down after the faults |
 
+use tribunal_engine::judge::promised_model;
+
 use super::Plan;
-use crate::judge::promised_model;
 use crate::runner::runner;
 
 impl Plan {
@@ -35,7 +36,7 @@ impl Plan {
         let mut plans = Vec::new();
         for name in runner.workloads {
             let workload =
-                crate::workload::Entry::find(name).expect("a protocol's workloads exist");
+                tribunal_engine::workload::Entry::find(name).expect("a protocol's workloads exist");
             // What gossip does not promise of a cluster still holds of a single node.
             let is_promised = !protocol.not_promised().contains(name);
             for nodes in sizes.iter().filter(|nodes| is_promised || **nodes == 1) {
@@ -74,7 +75,7 @@ impl Plan {
         plans
     }
 
-    /// Returns this plan as one of those among which the [guide](crate::guide) chooses.
+    /// Returns this plan as one of those among which the [guide](tribunal_engine::guide) chooses.
     #[must_use]
     pub fn guided(&self) -> Self {
         Self {
@@ -108,11 +109,11 @@ mod tests {
     use std::sync::atomic::AtomicBool;
     use std::time::Duration;
 
+    use tribunal_engine::sweep::{Options, sweep};
     use tribunal_histories::SortedSet;
     use tribunal_protocols::registry::PROTOCOLS;
 
     use super::*;
-    use crate::sweep::{Options, sweep};
 
     /// Returns the usual plan of a protocol, and those that seeds draw.
     fn plans_of(protocol: &str) -> Vec<Plan> {

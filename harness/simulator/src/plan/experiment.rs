@@ -1,16 +1,18 @@
 //! Makes a plan an [`Experiment`].
 
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_engine::coverage::{Demands, TRIES};
+use tribunal_engine::experiment::{DeterminismCheck, Experiment, Pace};
+use tribunal_engine::guide::Situations;
+use tribunal_engine::investigation::{Case, Investigation};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::{LeftOut, Selection};
+use tribunal_engine::workload;
 
 use super::{Driver, Plan};
-use crate::coverage::{Demands, TRIES};
-use crate::experiment::{DeterminismCheck, Experiment, Pace};
-use crate::guide::Situations;
-use crate::investigate::{Case, Investigation, investigate};
-use crate::judge::Outcomes;
-use crate::nemesis::{LeftOut, Selection};
+use crate::investigate::investigate;
+use crate::run;
 use crate::runner::runner;
-use crate::{command, run, workload};
 
 impl Experiment for Plan {
     const IS_OURS: bool = true;
@@ -129,6 +131,6 @@ impl Experiment for Plan {
     }
 
     fn command(&self, seed: u64) -> String {
-        command::of_seed(self, seed)
+        super::command::of_seed(self, seed)
     }
 }

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_checkers::{CheckRequest, Recorder, Spec, Verdict};
 use tribunal_histories::History;
-
-use crate::report::pages::picture::{JudgedHistory, page};
+use tribunal_report::pages::picture::{JudgedHistory, page};
 
 /// The file of the page.
 const PAGE: &str = "failure.html";

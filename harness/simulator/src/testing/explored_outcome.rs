@@ -4,6 +4,7 @@ use std::fmt;
 
 use tribunal_checkers::Limits;
 use tribunal_checkers::explore::Progress;
+use tribunal_engine::quantity::{counted, grouped};
 use tribunal_exploration::Cut;
 use tribunal_histories::Trace;
 use tribunal_protocols::actor::HAS_NO_TIME;
@@ -12,7 +13,6 @@ use tribunal_protocols::any::Implementation;
 use super::{Failure, Reason};
 use crate::explore::{Exploration, ExploreRequest, why_cut};
 use crate::investigate::narrate;
-use crate::quantity::{counted, grouped};
 
 /// The most steps that are told one by one.
 const STEPS_MAX: usize = 60;

@@ -3,10 +3,9 @@
 use std::thread;
 use std::time::Duration;
 
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::quantity::size;
 use tribunal_exploration::Limits;
-
-use crate::deadline::Deadline;
-use crate::quantity::size;
 
 /// The time between two looks. A search that ends wakes the thread that looks on.
 const TICK: Duration = Duration::from_millis(10);

@@ -4,11 +4,12 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use tribunal_engine::investigation::Investigation;
 use tribunal_histories::{Format, History, Trace};
+use tribunal_report::pages::html;
 
 use super::{Failure, Reason, Simulate, drawn};
-use crate::investigate::{Investigation, narrate};
-use crate::report::pages::html;
+use crate::investigate::narrate;
 use crate::runner::runner;
 
 impl Simulate {

@@ -70,6 +70,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tribunal_engine::workload;
 use tribunal_histories::Logs;
 use tribunal_protocols::actor::{Actor, Recalled, Running};
 use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -79,7 +80,6 @@ use tribunal_protocols::quorum::NODES_MAX;
 use crate::plan::Plan;
 use crate::runner::{protocol_of, runner};
 use crate::runtime::sim;
-use crate::workload;
 use swept::Swept;
 
 pub use drawn::page_of;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::Deref;
 
-use crate::report::Conclusion;
+use tribunal_engine::conclusion::Conclusion;
 
 /// What the runs of a passed test covered. It prints as the summary that `tribunal simulate` ends with.
 #[derive(Clone, Debug)]

@@ -7,17 +7,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::investigation::{Case, Effort, Investigation};
+use tribunal_engine::sweep::{Ended, Options, Sweep, sweep};
+use tribunal_engine::totals::Totals;
 use tribunal_histories::Digest;
 
 use super::{Covered, Failure, Reason, drawn, kept};
 use crate::conditions::{Conditions, NOT_YET, WAS_FALSE};
-use crate::deadline::Deadline;
-use crate::experiment::Experiment;
-use crate::investigate::{Case, Effort, Investigation};
 use crate::plan::Plan;
-use crate::report::Conclusion;
-use crate::sweep::{Ended, Options, Sweep, sweep};
-use crate::totals::Totals;
 
 /// The longest time for one run. A run that takes longer is stopped and is not valid.
 const RUN_LIMIT: Duration = Duration::from_secs(60);

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::audit::virtual_time::can_run_worlds;
+use tribunal_audit::world::can_run_worlds;
 
 /// See the [module](self).
 #[derive(Clone, Debug, PartialEq, Eq)]

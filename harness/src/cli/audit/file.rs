@@ -6,22 +6,24 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use super::clock::Clock;
-use super::{LoadArgs, NODES, after_help, seconds};
-use crate::audit::file::{
+use tribunal_audit::server::{
     EarlierFaults, NODES_MAX, NetworkKind, PROCESSES, Plan, Settings, claimed, enter,
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, shipped,
 };
-use crate::audit::virtual_time::{
+use tribunal_audit::world::{
     ARGUMENTS, FirstRun, in_virtual_time, inner_run, is_in_world, worlds_have_disks,
 };
+use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
+use tribunal_engine::quantity::counted;
+use tribunal_engine::{quantity, spelling, sweep};
+use tribunal_report::directory::run_directory;
+use tribunal_report::progress::{note, now};
+
+use super::clock::Clock;
+use super::{LoadArgs, NODES, after_help, seconds};
 use crate::cli::{
     AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupt, interrupted, jobs,
 };
-use crate::nemesis::{Capability, Pace, ScheduledRound, Selection};
-use crate::quantity::counted;
-use crate::report::{note, now, run_directory};
-use crate::{quantity, spelling, sweep};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -4,16 +4,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::clock::Clock;
-use super::{LoadArgs, NODES, after_help, microseconds, milliseconds, seconds};
-use crate::audit::maelstrom::codec::WorkloadCodec;
-use crate::audit::maelstrom::{
+use tribunal_audit::maelstrom::codec::WorkloadCodec;
+use tribunal_audit::maelstrom::{
     Config, Distribution, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology, WorldSetup,
 };
-use crate::audit::virtual_time::{InVirtualTime, in_virtual_time, inner_run};
+use tribunal_audit::world::{InVirtualTime, in_virtual_time, inner_run};
+use tribunal_engine::{quantity, sweep, workload};
+use tribunal_report::progress::note;
+
+use super::clock::Clock;
+use super::{LoadArgs, NODES, after_help, microseconds, milliseconds, seconds};
 use crate::cli::{AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupted, jobs};
-use crate::report::note;
-use crate::{quantity, sweep, workload};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -7,13 +7,13 @@ mod maelstrom;
 use std::ffi::OsString;
 use std::time::Duration;
 
+use tribunal_audit::Availability;
+use tribunal_audit::server::shipped;
 use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_engine::quantity;
+use tribunal_engine::workload::{self, TransactionShape};
 
 use super::{EXIT_CODES, Exit, Resolved};
-use crate::audit::Availability;
-use crate::audit::file::shipped;
-use crate::quantity;
-use crate::workload::{self, TransactionShape};
 
 /// Run a workload with faults against another system, and judge what its clients saw
 #[derive(Debug, clap::Args)]

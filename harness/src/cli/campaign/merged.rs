@@ -4,18 +4,17 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use tribunal_histories::{SortedMap, SortedSet};
-
 use serde::Serialize;
 use serde_json::{Value as Json, json};
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_histories::{SortedMap, SortedSet};
+use tribunal_report::directory::{write_json, write_text};
 
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
 use super::schedulers::shell_word;
 use super::shard::{FindingResult, PartResult, ShardResult, file};
 use crate::cli::{Exit, Failure};
-use crate::quantity::{counted, grouped};
-use crate::report::{write_json, write_text};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
 const COUNTS: [(&str, &str); 3] = [

@@ -13,9 +13,11 @@ mod shard;
 
 use std::path::{Path, PathBuf};
 
+use tribunal_engine::quantity::counted;
+use tribunal_report::progress::note;
+use tribunal_report::terminal::{print, show};
+
 use super::{Exit, Failure, in_parallel, interrupt, unless_interrupted};
-use crate::quantity::counted;
-use crate::report::{note, print, show};
 use merged::Merged;
 use numbers::{Numbers, numbers};
 use plan::ShardPlan;

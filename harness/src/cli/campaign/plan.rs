@@ -6,10 +6,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_histories::Digest;
+use tribunal_report::directory::write_json;
 
 use super::super::seeds::seeds;
 use crate::cli::Failure;
-use crate::report::write_json;
 
 /// The version of the file. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;

@@ -5,10 +5,11 @@
 
 use std::path::{Path, PathBuf};
 
+use tribunal_engine::command::quoted;
+use tribunal_report::directory::write_text;
+
 use super::plan::ShardPlan;
 use crate::cli::Failure;
-use crate::command::quoted;
-use crate::report::write_text;
 
 /// The most jobs of a GitHub matrix that run at the same time.
 const GITHUB_JOBS: usize = 20;

@@ -8,10 +8,10 @@ use std::process::{Command, Stdio};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_histories::Digest;
+use tribunal_report::directory::write_whole;
 
 use super::plan::ShardPlan;
 use crate::cli::Failure;
-use crate::report::write_whole;
 
 /// The file of a shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]

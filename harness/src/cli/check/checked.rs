@@ -11,13 +11,13 @@ use tribunal_checkers::{
     with_first_reads, with_turn,
 };
 use tribunal_histories::{BuildOptions, Format, Loaded, PartitionBy};
+use tribunal_report::progress::now;
 
 use super::meanings::{self, ChosenMeaning};
 use super::options::{Args, Initial};
 use super::texts::TextForNumber;
 use crate::cli::memory::resident_bytes;
 use crate::cli::{Failure, histories, interrupted};
-use crate::report::now;
 
 /// A history with the request and the answer.
 pub(super) struct Checked {

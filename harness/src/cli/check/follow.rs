@@ -12,10 +12,12 @@ use std::thread;
 use std::time::Duration;
 
 use tribunal_checkers::{Answer, Follow, FollowError, Verdict, Violation, follower};
+use tribunal_engine::quantity::counted;
 use tribunal_histories::format::{Growing, ReadError, open_growing};
 use tribunal_histories::{
     BuildOptions, EventRecord, Format, FunctionNames, HistoryBuilder, LoadError, Loaded, Order,
 };
+use tribunal_report::progress::Progress;
 
 use super::checked::{Checked, judge_loaded, request};
 use super::objects::Objects;
@@ -23,8 +25,6 @@ use super::options::Args;
 use super::outcome::Outcome;
 use crate::cli::histories::Torn;
 use crate::cli::{Failure, interrupted};
-use crate::quantity::counted;
-use crate::report::Progress;
 
 /// How many batches of events the reader can be ahead.
 const AHEAD: usize = 64;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde::Serialize;
 use tribunal_checkers::{Judgement, Verdict};
+use tribunal_engine::culprits::culprits;
 use tribunal_histories::{Statistics, Value};
 
 use super::checked::{CheckStopped, Checked};
@@ -13,7 +14,6 @@ use super::outcome::Outcome;
 use super::texts::TextForNumber;
 use super::timeline;
 use crate::cli::{Exit, Failure};
-use crate::report::culprits;
 
 /// The version of these lines. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;

@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 use tribunal_checkers::{CheckRequest, CheckerEntry, FailedCas, NilRead};
+use tribunal_engine::quantity::counted;
 use tribunal_histories::{Disorder, EqualTimes, Loaded};
 
 use super::options::{Args, EQUAL_TIMES, FAILED_CAS, NIL_READS, ORDERS, PROCESS_REUSES, name_of};
-use crate::quantity::counted;
 
 /// A choice between several meanings.
 #[derive(Debug, Serialize)]

@@ -21,11 +21,14 @@ use std::path::Path;
 use quick_junit::TestCase;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_histories::EqualTimes;
+use tribunal_report::directory::{kept, write_text};
+use tribunal_report::junit;
+use tribunal_report::pages::picture::cycle::Cycles;
+use tribunal_report::pages::picture::{self, JudgedHistory};
+use tribunal_report::progress::{note, now};
+use tribunal_report::terminal::{columns, print};
 
 use super::{Exit, Failure, MessageFormat, interrupt, interrupted};
-use crate::report::picture::cycle::Cycles;
-use crate::report::picture::{self, JudgedHistory};
-use crate::report::{columns, junit, kept, note, now, print, write_text};
 use checked::{Checked, is_about_levels};
 pub(crate) use meanings::out_of_order;
 pub(crate) use options::Args;

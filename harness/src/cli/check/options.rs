@@ -7,13 +7,13 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use tribunal_checkers::transactions::level::{Precedence, RequiredLevels};
 use tribunal_checkers::{FailedCas, NilRead};
+use tribunal_engine::quantity;
 use tribunal_histories::{
     EqualTimes, Format, FunctionNames, Order, PartitionBy, ProcessReuse, Value,
 };
 
 use crate::cli::histories::Torn;
 use crate::cli::{MessageFormat, named};
-use crate::quantity;
 
 /// Judge recorded histories.
 ///

@@ -7,7 +7,13 @@ use std::path::Path;
 
 use anstyle::Style;
 use tribunal_checkers::{Answer, Counterexample, Judgement, Verdict, Violation};
+use tribunal_engine::conclusion::word;
+use tribunal_engine::quantity::{counted, grouped, size};
 use tribunal_histories::Value;
+use tribunal_report::brief::Brief;
+use tribunal_report::explain::Glance;
+use tribunal_report::pages::picture::outcomes;
+use tribunal_report::terminal::style_of;
 
 use super::checked::{CheckStopped, Checked};
 use super::follow::Followed;
@@ -15,11 +21,6 @@ use super::options::Args;
 use super::outcome::Outcome;
 use super::timeline;
 use crate::cli::{Exit, again, wrapped};
-use crate::quantity::{counted, grouped, size};
-use crate::report::brief::Brief;
-use crate::report::picture::outcomes;
-use crate::report::terminal::style_of;
-use crate::report::{Glance, word};
 
 /// The longest line of a sentence.
 const COLUMNS: usize = 100;

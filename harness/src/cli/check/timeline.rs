@@ -2,16 +2,13 @@
 
 use anstyle::{AnsiColor, Style};
 use tribunal_checkers::{CheckerEntry, Counterexample, registry};
-use tribunal_histories::{History, Loaded, Operation, Outcome, Value};
-
-use crate::report::picture::columns::{column_of, events_of};
-use crate::report::{culprits, shortened};
+use tribunal_engine::culprits::culprits;
+use tribunal_histories::{Loaded, Operation, Outcome};
+use tribunal_report::explain::what;
+use tribunal_report::pages::picture::columns::{column_of, events_of};
 
 /// The most operations in the table.
 const ROWS_MAX: usize = 24;
-
-/// The most characters of an operation in the table.
-const WHAT_MAX: usize = 44;
 
 pub(super) fn table(
     loaded: &Loaded,
@@ -96,36 +93,6 @@ fn cells(loaded: &Loaded, entry: Option<&CheckerEntry>, operation: &Operation) -
         what(history, entry, operation),
         ended(operation).to_owned(),
     ]
-}
-
-/// Describes an operation with the parts that its checker looks at: `write 1`, `read → 3`.
-pub(crate) fn what(
-    history: &History,
-    entry: Option<&CheckerEntry>,
-    operation: &Operation,
-) -> String {
-    let name = history.function(operation.function);
-    let mut shapes = entry.iter().flat_map(|entry| entry.operations);
-    let shape = shapes.find(|shape| shape.names.contains(&name));
-    let (input, output) = (
-        history.value(operation.input),
-        history.value(operation.output),
-    );
-    let mut text = name.to_owned();
-
-    // The output of a transaction is its input with the values that were read. Many other completions just repeat their
-    // input.
-    let returned = operation.outcome == Outcome::Ok && output != input;
-    let has_output = returned && shape.is_some_and(|shape| !shape.output.is_empty());
-    let completed = has_output && matches!((&input, &output), (Value::List(_), Value::List(_)));
-    if shape.is_some_and(|shape| !shape.input.is_empty()) && !completed {
-        text = format!("{text} {input}");
-    }
-
-    if has_output {
-        text = format!("{text} → {output}");
-    }
-    shortened(&text, WHAT_MAX)
 }
 
 /// Returns the bar of an operation, with a column for each event of the table: `  ├──┤`. If the operation never

@@ -5,13 +5,14 @@ use std::path::Path;
 
 use tribunal_histories::Trace;
 use tribunal_protocols::any::Implementation;
+use tribunal_report::directory::kept;
+use tribunal_report::terminal::print;
 
 use super::flags::Args;
 use super::searched::FinishedSearch;
 use super::text::{page_of, text_of};
 use super::{brief, junit};
 use crate::cli::{MessageFormat, artefacts, replay};
-use crate::report::{kept, print};
 
 /// Shows the result of a search with an additional line, and stores what it found.
 pub(super) fn finish(args: &Args, searched: &FinishedSearch, message: Option<&str>) {

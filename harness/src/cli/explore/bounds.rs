@@ -1,7 +1,7 @@
 //! Bounds of a search, as they are written on the command line and shown in answers.
 
-use crate::explore::ExploreRequest;
 use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Reductions, Timeouts};
+use tribunal_simulator::explore::ExploreRequest;
 
 /// Parses `2`, `any`, or `election=3,heartbeat=any,0`. A number without a kind is for all kinds that are not named.
 pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {

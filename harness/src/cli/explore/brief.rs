@@ -1,17 +1,19 @@
 //! The answer of a search in a few lines. `--verbose` shows all numbers.
 
 use tribunal_checkers::{Answer, Limits};
+use tribunal_engine::command;
+use tribunal_engine::conclusion::word;
+use tribunal_engine::quantity::grouped;
 use tribunal_histories::Trace;
+use tribunal_report::brief::Brief;
+use tribunal_report::explain::Glance;
+use tribunal_report::terminal::columns;
+use tribunal_simulator::investigate::narrate;
 
 use super::bounds;
 use super::flags::Args;
 use super::searched::FinishedSearch;
 use super::text::{coverage, page_of, why};
-use crate::command;
-use crate::investigate::narrate;
-use crate::quantity::grouped;
-use crate::report::brief::Brief;
-use crate::report::{Glance, columns, word};
 
 /// Returns the answer, after lines about the earlier searches.
 pub(super) fn text(args: &Args, searched: &FinishedSearch, before: Option<&str>) -> String {

@@ -5,16 +5,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches};
+use tribunal_engine::quantity;
 use tribunal_exploration::{Asked, Atomicity, Budget, Limits, Reductions, Strategy, Timeouts};
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
+use tribunal_simulator::explore::ExploreRequest;
 
 use super::bounds;
 use crate::cli::plan;
 use crate::cli::{Failure, MessageFormat, named, planted_bugs, seed};
-use crate::explore::ExploreRequest;
-use crate::quantity;
 
 /// Model checking: visit every state of a small cluster within bounds
 #[derive(Clone, Debug, clap::Args)]

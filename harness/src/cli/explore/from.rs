@@ -5,8 +5,13 @@ use std::path::Path;
 
 use serde_json::json;
 use tribunal_checkers::{Answer, Limits};
+use tribunal_engine::judge::takes_time;
+use tribunal_engine::quantity::grouped;
 use tribunal_histories::Trace;
 use tribunal_protocols::any::Implementation;
+use tribunal_simulator::nearest::{SearchReport, shorten, shortest_within};
+use tribunal_simulator::replay::replay;
+use tribunal_simulator::shrink::Shrunk;
 
 use super::answer::keep;
 use super::flags::Args;
@@ -14,11 +19,6 @@ use super::text::{places, why};
 use super::watch::Watcher;
 use crate::cli::replay::{protocol_of, read_trace};
 use crate::cli::{Exit, Failure, interrupt, interrupted, unless_interrupted};
-use crate::judge::takes_time;
-use crate::nearest::{SearchReport, shorten, shortest_within};
-use crate::quantity::grouped;
-use crate::replay::replay;
-use crate::shrink::Shrunk;
 
 pub(super) fn run(args: &Args, path: &Path) -> anyhow::Result<Exit> {
     let trace = read_trace(path)?;

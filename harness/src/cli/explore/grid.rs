@@ -1,14 +1,15 @@
 //! `--grid`: makes all recommended searches one after another, and prints a line for each.
 
+use tribunal_engine::conclusion::word;
+use tribunal_engine::quantity::grouped;
 use tribunal_protocols::registry::PROTOCOLS;
+use tribunal_report::directory::kept;
+use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::junit;
 use super::searched::FinishedSearch;
 use crate::cli::{Exit, artefacts, interrupt, interrupted, protocol_named, unless_interrupted};
-use crate::quantity::grouped;
-use crate::report::{kept, word};
-use crate::runner::runner;
 
 pub(super) fn run(args: &Args) -> anyhow::Result<Exit> {
     interrupt::listen()?;

@@ -2,12 +2,12 @@
 
 use quick_junit::TestCase;
 use tribunal_checkers::Answer;
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
+use tribunal_report::junit::{self, ANSWER};
 
 use super::flags::Args;
 use super::searched::FinishedSearch;
 use super::text::why;
-use crate::judge::{LINEARIZABILITY, LIVENESS};
-use crate::report::junit::{self, ANSWER};
 
 /// Returns the test cases of a search. `text` is the answer for people.
 pub(super) fn of_search(searched: &FinishedSearch, text: &str) -> Vec<TestCase> {

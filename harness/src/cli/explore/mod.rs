@@ -18,14 +18,14 @@ pub(crate) use bounds::reductions;
 pub(crate) use flags::Args;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::quantity::grouped;
 use tribunal_exploration::Cut;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::explore::{Exploration, why_cut};
+use tribunal_simulator::runner::runner;
 
 use super::{Exit, Failure, interrupt, interrupted, protocol_named, unless_interrupted};
-use crate::explore::{Exploration, why_cut};
-use crate::quantity::grouped;
-use crate::runner::runner;
 use answer::finish;
 use searched::FinishedSearch;
 pub(crate) use watch::Watcher;

@@ -7,12 +7,12 @@ use tribunal_checkers::Answer;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::explore::{Exploration, ExploreRequest, explore_protocol};
+use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::watch::Watcher;
 use crate::cli::Failure;
-use crate::explore::{Exploration, ExploreRequest, explore_protocol};
-use crate::runner::runner;
 
 /// See the [module](self).
 pub(super) struct FinishedSearch {

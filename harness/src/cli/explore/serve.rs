@@ -5,14 +5,15 @@ use std::net::SocketAddr;
 use std::thread;
 
 use rustix::net::{AddressFamily, SocketAddrAny, SocketType, bind, getsockname, socket, sockopt};
+use tribunal_engine::quantity::grouped;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::pages::diagram;
+use tribunal_report::progress::note;
+use tribunal_simulator::explore::{self, explore_protocol};
+use tribunal_simulator::runner::runner;
 
 use super::{Args, Watcher};
 use crate::cli::{Exit, Failure};
-use crate::explore::{self, explore_protocol};
-use crate::quantity::grouped;
-use crate::report::{diagram, note};
-use crate::runner::runner;
 
 /// Shows states to a browser, and searches in the meantime. If the search finds a violation, the user is told where.
 pub(super) fn run(

@@ -9,9 +9,12 @@ use std::time::Duration;
 
 use serde_json::json;
 use tribunal_checkers::Answer;
+use tribunal_engine::quantity::grouped;
 use tribunal_histories::SortedSet;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::explore::config_of;
+use tribunal_simulator::runner::runner;
 
 use super::answer::finish;
 use super::flags::{Args, SearchOrder};
@@ -19,10 +22,6 @@ use super::junit;
 use super::searched::FinishedSearch;
 use super::text::not_seen;
 use crate::cli::{Exit, interrupt, interrupted, unless_interrupted};
-use crate::explore::config_of;
-use crate::quantity::grouped;
-use crate::report;
-use crate::runner::runner;
 
 /// One part in this many of the time is reserved for random walks.
 const WALKS: u32 = 4;
@@ -178,7 +177,7 @@ impl SearchBudget {
         };
 
         let why = format!("not exhausted: {names}");
-        let mut case = report::junit::judged(self.protocol.name, answer, &why, &text);
+        let mut case = tribunal_report::junit::judged(self.protocol.name, answer, &why, &text);
         case.set_time(self.spent);
         junit::write(args, vec![case]);
         unless_interrupted(answer)

@@ -4,18 +4,18 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use tribunal_checkers::Limits;
+use tribunal_engine::command;
+use tribunal_engine::conclusion::word;
+use tribunal_engine::quantity::grouped;
 use tribunal_exploration::Cut;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::explore::why_cut;
+use tribunal_simulator::investigate::narrate;
 
 use super::bounds;
 use super::flags::Args;
 use super::searched::FinishedSearch;
 use crate::cli::wrapped;
-use crate::command;
-use crate::explore::why_cut;
-use crate::investigate::narrate;
-use crate::quantity::grouped;
-use crate::report::word;
 
 /// The most steps that are listed. For a longer counterexample, use `tribunal replay`.
 const STEPS_MAX: usize = 60;

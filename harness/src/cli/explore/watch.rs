@@ -3,10 +3,11 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use tribunal_engine::quantity::grouped;
+use tribunal_report::progress::now;
+
 use crate::cli::interrupted;
 use crate::cli::memory::resident_bytes;
-use crate::quantity::grouped;
-use crate::report::{self, now};
 
 /// The time between two checks of a search.
 const TICK: Duration = Duration::from_millis(10);
@@ -14,7 +15,7 @@ const TICK: Duration = Duration::from_millis(10);
 /// Watches a search and decides when it must end: after Ctrl-C, after this time, or when the process uses this much
 /// memory.
 pub(crate) struct Watcher {
-    progress: report::Progress,
+    progress: tribunal_report::progress::Progress,
     began: Instant,
     time: Duration,
     memory: usize,
@@ -25,7 +26,7 @@ pub(crate) struct Watcher {
 impl Watcher {
     pub(crate) fn new(quiet: bool, time: Duration, memory: usize) -> Self {
         Self {
-            progress: report::Progress::without_end(quiet),
+            progress: tribunal_report::progress::Progress::without_end(quiet),
             began: now(),
             time,
             memory,

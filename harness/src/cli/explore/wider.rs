@@ -14,16 +14,16 @@
 //! step outside.
 
 use tribunal_checkers::Answer;
+use tribunal_engine::quantity::grouped;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_simulator::explore::config_of;
+use tribunal_simulator::runner::runner;
 
 use super::flags::{Args, SearchOrder};
 use super::searched::FinishedSearch;
 use crate::cli::{Failure, interrupted};
-use crate::explore::config_of;
-use crate::quantity::grouped;
-use crate::runner::runner;
 
 /// The most distinct states of a wider search. One that has more is given up, so that all together take seconds.
 const STATES: usize = 5_000;

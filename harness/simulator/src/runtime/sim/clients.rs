@@ -12,17 +12,17 @@
 //! However often it is sent, this is one operation, which nodes recognise by its client and sequence number. A write
 //! that was given up may have happened or not, so the history says `info`, never `fail`.
 
+use tribunal_engine::generator::Invocation;
+use tribunal_engine::orchestrator::{Ask, Orchestrated};
 use tribunal_histories::{Kind, NodeId, Value};
 use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::cluster::{Body, Packet};
 use tribunal_protocols::contract::{ClientId, Reply};
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{Address, Step};
 
 use super::ending::{End, Unanswered};
 use super::simulation::{SimEvent, Simulation};
-use crate::draw::{Domain, Draw};
-use crate::generator::Invocation;
-use crate::orchestrator::{Ask, Orchestrated};
 
 /// An operation in flight.
 struct OpenOperation {

@@ -24,25 +24,6 @@ pub enum End {
     Stopped,
 }
 
-/// Counts what happened in a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct RunStats {
-    /// Packets that arrived.
-    pub packets: u64,
-    /// Packets between nodes, if these are counted separately.
-    pub packets_between_nodes: u64,
-    /// Packets that were lost, or dropped by a cut.
-    pub packets_lost: u64,
-    /// Packets that arrived twice.
-    pub packets_duplicated: u64,
-    /// All events.
-    pub events: u64,
-    /// Unsynced writes that were lost in crashes.
-    pub writes_lost: u64,
-    /// Steps that were interrupted by a crash.
-    pub steps_cut: u64,
-}
-
 /// An operation that a healed cluster should have answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unanswered {

@@ -11,9 +11,9 @@
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
-use tribunal_histories::SortedMap;
 
-use crate::draw::{Domain, Draw};
+use tribunal_histories::SortedMap;
+use tribunal_protocols::draw::{Domain, Draw};
 
 /// How the next packet is chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 
+use tribunal_engine::generator::Invocation;
+use tribunal_engine::nemesis::{DiskLoss, Fault, Grudge, NemesisContext, PacketRates, Progress};
+use tribunal_engine::orchestrator::{Orchestrated, Orchestrator};
 use tribunal_histories::{NodeId, Role};
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{CrashLoss, Step};
 
 use super::settings::SYNC_MAX_US;
 use super::sim_node::SimNode;
 use super::simulation::{SimEvent, Simulation};
-use crate::draw::{Domain, Draw};
-use crate::generator::Invocation;
-use crate::nemesis::{DiskLoss, Fault, Grudge, NemesisContext, PacketRates, Progress};
-use crate::orchestrator::{Orchestrated, Orchestrator};
 
 /// One in this many kills happens in the middle of a step.
 const CUT_SHORT_ONE_IN: u64 = 4;

@@ -1,12 +1,12 @@
 //! Finds the situation of each step of a guided run, and lets the nemesis strike in those at which it aims.
 
+use tribunal_engine::orchestrator::Orchestrated;
 use tribunal_histories::{Cause, NodeId};
 use tribunal_protocols::any::{Action, AnyInput};
 use tribunal_protocols::cluster::{Body, Packet};
 
 use super::echoes::Kept;
 use super::simulation::{NodeEvent, SimEvent, Simulation};
-use crate::orchestrator::Orchestrated;
 
 impl Simulation {
     /// Begins a situation with the kind of a node's input.

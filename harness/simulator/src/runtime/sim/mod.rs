@@ -27,7 +27,7 @@ pub mod plain;
 pub mod scripted;
 
 pub(crate) use echoes::Echoes;
-pub use ending::{End, RunStats, Unanswered};
+pub use ending::{End, Unanswered};
 pub use event_queue::Choice;
 pub use pace::Pace;
 pub(crate) use pace::USUAL_US;
@@ -38,6 +38,7 @@ pub use settings::Settings;
 pub(crate) use simulation::Scheduler;
 pub use simulation::Simulation;
 pub(crate) use standstill::TURNS_MAX;
+pub use tribunal_engine::judge::RunStats;
 
 /// What runs a simulated cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,11 +3,10 @@
 //! Every decision about a packet depends only on its link and its number on the link. So removing a fault does not
 //! change what happens to other packets.
 
+use tribunal_engine::nemesis::PacketRates;
 use tribunal_histories::NodeId;
 use tribunal_protocols::Address;
-
-use crate::draw::{Domain, Draw};
-use crate::nemesis::PacketRates;
+use tribunal_protocols::draw::{Domain, Draw};
 
 /// The longest extra delay of a packet that others should overtake, in microseconds.
 const HELD_BACK_US: u64 = 60_000;

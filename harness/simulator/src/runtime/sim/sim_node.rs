@@ -6,11 +6,11 @@
 
 use tribunal_histories::{Cause, NodeId, Role};
 use tribunal_protocols::any::AnyDatum;
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{CrashLoss, Step, TimerRange};
 
 use super::node_clock::NodeClock;
 use super::simulation::{DriverAction, NodeEvent, Scheduler, SimEvent, Simulation};
-use crate::draw::{Domain, Draw};
 
 /// A hundred years, the longest duration of a timer.
 const LONGEST_NS: u64 = 100 * 365 * 24 * 3_600 * 1_000_000_000;

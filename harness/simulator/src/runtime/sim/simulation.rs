@@ -11,14 +11,18 @@
 
 use std::collections::VecDeque;
 
+use tribunal_engine::guide::Situations;
+use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_histories::{Cause, Digest, EventRecord, MessageView, NodeId, Observation, TraceLine};
 use tribunal_protocols::any::{Action, AnyInput, AnyNode, Implementation, Nodes};
 use tribunal_protocols::cluster::{Observer, Packet, Setup, fold_delivery};
+use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{Address, CrashLoss, Step};
 
+use super::RunStats;
 use super::clients::SimClients;
 use super::echoes::Echoes;
-use super::ending::{End, RunStats, Unanswered};
+use super::ending::{End, Unanswered};
 use super::event_queue::EventQueue;
 use super::network::SimNetwork;
 use super::pace::Pace;
@@ -26,9 +30,6 @@ use super::run_observer::RunObserver;
 use super::settings::Settings;
 use super::sim_node::{ArmedTimer, SimNode};
 use super::standstill::Standstill;
-use crate::draw::{Domain, Draw};
-use crate::guide::Situations;
-use crate::orchestrator::Orchestrator;
 use crate::runtime::env::HostTurn;
 
 /// Decides what happens next, and owns the nodes: a simulated cluster, or a script.

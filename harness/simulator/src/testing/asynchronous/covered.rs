@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use tribunal_engine::judge::Operations;
+use tribunal_engine::quantity::{counted, grouped};
+
 use super::ran::Ran;
-use crate::judge::Operations;
-use crate::quantity::{counted, grouped};
 
 /// See the [module](self).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

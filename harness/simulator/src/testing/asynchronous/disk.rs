@@ -10,8 +10,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::draw::Draw;
-use crate::nemesis::DiskLoss;
+use tribunal_engine::nemesis::DiskLoss;
+use tribunal_protocols::draw::Draw;
 
 /// Names a file's content, whatever its name.
 pub(super) type Inode = u64;
@@ -182,8 +182,9 @@ impl Disk {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_protocols::draw::Domain;
+
     use super::*;
-    use crate::draw::Domain;
 
     fn crashed(disk: &Disk, loss: DiskLoss, number: u64) -> Option<String> {
         let mut disk = disk.clone();

@@ -6,8 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::ops::{Deref, DerefMut};
 
 use tribunal_histories::NodeId;
-
-use crate::draw::Draw;
+use tribunal_protocols::draw::Draw;
 
 /// Returns the address of a node: `10.0.0.1` is that of `n1`.
 pub(super) fn ip_of(node: usize) -> IpAddr {

@@ -20,11 +20,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
+use tribunal_engine::nemesis::{Capability, Fault, Nemesis, Pace, Selection};
 use tribunal_histories::SortedSet;
+use tribunal_protocols::draw::{Domain, Draw};
 
 use super::given::{Client, Failed, Node, Random};
-use crate::draw::{Domain, Draw};
-use crate::nemesis::{Capability, Fault, Nemesis, Pace, Selection};
 use crate::runtime::sim;
 use crate::testing::{Failure, Reason};
 
@@ -168,7 +168,10 @@ impl<S: Spec> Plan<S> {
     }
 
     /// Returns the faults of a seed.
-    pub(super) fn nemesis(&self, seed: u64) -> Result<Nemesis, crate::nemesis::MissingCapability> {
+    pub(super) fn nemesis(
+        &self,
+        seed: u64,
+    ) -> Result<Nemesis, tribunal_engine::nemesis::MissingCapability> {
         let slowed =
             |(shortest, longest)| (self.pace().slowed(shortest), self.pace().slowed(longest));
         let Pace { calm_us, fault_us } = Pace::default();

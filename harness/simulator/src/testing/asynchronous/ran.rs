@@ -2,10 +2,9 @@
 
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Operations};
+use tribunal_engine::nemesis::Fault;
 use tribunal_histories::{Digest, History, SortedMap};
-
-use crate::judge::{LINEARIZABILITY, LIVENESS, Operations};
-use crate::nemesis::Fault;
 
 /// The name under which the panic of a node is reported.
 pub(super) const PANIC: &str = "panic";

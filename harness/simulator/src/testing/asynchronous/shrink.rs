@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::nemesis::Fault;
 use tribunal_histories::NodeId;
 
 use super::plan::{Kept, Plan};
 use super::ran::Ran;
 use super::swept::run_seed;
-use crate::deadline::Deadline;
-use crate::judge::LIVENESS;
-use crate::nemesis::Fault;
 
 /// The longest time to make a run smaller.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -7,14 +7,14 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use tribunal_checkers::{Answer, Spec};
+use tribunal_engine::coverage::outcomes;
+use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::nemesis::{Capability, Family, Selection};
 
 use super::covered::Covered;
 use super::plan::Plan;
 use super::ran::Ran;
 use super::story;
-use crate::coverage::outcomes;
-use crate::judge::LIVENESS;
-use crate::nemesis::{Capability, Family, Selection};
 use crate::testing::{Failure, Reason};
 
 /// One seed in this many is run twice, and both runs must be the same.

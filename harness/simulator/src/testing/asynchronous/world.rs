@@ -13,20 +13,20 @@ use madsim::plugin::simulator;
 use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::time::{TimeHandle, sleep, timeout};
 use tribunal_checkers::{Answer, Recorder, Spec, Verdict};
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::judge::{LIVENESS, Operations};
+use tribunal_engine::nemesis::{
+    DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
+};
 use tribunal_histories::{BuildOptions, Digest, EventRecord, History, NodeId, ProcessReuse};
 use tribunal_protocols::actor::caught;
+use tribunal_protocols::draw::{Domain, Draw};
 
 use super::disk::Disk;
 use super::fs::Disks;
 use super::given::{Failed, Node, ip_of, ip_of_client};
 use super::plan::{Kept, Plan};
 use super::ran::{PANIC, Ran, broken};
-use crate::deadline::Deadline;
-use crate::draw::{Domain, Draw};
-use crate::judge::{LIVENESS, Operations};
-use crate::nemesis::{
-    DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
-};
 
 /// The longest time to look for an order of a history.
 const CHECK_LIMIT: Duration = Duration::from_secs(20);

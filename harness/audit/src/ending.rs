@@ -1,0 +1,120 @@
+//! Judges how a run ended, and whether enough of its operations succeeded. This is the same for all kinds of subjects.
+
+use std::fmt;
+use std::path::Path;
+use std::str::FromStr;
+
+use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_engine::judge::{Judged, Operations, holds};
+use tribunal_engine::system::drive::{Driven, End};
+use tribunal_histories::{History, NodeId};
+
+/// The name under which a report says that too few operations succeeded.
+pub const AVAILABILITY: &str = "availability";
+
+/// The name under which a report says that a run was cut short.
+const RUN: &str = "run";
+
+/// The share of all operations that must succeed, in millionths. After Maelstrom's `--availability`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Availability(u32);
+
+impl FromStr for Availability {
+    type Err = String;
+
+    /// Reads `total`, or a fraction between 0 and 1.
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = if text == "total" { "1" } else { text };
+        match text.parse::<f64>() {
+            Ok(part) if (0.0..=1.0).contains(&part) => Ok(Self((part * 1e6).round() as u32)),
+            _ => Err("an availability is `total`, or a number from 0 to 1".to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for Availability {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            1_000_000 => f.write_str("total"),
+            ppm => write!(f, "{}", f64::from(ppm) / 1e6),
+        }
+    }
+}
+
+/// Returns the verdict on a run that was cut short for this reason.
+pub(super) fn cut_short(why: String) -> Verdict {
+    Verdict::unknown(RUN, why, vec!["what comes after it".to_owned()])
+}
+
+/// Returns the verdict that something is wrong in a run, and which nodes show it.
+pub(super) fn invalid(checker: &str, nodes: Vec<NodeId>, sentences: Vec<String>) -> Verdict {
+    let counterexample = Counterexample::Cluster { step: 0, nodes };
+    Verdict::new(checker, Judgement::Invalid { counterexample }, sentences)
+}
+
+/// Names the logs in a run's folder that are not empty.
+pub(super) fn logs_in(folder: &Path, names: &[String]) -> String {
+    let is_written = |name: &&String| {
+        let file = folder.join(name).metadata();
+        file.is_ok_and(|file| file.len() > 0)
+    };
+    // The end of the report names the run's directory.
+    let seed = folder.file_name().unwrap_or_default().to_string_lossy();
+    let written = names.iter().filter(is_written);
+    let written: Vec<_> = written.map(|name| format!("nodes/{seed}/{name}")).collect();
+    match written.is_empty() {
+        true => "it wrote nothing".to_owned(),
+        false => format!("see {}", written.join(" and ")),
+    }
+}
+
+/// Returns the verdict on whether the run was completed.
+pub(super) fn ending(driven: &Driven) -> Verdict {
+    match &driven.end {
+        End::Complete | End::Broken => holds(RUN, "the run came to its end", 1),
+        End::Stopped => cut_short("the run was stopped before its end".to_owned()),
+        End::CannotInject(error) => cut_short(error.to_string()),
+        End::Impossible(why) => cut_short(why.clone()),
+    }
+}
+
+/// Judges whether enough operations succeeded, if that was asked for and nothing worse is wrong.
+pub(super) fn judge_availability(
+    wanted: Option<Availability>,
+    history: &History,
+    judged: &mut Judged,
+) {
+    let Some(wanted) = wanted.filter(|_| judged.violated.is_empty()) else {
+        return;
+    };
+    let operations = Operations::of(history);
+    let (ok, all) = (operations.ok, operations.total());
+    let text = format!("{ok} of {all} operations succeeded");
+    // Both sides are integers, because the wanted share is in millionths.
+    if ok * 1_000_000 >= all * u64::from(wanted.0) {
+        judged.parts.push(holds(AVAILABILITY, &text, all));
+        return;
+    }
+
+    let because = format!("Because --availability {wanted} was asked for, more of them had to.");
+    let verdict = invalid(AVAILABILITY, Vec::new(), vec![text, because]);
+    judged.parts.push(verdict);
+    judged.violated = AVAILABILITY.to_owned();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn availability_is_total_or_a_fraction() {
+        for (text, share) in [("total", 1_000_000), ("0.95", 950_000)] {
+            let availability = Availability(share);
+            assert_eq!(text.parse(), Ok(availability));
+            assert_eq!(availability.to_string(), text);
+        }
+        assert!("1.1".parse::<Availability>().is_err());
+        assert!("most".parse::<Availability>().is_err());
+    }
+}

@@ -1,0 +1,27 @@
+//! Audits run real processes with the workloads, faults and checkers of the engine.
+//!
+//! | module | subject |
+//! |---|---|
+//! | `server` | any server that a subject file describes |
+//! | `maelstrom` | a program that speaks Maelstrom's protocol on standard input and output |
+//! | `live` | a built-in protocol, as real processes |
+//! | `world` | a server or a Maelstrom program in virtual time |
+//!
+//! This crate is an implementation detail of `tribunal`. Use that instead.
+
+mod command;
+mod ending;
+pub mod live;
+#[doc(hidden)]
+pub mod maelstrom;
+mod moment;
+mod output;
+mod pinned;
+mod protobuf;
+pub mod relay;
+#[doc(hidden)]
+pub mod server;
+#[doc(hidden)]
+pub mod world;
+
+pub use ending::{AVAILABILITY, Availability};

@@ -1,0 +1,384 @@
+//! Decides when messages arrive at the nodes of a cluster, and applies what the nemesis does.
+//!
+//! The [`MaelstromWorld`] knows what can happen. Here the seed decides when it happens. In real time, this module waits
+//! for each moment and watches the nodes in the meantime ([`wall_clock`](super::wall_clock)).
+//!
+//! In virtual time, nothing waits. A node gets a message and handles it until it is at rest
+//! ([`quiescence`](super::quiescence)). The messages that it wrote get latencies from the seed. Then the earliest of
+//! all messages in flight is delivered. So the seed decides the order of all messages, and a second of simulated time
+//! takes only as long as the programs need for what happens in it. If the answers of a program depend only on its
+//! input, it does the same in every run of a seed.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "with --wall-clock the time of a run is real"
+)]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+use tribunal_engine::generator::Invocation;
+use tribunal_engine::nemesis::{Grudge, PacketRates};
+use tribunal_engine::system::Completion;
+use tribunal_engine::system::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
+use tribunal_histories::{NodeId, SortedMap};
+use tribunal_virtual_time::hosts;
+
+use super::members::Node;
+use super::message::{Endpoint, MessageKey};
+use super::network::VirtualNetwork;
+use super::plan::Plan;
+use super::process::{START, wait_for};
+use super::setup::WorldSetup;
+use super::step::Step;
+use super::violation::NodeProblem;
+use super::wall_clock::WatchedNode;
+use super::world::MaelstromWorld;
+use crate::world::is_in_world;
+
+/// In real time, if nodes have not all started after this long, they probably wait for one another.
+const STUCK_NS: u64 = 2_000_000_000;
+
+/// In real time, how long to wait at most before checking whether to stop.
+const TICK_NS: u64 = 50_000_000;
+
+/// See the [module](self).
+#[derive(Debug)]
+pub(super) struct Cluster {
+    pub(super) world: MaelstromWorld,
+    /// When the run began, if time is real.
+    start: Option<Instant>,
+    /// In virtual time, the time of the current event, in nanoseconds.
+    now_ns: u64,
+    network: VirtualNetwork,
+    /// The messages in flight, by their time of arrival and the order in which they were sent.
+    agenda: BTreeMap<(u64, u64), MessageKey>,
+    scheduled: u64,
+    /// Messages that will arrive twice.
+    doubled: BTreeSet<MessageKey>,
+    /// Messages that have arrived at nodes that do not accept them yet.
+    held: SortedMap<Node, Vec<MessageKey>>,
+    /// True if nodes get messages before they have answered `init`, because some nodes wait for each other before they
+    /// answer.
+    is_hasty: bool,
+    pub(super) paused: BTreeSet<NodeId>,
+    /// Operations that ended as they began.
+    ended: Vec<Completion>,
+    events_max: u64,
+    /// For each node, how it is watched in real time.
+    pub(super) watched: Vec<WatchedNode>,
+}
+
+impl Cluster {
+    pub(super) fn new(plan: &Plan, setup: WorldSetup) -> Self {
+        let is_virtual = setup.is_virtual;
+        if !is_virtual && is_in_world() {
+            // If this run is in a world, the world may listen.
+            let _ = hosts::begin();
+        }
+        Self {
+            network: VirtualNetwork {
+                seed: setup.seed,
+                latency: plan.latency,
+                rates: PacketRates::default(),
+                cut: Vec::new(),
+            },
+            watched: vec![WatchedNode::default(); setup.config.nodes],
+            // The steps are always kept, because a program that is not deterministic may fail only once.
+            world: MaelstromWorld::new(setup, is_virtual),
+            start: (!is_virtual).then(Instant::now),
+            now_ns: 0,
+            agenda: BTreeMap::new(),
+            scheduled: 0,
+            doubled: BTreeSet::new(),
+            held: SortedMap::new(),
+            is_hasty: false,
+            paused: BTreeSet::new(),
+            ended: Vec::new(),
+            events_max: plan.events_max,
+        }
+    }
+
+    pub(super) fn now_ns(&self) -> u64 {
+        self.start.map_or(self.now_ns, |start| {
+            u64::try_from(start.elapsed().as_nanos()).unwrap_or(u64::MAX)
+        })
+    }
+
+    /// Starts the first `nodes` nodes, and waits until all of them take part, or until one cannot.
+    pub(super) fn start(&mut self, nodes: usize, stop: &dyn Fn() -> bool) {
+        for node in self.world.members().all().take(nodes) {
+            self.take(&Step::Start(node));
+        }
+        while !self.is_broken() && !stop() && self.world.not_ready().is_some() {
+            self.advance(Some(self.now_us() + 100_000));
+            if !self.agenda.is_empty() || self.start.is_some() && self.now_ns() < STUCK_NS {
+                continue;
+            }
+            if !self.held.is_empty() {
+                self.is_hasty = true;
+                self.release();
+            } else if self.start.is_none()
+                && let Some(node) = self.world.not_ready()
+            {
+                // All nodes are at rest and no message is in flight. So a node that has not answered waits for real
+                // time, or will never answer.
+                let process = self.world.process(node);
+                let problem = match process.is_some_and(|process| process.writes_within(START)) {
+                    true => NodeProblem::AwaitsTime("takes its time to answer init".into()),
+                    false => NodeProblem::no_init(&format!("nothing came in {START:?}")),
+                };
+                self.world.blame(node, problem);
+            }
+        }
+        self.is_hasty = false;
+    }
+
+    /// Takes a step now, and schedules the messages that follow from it.
+    fn take(&mut self, step: &Step) -> Option<Completion> {
+        self.world.run_log.now_ns = Some(self.now_ns());
+        let completion = self.world.take(step);
+        self.send_all();
+        completion
+    }
+
+    pub(super) fn is_out_of_events(&self) -> bool {
+        self.world.run_log.steps() as u64 > self.events_max
+    }
+
+    /// Decides when the messages that were sent will arrive.
+    pub(super) fn send_all(&mut self) {
+        for key in std::mem::take(&mut self.world.sent) {
+            let arrivals_ns = self.network.arrivals_ns(key);
+            if arrivals_ns.is_empty() || self.network.is_cut(key.0, key.1) {
+                self.lose(&key);
+                continue;
+            }
+            if arrivals_ns.len() > 1 {
+                self.doubled.insert(key);
+            }
+            for in_ns in arrivals_ns {
+                self.schedule(key, in_ns);
+            }
+        }
+        self.release();
+    }
+
+    fn schedule(&mut self, key: MessageKey, in_ns: u64) {
+        self.scheduled += 1;
+        let at = (self.now_ns() + in_ns, self.scheduled);
+        self.agenda.insert(at, key);
+    }
+
+    fn lose(&mut self, key: &MessageKey) {
+        if let Some(message) = self.world.in_flight.get(key).cloned() {
+            self.world.take(&Step::Lose(message));
+        }
+    }
+
+    /// Delivers the messages that arrived earlier at nodes that now accept them.
+    fn release(&mut self) {
+        let nodes = self.held.keys().copied();
+        let nodes: Vec<_> = nodes.filter(|node| self.takes(*node)).collect();
+        for node in nodes {
+            for key in self.held.remove(&node).unwrap_or_default() {
+                self.schedule(key, 0);
+            }
+        }
+    }
+
+    /// Returns whether a node accepts messages from others.
+    fn takes(&self, node: Node) -> bool {
+        let is_early = || self.is_hasty && self.world.is_up(node);
+        !self.paused.contains(&node.id) && (self.world.is_ready(node) || is_early())
+    }
+
+    fn arrive(&mut self, key: MessageKey) -> Option<Completion> {
+        let message = self.world.in_flight.get(&key)?.clone();
+        if let Endpoint::Node(node) = message.to {
+            if self.network.is_cut(message.from, message.to) || !self.world.is_up(node) {
+                return self.take(&Step::Lose(message));
+            }
+            // The answer to a node's own request is delivered even before the node has answered `init`.
+            let is_awaited = || message.header().in_reply_to.is_some();
+            let is_paused = self.paused.contains(&node.id);
+            if !self.takes(node) && (is_paused || !is_awaited()) {
+                self.held.entry(node).or_default().push(key);
+                return None;
+            }
+        }
+
+        let step = match self.doubled.remove(&key) {
+            true => Step::Duplicate(message),
+            false => Step::Deliver(message),
+        };
+        self.take(&step)
+    }
+
+    /// Records what the nemesis does, with the names that the cluster gives its nodes.
+    fn note(&mut self, text: String) {
+        let named = self.world.run_log.named;
+        let text = named.map_or(text.clone(), |named| named(&text));
+        self.take(&Step::Note(text));
+    }
+
+    /// Sends a signal to a node's process if time is real. In virtual time, it is enough that the node gets no
+    /// messages.
+    fn signal(&mut self, node: NodeId, signal: Signal) {
+        let process = self.world.process(self.world.members().node(node));
+        if let Some(process) = process.filter(|_| self.start.is_some()) {
+            process.signal(signal);
+        }
+    }
+}
+
+impl SystemUnderTest for Cluster {
+    fn nodes(&self) -> usize {
+        self.world.members().count
+    }
+
+    fn now_us(&self) -> u64 {
+        self.now_ns() / 1_000
+    }
+
+    fn up(&self) -> BTreeSet<NodeId> {
+        let nodes = self.world.members().all();
+        let up = nodes.filter(|node| self.world.is_up(*node));
+        up.map(|node| node.id).collect()
+    }
+
+    fn beside(&self, thread: usize) -> Option<NodeId> {
+        Some(NodeId::from_index(thread % self.nodes()))
+    }
+
+    fn ledger(&mut self) -> &mut RunLog {
+        self.world.run_log.now_ns = Some(self.now_ns());
+        &mut self.world.run_log
+    }
+
+    fn call(&mut self, invocation: &Invocation) {
+        let ended = self.take(&Step::Invoke {
+            process: invocation.process,
+            call: invocation.call.clone(),
+        });
+        self.ended.extend(ended);
+    }
+
+    fn give_up(&mut self, thread: usize) -> Completion {
+        let process = self.world.process_at(thread);
+        let completion = process.and_then(|process| self.take(&Step::GiveUp { process }));
+        completion.expect("a client that gives up has an operation in flight")
+    }
+
+    fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {
+        let mut until_ns = until_us.map(|until_us| until_us.saturating_mul(1_000));
+        if self.start.is_some() {
+            let tick_ns = self.now_ns() + TICK_NS;
+            until_ns = Some(until_ns.map_or(tick_ns, |until_ns| until_ns.min(tick_ns)));
+        }
+
+        let mut ended = std::mem::take(&mut self.ended);
+        while ended.is_empty() && !self.is_broken() {
+            if self.start.is_some() {
+                self.look_after_nodes();
+            }
+            let next_ns = self.agenda.keys().next().map(|(at_ns, _)| *at_ns);
+            let Some(at_ns) = next_ns.into_iter().chain(until_ns).min() else {
+                break;
+            };
+            if self.start.is_none() {
+                self.now_ns = self.now_ns.max(at_ns);
+            }
+            let left_ns = at_ns.saturating_sub(self.now_ns());
+            if left_ns > 0 {
+                // Wait in real time only until a node writes something.
+                let processes = self.world.processes().map(|process| &*process);
+                wait_for(processes, Duration::from_nanos(left_ns));
+                continue;
+            }
+            if next_ns != Some(at_ns) {
+                break;
+            }
+            let next = self.agenda.pop_first();
+            ended.extend(next.and_then(|(_, key)| self.arrive(key)));
+        }
+        ended
+    }
+
+    fn is_broken(&self) -> bool {
+        self.world.is_over() || self.is_out_of_events()
+    }
+
+    fn as_kill(&mut self) -> Option<&mut dyn Kill> {
+        Some(self)
+    }
+
+    fn as_pause(&mut self) -> Option<&mut dyn Pause> {
+        Some(self)
+    }
+
+    fn as_cut(&mut self) -> Option<&mut dyn Cut> {
+        Some(self)
+    }
+
+    fn as_disturb(&mut self) -> Option<&mut dyn Disturb> {
+        Some(self)
+    }
+}
+
+impl Kill for Cluster {
+    fn kill(&mut self, node: NodeId) {
+        let killed = self.world.members().node(node);
+        self.take(&Step::Kill(killed));
+        self.paused.remove(&node);
+        for key in self.held.remove(&killed).unwrap_or_default() {
+            self.lose(&key);
+        }
+        self.watched[node.index()] = WatchedNode::default();
+    }
+
+    fn restart(&mut self, node: NodeId) {
+        self.take(&Step::Start(self.world.members().node(node)));
+    }
+}
+
+impl Pause for Cluster {
+    fn pause(&mut self, node: NodeId) {
+        self.note(format!("pause {node}"));
+        self.paused.insert(node);
+        self.signal(node, Signal::STOP);
+    }
+
+    fn resume(&mut self, node: NodeId) {
+        self.note(format!("resume {node}"));
+        self.paused.remove(&node);
+        self.watched[node.index()] = WatchedNode::default();
+        self.signal(node, Signal::CONT);
+        self.release();
+    }
+
+    fn paused(&self) -> BTreeSet<NodeId> {
+        self.paused.clone()
+    }
+}
+
+impl Cut for Cluster {
+    fn cut(&mut self, grudge: &Grudge) {
+        self.note(match grudge.is_empty() {
+            true => "heal the network".to_owned(),
+            false => format!("partition {grudge}"),
+        });
+        self.network.cut = grudge.links().map(|(at, from)| (from, at)).collect();
+    }
+}
+
+impl Disturb for Cluster {
+    fn disturb(&mut self, rates: PacketRates) {
+        self.note(match rates == PacketRates::default() {
+            true => "calm the packets".to_owned(),
+            false => format!("disturb packets: {rates}"),
+        });
+        self.network.rates = rates;
+    }
+}

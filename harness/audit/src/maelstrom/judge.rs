@@ -1,0 +1,154 @@
+//! The verdict on a run. It depends on what clients saw, on nodes that violated the protocol, and on how the run ended.
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_checkers::{Answer, CheckRequest, Verdict};
+use tribunal_engine::coverage::Coverage;
+use tribunal_engine::judge::RunStats;
+use tribunal_engine::judge::{Judged, Operations, Outcomes, history_of};
+use tribunal_engine::system::drive::Driven;
+use tribunal_histories::{Digest, EventRecord, History, Trace};
+
+use super::cluster::Cluster;
+use super::plan::Plan;
+use super::setup::WorldSetup;
+use super::violation::PROTOCOL;
+use super::world::{EarlyEnd, MaelstromWorld};
+use crate::ending::{cut_short, ending, judge_availability};
+
+/// A run whose programs have ended, and that was not judged yet.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
+pub struct EndedRun {
+    /// What clients saw, and what the nemesis did.
+    events: Vec<EventRecord>,
+    /// The finding about a node that violated the protocol, if one did.
+    violation: Option<Verdict>,
+    /// Whether the run was completed, or why not.
+    ending: Verdict,
+    took_us: u64,
+    digest: Digest,
+    tally: RunStats,
+    faults: Coverage,
+}
+
+impl EndedRun {
+    pub(super) fn new(plan: &Plan, cluster: &mut Cluster, driven: Driven) -> Self {
+        let is_out_of_events = cluster.is_out_of_events();
+        let took_us = cluster.now_ns() / 1_000;
+        let world = &mut cluster.world;
+        let ending = match world.failure() {
+            Some(failure) => cut_short(failure.to_owned()),
+            None if is_out_of_events => {
+                let bound = plan.events_max;
+                cut_short(format!("the run was stopped at its bound of {bound} steps"))
+            }
+            None => ending(&driven),
+        };
+
+        Self {
+            events: world.run_log.events().to_vec(),
+            violation: violation(world),
+            ending,
+            took_us,
+            digest: world.run_log.digest(),
+            tally: std::mem::take(&mut world.tally),
+            faults: driven.faults,
+        }
+    }
+
+    /// Judges the run of a seed that has no recorded steps.
+    pub(super) fn judge(self, plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Outcomes {
+        let (events, violation) = (self.events.clone(), self.violation.clone());
+        let (history, judged) = judge_events(&plan.world, events, violation, stop);
+        self.outcomes(plan, seed, (history, judged), |_| None)
+    }
+
+    /// Returns the outcomes of a run whose history was judged. The trace is created last, because it contains the
+    /// verdict.
+    pub(super) fn outcomes(
+        self,
+        plan: &Plan,
+        seed: u64,
+        (history, mut judged): (History, Judged),
+        trace: impl FnOnce(&Judged) -> Option<Trace>,
+    ) -> Outcomes {
+        if self.ending.answer() != Answer::Valid && self.violation.is_none() {
+            // If a run was cut short, what is missing at its end is not lost.
+            judged.parts.retain(|part| part.answer() != Answer::Invalid);
+            judged.violated = String::new();
+            judged.parts.insert(0, self.ending);
+        }
+
+        judge_availability(plan.availability, &history, &mut judged);
+        let probes = plan.world.codec.workload().probes.iter();
+        let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
+        Outcomes {
+            seed,
+            digest: self.digest,
+            operations: Operations::of(&history),
+            probes: probes.collect(),
+            history,
+            trace: trace(&judged),
+            violated: judged.violated,
+            verdict: Verdict::merge("run", judged.parts),
+            tally: self.tally,
+            faults: self.faults,
+            exercised: Default::default(),
+            simulated_us: self.took_us,
+        }
+    }
+}
+
+/// Returns the finding about a node that violated the protocol, if one did.
+fn violation(world: &MaelstromWorld) -> Option<Verdict> {
+    let Some(EarlyEnd::Violation { node, sentences }) = &world.end else {
+        return None;
+    };
+    let counterexample = Counterexample::Cluster {
+        step: world.run_log.steps() as u64,
+        nodes: vec![node.id],
+    };
+    let judgement = Judgement::Invalid { counterexample };
+    Some(Verdict::new(PROTOCOL, judgement, sentences.clone()))
+}
+
+/// Returns the history of these events, and what is wrong with it. A violation of the protocol counts in any case.
+fn judge_events(
+    setup: &WorldSetup,
+    events: Vec<EventRecord>,
+    violation: Option<Verdict>,
+    stop: &dyn Fn() -> bool,
+) -> (History, Judged) {
+    let request = CheckRequest {
+        isolation: setup.config.isolation(),
+        ..CheckRequest::new(setup.codec.workload().model)
+    };
+    let history = history_of(events);
+    let mut judged = Judged::asked(None, &history, &request, stop);
+    if let Some(violation) = violation {
+        judged.parts.insert(0, violation);
+        judged.violated = PROTOCOL.to_owned();
+    }
+    (history, judged)
+}
+
+/// Returns the history that clients saw in a world, and what is wrong with the history and the nodes.
+pub(super) fn judge(world: &MaelstromWorld, stop: &dyn Fn() -> bool) -> (History, Judged) {
+    let events = world.run_log.events().to_vec();
+    let (history, mut judged) = judge_events(&world.setup, events, violation(world), stop);
+    let is_complete = world.end.is_none() && !world.has_given_up;
+    let timer = world.timer().filter(|_| world.setup.is_virtual);
+    if let Some(timer) = timer.filter(|_| !world.is_violated())
+        && !(judged.answer() == Answer::Valid && is_complete)
+    {
+        judged.parts.retain(|part| part.answer() != Answer::Invalid);
+        judged.violated = String::new();
+        let why =
+            format!("{timer}, and virtual time does not wait for it: run again with --wall-clock");
+        let left = vec!["what the program does when its timers fire".to_owned()];
+        let verdict = Verdict::unknown("virtual-time", why, left);
+        judged.parts.insert(0, verdict);
+    }
+    (history, judged)
+}

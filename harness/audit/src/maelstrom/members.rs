@@ -1,0 +1,82 @@
+//! The nodes of a cluster by their names.
+//!
+//! Maelstrom names nodes from n0 if their number is given by `--node-count`, as its users do, and otherwise from n1.
+//! Some programs contain the names n0 or n1, so n0 is the default for the first node. Everything that a program or a
+//! person reads uses the names that the program was given.
+
+use std::fmt;
+
+use tribunal_histories::NodeId;
+
+/// A node: its position in the cluster, which nemeses use, and whether names begin with n0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Node {
+    pub(super) id: NodeId,
+    from_zero: bool,
+}
+
+impl Node {
+    pub(super) fn index(self) -> usize {
+        self.id.index()
+    }
+}
+
+impl fmt::Display for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "n{}", self.index() + usize::from(!self.from_zero))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Members {
+    pub count: usize,
+    /// True if the first node is n0.
+    pub from_zero: bool,
+}
+
+impl Members {
+    pub fn all(self) -> impl DoubleEndedIterator<Item = Node> + Clone {
+        NodeId::all(self.count).map(move |id| self.node(id))
+    }
+
+    pub(super) fn node(self, id: NodeId) -> Node {
+        let from_zero = self.from_zero;
+        Node { id, from_zero }
+    }
+
+    pub(super) fn named(self, name: &str) -> Option<Node> {
+        self.all().find(|node| node.to_string() == name)
+    }
+}
+
+/// Converts a text of a nemesis, which names nodes from n1, to a cluster whose first node is n0.
+pub(super) fn named_from_zero(text: &str) -> String {
+    let renamed = |word: &str| {
+        let name = word.trim_end_matches([' ', ',']);
+        let Ok(place) = name.parse::<NodeId>() else {
+            return word.to_owned();
+        };
+        format!("n{}{}", place.index(), &word[name.len()..])
+    };
+    text.split_inclusive(' ').map(renamed).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn faults_are_told_in_the_names_of_the_cluster() {
+        for (counted_from_one, text) in [
+            ("partition n1 n2 | n3", "partition n0 n1 | n2"),
+            (
+                "n1 drops n3, n2 drops n3 n10",
+                "n0 drops n2, n1 drops n2 n9",
+            ),
+            ("kill n2, losing nothing", "kill n1, losing nothing"),
+            ("disturb packets: 1.5 % lost", "disturb packets: 1.5 % lost"),
+        ] {
+            assert_eq!(named_from_zero(counted_from_one), text);
+        }
+    }
+}

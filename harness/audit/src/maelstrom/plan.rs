@@ -1,0 +1,176 @@
+//! The plan of runs of a program: everything that determines a run, apart from its seed.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tribunal_engine::coverage::Demands;
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::{
+    FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection, WITHOUT_COPIES,
+};
+use tribunal_engine::workload;
+use tribunal_histories::NodeId;
+
+use super::network::Latency;
+use super::setup::WorldSetup;
+use crate::Availability;
+use crate::ending::logs_in;
+use crate::live::capabilities;
+
+/// In virtual time, how long a fault lasts, and the time between two faults, in microseconds. Faults are rarer than for
+/// our own protocols, because programs take tenths of a real second to start.
+const VIRTUAL_FAULT_US: (u64, u64) = (300_000, 1_500_000);
+
+/// How long a cut lasts in real time, in microseconds. The Raft implementations that are written for Maelstrom elect a
+/// leader after two to four seconds, and then need time to answer.
+const CUT_US: (u64, u64) = (8_000_000, 10_000_000);
+
+/// How long other programs need to elect a leader, in microseconds. If they have not done so by then, they never will.
+const ELECTION_US: u64 = 5_000_000;
+
+#[derive(Clone, Debug)]
+pub enum Faults {
+    /// Everything that Maelstrom may do to messages and every program must expect: partitions, and messages that are
+    /// late, overtaken or lost. No message arrives twice, and no node is killed.
+    Network,
+    /// A selection as for any other run.
+    Selected(Selection),
+}
+
+const NETWORK: &str = "network";
+
+impl FromStr for Faults {
+    type Err = NotASelection;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text.trim() {
+            NETWORK => Ok(Self::Network),
+            text => text.parse().map(Self::Selected),
+        }
+    }
+}
+
+/// Writes the faults as on the command line.
+impl fmt::Display for Faults {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Network => f.write_str(NETWORK),
+            Self::Selected(selection) => selection.fmt(f),
+        }
+    }
+}
+
+/// Everything that determines a run, apart from its seed.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The world in which all runs begin. Its folder contains a folder for each seed.
+    pub world: WorldSetup,
+    pub options: workload::Options,
+    /// The number of operations per second, which may be a fraction.
+    pub rate_per_s: f64,
+    pub nemesis: Faults,
+    /// How long a fault lasts on average, and the average time between two faults, in microseconds. `None` for the
+    /// default.
+    pub fault_every_us: Option<u64>,
+    pub latency: Latency,
+    /// The share of all operations that must succeed, if there is a demand.
+    pub availability: Option<Availability>,
+    pub events_max: u64,
+    pub kept: Arc<Mutex<KeptRuns>>,
+}
+
+/// Runs that will be needed again.
+#[derive(Debug, Default)]
+pub struct KeptRuns {
+    /// The run that showed whether the program works, until the run of its seed is asked for.
+    pub(super) tried: Option<Outcomes>,
+    /// The first failing run for each property that was violated. A program that is not deterministic may never fail in
+    /// that way again.
+    pub(super) failures: BTreeMap<String, Outcomes>,
+}
+
+impl Plan {
+    /// Returns the nemesis for a seed.
+    pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
+        let partition = FAMILIES.iter().filter(|family| family.name == "partition");
+        let network = Selection::Families(partition.chain([&WITHOUT_COPIES]).collect());
+        let selection = match &self.nemesis {
+            Faults::Network => &network,
+            Faults::Selected(selection) => selection,
+        };
+        let powers = capabilities();
+        match self.fault_every_us {
+            Some(every_us) => {
+                let around_us = (every_us / 2, every_us * 3 / 2);
+                selection.nemesis(&powers, Pace::even(around_us), seed)
+            }
+            None if self.world.is_virtual => {
+                selection.nemesis(&powers, Pace::even(VIRTUAL_FAULT_US), seed)
+            }
+            None => selection.nemesis_in_real_time(&powers, self.fault_time(), seed),
+        }
+    }
+
+    /// Returns how long faults last in real time. There are few of them, because programs that use timers need seconds
+    /// to recover from each.
+    fn fault_time(&self) -> RealTime {
+        let end_us = self.options.time_limit_us;
+        let pace = Pace {
+            calm_us: (end_us / 10, end_us / 8),
+            fault_us: (end_us / 8, end_us / 5),
+        };
+        RealTime {
+            pace,
+            cut_us: CUT_US,
+            more_us: ELECTION_US,
+            end_us,
+        }
+    }
+
+    /// Returns what the runs must cover.
+    pub(super) fn demands(&self) -> Demands {
+        let (families, is_for_leaders) = match &self.nemesis {
+            Faults::Selected(selection) => (selection.families(), selection.is_for_leaders()),
+            Faults::Network => (Vec::new(), false),
+        };
+        let nobody_tells = "nobody tells who of these programs does; choose other faults";
+        Demands {
+            families,
+            clients_stay: true,
+            faults_min: if self.world.is_virtual { 3 } else { 1 },
+            longer_faults: "raise --time-limit or --nemesis-interval",
+            known_leaders: is_for_leaders.then_some(nobody_tells),
+            ..Demands::of_simulation(self.world.codec.workload())
+        }
+    }
+
+    /// Returns the name of a node, and where to find what it did in the run of a seed.
+    pub(super) fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
+        let node = self.world.config.members().node(node).to_string();
+        let logs = logs_in(&self.setup(seed).folder, &[format!("{node}.stderr")]);
+        (node, logs)
+    }
+
+    /// Returns how long clients wait for an answer. As in Maelstrom, that is five seconds. For `lin-kv`, it is ten
+    /// times the latency, but at least a second.
+    pub(super) fn timeout_us(&self) -> u64 {
+        match self.world.codec.name {
+            "lin-kv" => (10 * self.latency.mean_us).max(1_000_000),
+            _ => 5_000_000,
+        }
+    }
+
+    pub(super) fn setup(&self, seed: u64) -> WorldSetup {
+        WorldSetup {
+            seed,
+            folder: self.world.folder.join(seed.to_string()),
+            ..self.world.clone()
+        }
+    }
+
+    pub(super) fn kept(&self) -> MutexGuard<'_, KeptRuns> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,150 @@
+//! One run of a program, from the start of its nodes to the last operation.
+
+use std::fs;
+use std::path::Path;
+
+use tribunal_checkers::Answer;
+use tribunal_engine::generator::{Call, once, phases};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::system::drive::{Driven, Options, drive};
+use tribunal_engine::workload::Workload;
+use tribunal_histories::Value;
+
+use super::cluster::Cluster;
+use super::judge::{EndedRun, judge};
+use super::plan::Plan;
+use super::process::NodeProcess;
+use super::script::recorded;
+use super::setup::WorldSetup;
+use super::world::MaelstromWorld;
+use crate::pinned::Pinned;
+use crate::world::{as_scripted, keep_script};
+
+/// Makes and judges a run. Its world is kept for a closer look at the run.
+pub(super) fn run_from(
+    plan: &Plan,
+    setup: WorldSetup,
+    stop: &dyn Fn() -> bool,
+) -> (Outcomes, MaelstromWorld) {
+    let _pinned = setup.is_virtual.then(Pinned::to_one_processor);
+    let (mut cluster, driven) = run_workload(plan, setup, stop);
+    let outcomes = outcomes(plan, &mut cluster, driven, stop);
+    tidy(&cluster.world.setup.folder);
+    (outcomes, cluster.world)
+}
+
+/// Makes the run of a seed. The caller judges it.
+pub(super) fn make(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> EndedRun {
+    let (mut cluster, driven) = run_workload(plan, plan.setup(seed), stop);
+    let ended = EndedRun::new(plan, &mut cluster, driven);
+    tidy(&cluster.world.setup.folder);
+    ended
+}
+
+/// Starts the nodes, and runs clients and a nemesis against them.
+fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Cluster, Driven) {
+    let mut cluster = Cluster::new(plan, setup);
+    cluster.start(plan.world.config.nodes, stop);
+    let workload = workload(plan);
+    let seed = cluster.world.setup.seed;
+    let options = Options {
+        generator: workload.generator,
+        final_generator: workload.final_generator,
+        concurrency: plan.options.concurrency,
+        seed,
+        nemesis: plan.nemesis(seed).expect("the plan was checked"),
+        timeout_us: plan.timeout_us(),
+    };
+    let driven = drive(&mut cluster, as_scripted(options), stop);
+    let world = &cluster.world;
+    keep_script(
+        &world.setup.folder,
+        &world.run_log,
+        &driven,
+        plan.options.concurrency,
+    );
+    if plan.world.is_virtual {
+        // The program may still do something by itself.
+        let processes = cluster.world.processes();
+        processes.for_each(NodeProcess::find_polling);
+        if cluster.world.setup.is_trial {
+            let processes = cluster.world.processes();
+            processes.for_each(NodeProcess::outlast_idle_threads);
+        }
+    }
+    (cluster, driven)
+}
+
+/// The time between two reads of a client while nodes have time to exchange what they know.
+const SETTLING_GAP_US: u64 = 1_000_000;
+
+/// The time between two of the last operations. Clients have no latency, and a node that cannot answer yet needs time.
+const LAST_GAP_US: u64 = 10_000;
+
+/// Returns the workload for a run of this length. While nodes get time after the faults, clients continue to read,
+/// because a program without timers does something only when it gets a message.
+fn workload(plan: &Plan) -> Workload {
+    let entry = plan.world.codec.workload();
+    let mut options = plan.options;
+    // Maelstrom accepts `--rate 0.5`, but workloads support only whole rates. So operations are generated as fast as
+    // possible, and delayed here.
+    let is_whole = plan.rate_per_s.fract() == 0.0;
+    options.rate_per_s = match is_whole {
+        true => plan.rate_per_s as u32,
+        false => 1_000_000,
+    };
+    let mut workload = entry.workload(&options);
+    if !is_whole {
+        let gap_us = (1e6 / plan.rate_per_s).round() as u64;
+        workload.generator = workload.generator.stagger(gap_us);
+    }
+
+    workload.final_generator = workload.final_generator.delay(LAST_GAP_US);
+    if entry.settles_us > 0 {
+        let settling = once(Call::new("read", Value::Nil, Value::Nil))
+            .repeat()
+            .delay(SETTLING_GAP_US)
+            .each_thread()
+            .time_limit(entry.settles_us);
+        workload.final_generator = phases([settling, workload.final_generator]);
+    }
+    workload
+}
+
+fn outcomes(
+    plan: &Plan,
+    cluster: &mut Cluster,
+    driven: Driven,
+    stop: &dyn Fn() -> bool,
+) -> Outcomes {
+    let ended = EndedRun::new(plan, cluster, driven);
+    let world = &mut cluster.world;
+    let (mut history, mut judged) = judge(world, stop);
+    let is_new = || !plan.kept().failures.contains_key(&judged.violated);
+    if plan.world.is_virtual && judged.answer() == Answer::Invalid && is_new() {
+        // What is missing may be what an idle thread does later.
+        world
+            .processes()
+            .for_each(NodeProcess::outlast_idle_threads);
+        (history, judged) = judge(world, stop);
+    }
+
+    let seed = world.setup.seed;
+    ended.outcomes(plan, seed, (history, judged), |judged| {
+        recorded(world, judged)
+    })
+}
+
+/// Removes what nodes left in their folders, and empty files of standard error.
+fn tidy(folder: &Path) {
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        // If a file cannot be removed, that does no harm.
+        let _ = match path.metadata() {
+            Ok(entry) if entry.is_dir() => fs::remove_dir_all(&path),
+            Ok(entry) if entry.len() == 0 => fs::remove_file(&path),
+            _ => Ok(()),
+        };
+    }
+    let _ = fs::remove_dir(folder);
+}

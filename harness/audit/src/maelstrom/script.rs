@@ -1,0 +1,156 @@
+//! Replays the steps of a trace: the same programs get the same messages in the same order.
+//!
+//! Programs have no clock here, so only the steps matter. If a program writes something else than when the trace was
+//! recorded, it is not deterministic, and the replay reports the first difference.
+
+use std::path::PathBuf;
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::judge::Judged;
+use tribunal_engine::story::Story;
+use tribunal_engine::workload::UnknownWorkload;
+use tribunal_histories::trace::TRACE_VERSION;
+use tribunal_histories::{EventRecord, SortedMap, Trace, TraceHeader};
+use tribunal_simulator::replay::{Replayed, trace_of};
+
+use super::codec::WorkloadCodec;
+use super::judge::judge;
+use super::narrative;
+use super::setup::{Config, WorldSetup};
+use super::step::Step;
+use super::world::MaelstromWorld;
+use crate::pinned::Pinned;
+
+/// The name of this kind of subject in traces and fingerprints.
+pub const SUBJECT: &str = "maelstrom";
+
+/// Why a trace cannot be replayed.
+#[derive(Debug, thiserror::Error)]
+pub enum ScriptError {
+    #[error("the trace's configuration is not that of an audit: {0}")]
+    Config(#[from] serde_json::Error),
+    #[error(transparent)]
+    Workload(#[from] UnknownWorkload),
+    #[error(
+        "step {0}, `{1}`, means nothing here; the trace was edited, or another version wrote it"
+    )]
+    Step(usize, String),
+    /// The program cannot be started.
+    #[error("{0}")]
+    Start(String),
+}
+
+/// A trace that was replayed with the programs.
+pub struct ReplayedAudit {
+    pub run: Replayed,
+    /// Where the programs first behaved differently. `None` if it was the same run.
+    pub first_difference: Option<String>,
+    pub story: Story,
+}
+
+/// Returns the steps that a world has taken as a trace, if they were recorded.
+pub(super) fn recorded(world: &mut MaelstromWorld, judged: &Judged) -> Option<Trace> {
+    let digest = world.run_log.digest();
+    let lines = std::mem::take(&mut world.run_log).into_parts().1?;
+    let config = serde_json::to_value(&world.setup.config).unwrap_or_default();
+    let header = TraceHeader {
+        tribunal: "trace".to_owned(),
+        version: TRACE_VERSION,
+        tool_version: env!("CARGO_PKG_VERSION").to_owned(),
+        protocol: SUBJECT.to_owned(),
+        config_digest: Trace::config_digest(&config),
+        config,
+        seed: Some(world.setup.seed),
+        command: None,
+        model: Some(world.setup.codec.workload().model.to_owned()),
+        properties: false,
+        finally: None,
+    };
+    Some(trace_of(header, lines, digest, judged))
+}
+
+/// Returns the world in which a trace begins, and the trace's steps. The nodes' own folders are in `folder`.
+pub(super) fn setup_of(
+    trace: &Trace,
+    folder: PathBuf,
+) -> Result<(WorldSetup, Vec<Step>), ScriptError> {
+    let config: Config = serde_json::from_value(trace.header.config.clone())?;
+    let codec = WorkloadCodec::find(&config.workload)?;
+    let members = config.members();
+    let step = |(number, name): (usize, &str)| {
+        let step = Step::parse(name, members);
+        step.ok_or_else(|| ScriptError::Step(number, name.to_owned()))
+    };
+    let steps: Result<_, _> = (1..).zip(trace.steps()).map(step).collect();
+    let mut setup = WorldSetup::new(config, codec, folder);
+    setup.seed = trace.header.seed.unwrap_or_default();
+    Ok((setup, steps?))
+}
+
+/// Returns the steps of a trace as a table with a heading.
+pub fn table(trace: &Trace) -> Result<Vec<String>, ScriptError> {
+    let (setup, _) = setup_of(trace, PathBuf::new())?;
+    let story = narrative::story(trace, setup.config.members(), &SortedMap::new());
+    Ok(narrative::table(&story))
+}
+
+/// Replays the steps of a trace.
+pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptError> {
+    let (setup, steps) = setup_of(trace, folder)?;
+    let _pinned = Pinned::to_one_processor();
+    let mut world = MaelstromWorld::new(setup, false);
+    // For each message, the step that sent it.
+    let (mut first_difference, mut sent) = (None, SortedMap::new());
+    for (number, step) in (1..).zip(&steps) {
+        if let Some(why) = differs(&world, step) {
+            first_difference = Some(format!("step {number}, `{step}`: {why}"));
+            break;
+        }
+        world.take(step);
+        let keys = std::mem::take(&mut world.sent);
+        sent.extend(keys.into_iter().map(|key| (key, number)));
+        if let Some(failure) = world.failure() {
+            return Err(ScriptError::Start(failure.to_owned()));
+        }
+        if world.is_over() {
+            break;
+        }
+    }
+
+    let digest = world.run_log.digest();
+    let timeless = |event: &EventRecord| EventRecord {
+        time_ns: None,
+        ..event.clone()
+    };
+    let events = world.run_log.events().iter().map(timeless);
+    let faithful = trace.events().map(timeless).eq(events) && digest == trace.end.digest;
+    if first_difference.is_none() && !faithful {
+        first_difference = Some("clients saw something else".to_owned());
+    }
+
+    let (history, judged) = judge(&world, &|| false);
+    Ok(ReplayedAudit {
+        run: Replayed {
+            digest,
+            history,
+            verdict: Verdict::merge("run", judged.parts),
+            violated: judged.violated,
+            faithful,
+        },
+        first_difference,
+        story: narrative::story(trace, world.members(), &sent),
+    })
+}
+
+/// Returns why a step cannot be taken in the same way as before. Returns `None` if it can.
+fn differs(world: &MaelstromWorld, step: &Step) -> Option<String> {
+    if let Step::Deliver(recorded) | Step::Duplicate(recorded) | Step::Lose(recorded) = step {
+        let Some(message) = world.in_flight.get(&recorded.key()) else {
+            return Some("no such message was sent this time".to_owned());
+        };
+        if message.body != recorded.body {
+            return Some(format!("this time the message was {}", message.body));
+        }
+    }
+    (!world.is_enabled(step)).then(|| "it cannot happen this time".to_owned())
+}

@@ -1,0 +1,97 @@
+//! The world in which a run begins. The header of a trace contains it, and a replay needs nothing else.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::transactions::level::RequiredLevels;
+
+use super::codec::WorkloadCodec;
+use super::members::Members;
+use super::topology::Topology;
+
+/// An edition of the harness's part of the protocol: how it reads answers, and what its services may do. A trace is
+/// replayed by the rules under which it was recorded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Edition {
+    /// A read that is answered with error 20 counts as having read that there is nothing. `seq-kv` always writes to its
+    /// latest state. Traces without an edition are of this one.
+    #[default]
+    First,
+    /// As in Maelstrom, a read that is answered with an error has read nothing. `seq-kv` may apply a write to an old
+    /// state if it changes nothing there.
+    #[serde(alias = "determinismcheck")]
+    Second,
+    /// Each replica of `lww-kv` has its own clock, and the first timestamp of `lin-tso` is 0.
+    Third,
+}
+
+impl Edition {
+    /// The edition for new runs.
+    pub const LATEST: Self = Self::Third;
+}
+
+/// The world in which a trace begins, as in the trace's header.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Config {
+    /// The node's program and its arguments.
+    pub command: Vec<String>,
+    pub workload: String,
+    pub nodes: usize,
+    pub concurrency: usize,
+    pub topology: Topology,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub from_zero: bool,
+    #[serde(default)]
+    pub edition: Edition,
+    /// The isolation levels that transactions must have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub isolation: Option<String>,
+}
+
+impl Config {
+    pub(super) fn members(&self) -> Members {
+        Members {
+            count: self.nodes,
+            from_zero: self.from_zero,
+        }
+    }
+
+    pub(crate) fn isolation(&self) -> Option<RequiredLevels> {
+        self.isolation.as_ref()?.parse().ok()
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct WorldSetup {
+    pub config: Config,
+    pub(crate) codec: &'static WorkloadCodec,
+    pub(crate) seed: u64,
+    /// How long a node may leave input unread without doing anything, or compute after one message, before it is given
+    /// up.
+    pub patience: Duration,
+    /// The folder for the nodes' own folders and their standard error.
+    pub(crate) folder: PathBuf,
+    /// True if a step ends only when its node is at rest.
+    pub is_virtual: bool,
+    /// True if the run ends as soon as it is clear that virtual time does not work for these programs.
+    pub(super) is_trial: bool,
+}
+
+impl WorldSetup {
+    /// Returns a setup in virtual time, with seed 0.
+    pub fn new(config: Config, codec: &'static WorkloadCodec, folder: PathBuf) -> Self {
+        Self {
+            config,
+            codec,
+            seed: 0,
+            // Problems are then reported within a second.
+            patience: Duration::from_millis(800),
+            folder,
+            is_virtual: true,
+            is_trial: false,
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! Reduces a failing audit: removes steps as long as the rest still fails for the same reason.
+//!
+//! This works as for our own protocols (`tribunal_simulator::shrink`), with one addition. If a node lacks an element at the end,
+//! that is wrong only if every message that was sent and not lost has arrived. Otherwise, the error could be produced
+//! by simply leaving out a delivery. So before the first final read, all messages in flight are delivered, and every
+//! node must be up.
+
+use std::path::PathBuf;
+
+use tribunal_checkers::Answer;
+use tribunal_engine::delta::{DeltaDebugging, groups};
+use tribunal_engine::judge::takes_time;
+use tribunal_histories::Trace;
+use tribunal_simulator::shrink::Shrunk;
+
+use super::judge::judge;
+use super::message::{Endpoint, Message};
+use super::script::{ScriptError, recorded, setup_of};
+use super::setup::WorldSetup;
+use super::step::Step;
+use super::world::MaelstromWorld;
+use crate::pinned::Pinned;
+
+/// If more deliveries than this are needed at the end, the nodes will never stop sending.
+const DELIVERIES_MAX: usize = 5_000;
+
+struct AuditShrinker<'a> {
+    setup: WorldSetup,
+    violated: &'a str,
+    stop: &'a dyn Fn() -> bool,
+    tried: usize,
+}
+
+/// Reduces a failing trace. If `stop` ends it early, returns the smallest trace so far.
+pub fn shrink(
+    trace: &Trace,
+    folder: PathBuf,
+    stop: &dyn Fn() -> bool,
+) -> Result<Shrunk, ScriptError> {
+    let (setup, steps) = setup_of(trace, folder)?;
+    let _pinned = Pinned::to_one_processor();
+    let mut shrinker = AuditShrinker {
+        setup,
+        violated: &trace.end.violated,
+        stop,
+        tried: 0,
+    };
+    let Some(mut best) = shrinker.fails(&steps) else {
+        return Ok(Shrunk::of(steps.len(), trace.clone(), 1, false));
+    };
+
+    // First try to remove each client with all messages to and from it, and then smaller and smaller groups of steps.
+    let minimal = shrinker.until_minimal(&mut best, |shrinker, best| {
+        let clients = groups(&best.0, Step::process);
+        shrinker.without_groups(best, clients.into_iter(), Step::process);
+        shrinker.without_runs(best)
+    });
+    let (_, mut smallest) = best;
+    smallest.header.command.clone_from(&trace.header.command);
+    Ok(Shrunk::of(steps.len(), smallest, shrinker.tried, minimal))
+}
+
+impl DeltaDebugging for AuditShrinker<'_> {
+    type Step = Step;
+    type Failing = (Vec<Step>, Trace);
+
+    fn steps((steps, _): &Self::Failing) -> &[Step] {
+        steps
+    }
+
+    fn is_stopped(&self) -> bool {
+        (self.stop)()
+    }
+
+    /// Takes those of the steps that are possible, up to the failure. Returns `None` if it does not fail.
+    fn fails(&mut self, steps: &[Step]) -> Option<Self::Failing> {
+        self.tried += 1;
+        let mut world = MaelstromWorld::new(self.setup.clone(), true);
+        let mut taken = Vec::with_capacity(steps.len());
+        let mut is_at_the_end = !takes_time(self.violated);
+        for step in steps {
+            let is_final =
+                matches!(step, Step::Invoke { call, .. } if call.function.starts_with("final-"));
+            // This is the first final read. Earlier messages could be left out, but from now on all must have arrived.
+            if is_final && !is_at_the_end {
+                is_at_the_end = true;
+                deliver_all(&mut world, &mut taken)?;
+            }
+            if world.is_over() {
+                break;
+            }
+            if let Some(step) = like(&world, step) {
+                world.take(&step);
+                taken.push(step);
+            }
+        }
+
+        let (_, judged) = judge(&world, self.stop);
+        if judged.answer() != Answer::Invalid || judged.violated != self.violated {
+            return None;
+        }
+        Some((taken, recorded(&mut world, &judged)?))
+    }
+}
+
+/// Returns the step that does the same in this world, if there is one.
+fn like(world: &MaelstromWorld, step: &Step) -> Option<Step> {
+    // A node that has not answered `init` yet gets only answers to its own requests.
+    let expected = |message: &Message| {
+        let message = world.like(message)?;
+        let is_early = matches!(message.to, Endpoint::Node(node) if !world.is_ready(node));
+        (!is_early || message.header().in_reply_to.is_some()).then_some(message)
+    };
+    let step = match step {
+        Step::Deliver(message) => Step::Deliver(expected(message)?),
+        Step::Duplicate(message) => Step::Duplicate(expected(message)?),
+        Step::Lose(message) => Step::Lose(world.like(message)?),
+        other => other.clone(),
+    };
+    world.is_enabled(&step).then_some(step)
+}
+
+/// Delivers all messages in flight. Returns `None` if some node is down, or if the messages never end.
+fn deliver_all(world: &mut MaelstromWorld, taken: &mut Vec<Step>) -> Option<()> {
+    if !world.members().all().all(|node| world.is_ready(node)) {
+        return None;
+    }
+    for _ in 0..DELIVERIES_MAX {
+        let first = world.in_flight.values().min_by_key(|message| message.id);
+        let Some(message) = first.filter(|_| !world.is_over()) else {
+            return Some(());
+        };
+        let step = Step::Deliver(message.clone());
+        world.take(&step);
+        taken.push(step);
+    }
+    None
+}

@@ -1,0 +1,140 @@
+//! The steps of an audit. A trace lists them by name, and they can be replayed.
+
+use std::fmt;
+
+use tribunal_engine::generator::Call;
+use tribunal_histories::Value;
+
+use super::codec::function;
+use super::members::{Members, Node};
+use super::message::{Endpoint, Message};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// A node's process starts, and is given `init`.
+    Start(Node),
+    Kill(Node),
+    Invoke {
+        process: u32,
+        call: Call,
+    },
+    /// A client stops waiting for its answer.
+    GiveUp {
+        process: u32,
+    },
+    Deliver(Message),
+    /// A message arrives, and will arrive again.
+    Duplicate(Message),
+    Lose(Message),
+    /// A note, which changes nothing.
+    Note(String),
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Start(node) => write!(f, "start {node}"),
+            Self::Kill(node) => write!(f, "kill {node}"),
+            Self::Invoke { process, call } => {
+                let client = Endpoint::of_process(*process);
+                let arguments = serde_json::json!([call.key, call.value]);
+                write!(f, "invoke {client} {} {arguments}", call.function)
+            }
+            Self::GiveUp { process } => write!(f, "give up {}", Endpoint::of_process(*process)),
+            Self::Deliver(message) => write!(f, "deliver {message}"),
+            Self::Duplicate(message) => write!(f, "deliver one copy of {message}"),
+            Self::Lose(message) => write!(f, "lose {message}"),
+            Self::Note(text) => write!(f, "note {text}"),
+        }
+    }
+}
+
+impl Step {
+    /// Returns the step with this name.
+    pub(super) fn parse(name: &str, members: Members) -> Option<Self> {
+        let endpoint = |text: &str| Endpoint::named(text, members);
+        let message = |text: &str| {
+            let (link, rest) = text.split_once(" #")?;
+            let (from, to) = link.split_once('→')?;
+            let (ordinal, body) = rest.split_once(' ')?;
+            Some(Message {
+                from: endpoint(from)?,
+                to: endpoint(to)?,
+                ordinal: ordinal.parse().ok()?,
+                id: 0,
+                body: body.to_owned(),
+            })
+        };
+        let (verb, rest) = name.split_once(' ')?;
+        Some(match verb {
+            "start" => Self::Start(members.named(rest)?),
+            "kill" => Self::Kill(members.named(rest)?),
+            "invoke" => {
+                let (client, rest) = rest.split_once(' ')?;
+                let (name, arguments) = rest.split_once(' ')?;
+                let [key, value]: [Value; 2] = serde_json::from_str(arguments).ok()?;
+                Self::Invoke {
+                    process: endpoint(client)?.process()?,
+                    call: Call::new(function(name)?, key, value),
+                }
+            }
+            "give" => Self::GiveUp {
+                process: endpoint(rest.strip_prefix("up ")?)?.process()?,
+            },
+            "deliver" => match rest.strip_prefix("one copy of ") {
+                Some(rest) => Self::Duplicate(message(rest)?),
+                None => Self::Deliver(message(rest)?),
+            },
+            "lose" => Self::Lose(message(rest)?),
+            "note" => Self::Note(rest.to_owned()),
+            _ => return None,
+        })
+    }
+
+    /// Returns the process of the history that the step is about, if there is one.
+    pub(super) fn process(&self) -> Option<u32> {
+        match self {
+            Self::Invoke { process, .. } | Self::GiveUp { process } => Some(*process),
+            Self::Deliver(message) | Self::Duplicate(message) | Self::Lose(message) => {
+                message.from.process().or_else(|| message.to.process())
+            }
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_is_found_by_its_name() {
+        let members = Members {
+            count: 3,
+            from_zero: false,
+        };
+        for name in [
+            "start n1",
+            "kill n3",
+            r#"invoke c5 cas ["x",[1,null]]"#,
+            "give up c1",
+            r#"deliver n1→lin-kv #12 {"type":"echo #7 a→b","echo":"x y"}"#,
+            "deliver one copy of n1→n2 #1 {}",
+            "lose c1→n2 #3 {}",
+            "note partition n1 | n2 n3",
+        ] {
+            let step = Step::parse(name, members).unwrap_or_else(|| panic!("{name}"));
+            assert_eq!(step.to_string(), name);
+        }
+
+        for name in [
+            "start n4",
+            "invoke c1 jump [null,1]",
+            "give up c0",
+            "dance",
+            "deliver n1→n2 1 {}",
+        ] {
+            assert_eq!(Step::parse(name, members), None, "{name}");
+        }
+    }
+}

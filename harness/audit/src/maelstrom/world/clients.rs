@@ -1,0 +1,140 @@
+//! Clients: their operations become messages, and the answers end their operations.
+
+use tribunal_engine::generator::Call;
+use tribunal_engine::system::Completion;
+use tribunal_histories::{Kind, NodeId, Value};
+
+use super::super::error_code::{KEY_DOES_NOT_EXIST, meaning};
+use super::super::exact::exact;
+use super::super::message::{Endpoint, Message};
+use super::super::setup::Edition;
+use super::super::violation::NodeProblem;
+use super::MaelstromWorld;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Client {
+    msg_id: i64,
+    /// The operation in flight, and the process of the history that it belongs to.
+    open: Option<(u32, Call)>,
+}
+
+impl MaelstromWorld {
+    pub(super) fn thread_of(&self, process: u32) -> usize {
+        process as usize % self.clients.len()
+    }
+
+    /// Returns the process of the history whose operation is in flight on a thread.
+    pub(in super::super) fn process_at(&self, thread: usize) -> Option<u32> {
+        let open = self.clients[thread].open.as_ref();
+        open.map(|(process, _)| *process)
+    }
+
+    pub(super) fn invoke(&mut self, process: u32, call: &Call) -> Option<Completion> {
+        let thread = self.thread_of(process);
+        let client = &mut self.clients[thread];
+        client.msg_id += 1;
+        client.open = Some((process, call.clone()));
+        self.run_log.invoke(process, call);
+        let Some(body) = self.request(thread, call) else {
+            // The client itself ends, and another takes its place.
+            return self.complete(thread, Kind::Info, Value::Nil);
+        };
+        // A thread always uses the same node, as in Maelstrom.
+        let node = NodeId::from_index(thread % self.programs.len());
+        let node = Endpoint::Node(self.members().node(node));
+        self.send(Endpoint::of_process(process), node, body);
+        None
+    }
+
+    /// Returns the body of the request for a thread's operation, if it has one.
+    fn request(&self, thread: usize, call: &Call) -> Option<String> {
+        let mut body = (self.setup.codec.request)(call);
+        if body.is_null() {
+            return None;
+        }
+        body["msg_id"] = self.clients[thread].msg_id.into();
+        Some(body.to_string())
+    }
+
+    pub(super) fn give_up(&mut self, process: u32) -> Option<Completion> {
+        let thread = self.thread_of(process);
+        let (_, call) = self.clients[thread].open.as_ref()?;
+        // If a read is not answered, it makes no difference whether it was carried out.
+        let kind = match is_idempotent(call) {
+            true => Kind::Fail,
+            false => Kind::Info,
+        };
+        self.has_given_up = true;
+        self.complete(thread, kind, Value::text("timeout"))
+    }
+
+    fn complete(&mut self, thread: usize, kind: Kind, value: Value) -> Option<Completion> {
+        let (process, call) = self.clients[thread].open.take()?;
+        self.run_log.complete(process, kind, &call, &value);
+        Some(Completion {
+            thread,
+            kind,
+            value,
+        })
+    }
+
+    /// Delivers a message to a client. It answers the client's operation, or one for which the client no longer waits.
+    pub(super) fn respond(&mut self, message: &Message) -> Option<Completion> {
+        let process = message.to.process()?;
+        let thread = self.thread_of(process);
+        let Client { msg_id, open } = &self.clients[thread];
+        let (_, call) = open.as_ref().filter(|(waiting, _)| *waiting == process)?;
+        if message.header().in_reply_to != Some(msg_id.to_string()) {
+            return None;
+        }
+        match self.read_reply(call, message) {
+            Ok((kind, value)) => self.complete(thread, kind, value),
+            Err(why) => {
+                let request = self.request(thread, call).unwrap_or_default();
+                if let Endpoint::Node(node) = message.from {
+                    self.blame(
+                        node,
+                        NodeProblem::not_a_reply(&request, &message.body, &why),
+                    );
+                }
+                None
+            }
+        }
+    }
+
+    /// Returns the meaning of a reply to an operation.
+    fn read_reply(&self, call: &Call, message: &Message) -> Result<(Kind, Value), String> {
+        let (codec, edition) = (self.setup.codec, self.setup.config.edition);
+        let reply = exact(&message.body).map_err(|error| error.to_string())?;
+        let request = (codec.request)(call);
+        let kind = request["type"].as_str().unwrap_or_default();
+        let answer = message.header().kind;
+        if answer == format!("{kind}_ok") {
+            let result = (codec.result)(call, &reply)?;
+            return Ok((Kind::Ok, result.unwrap_or_else(|| call.value.clone())));
+        }
+        if answer != "error" {
+            return Err(format!("a {kind} is answered by {kind}_ok, or by an error"));
+        }
+
+        // A serializer that leaves out zeros writes a timeout without its code, which is 0.
+        let code = reply["code"].as_i64().unwrap_or(-1);
+        let (name, is_definite) = meaning(code);
+        let is_first = edition == Edition::First;
+        let is_read = is_idempotent(call);
+        if is_first && is_read && code == KEY_DOES_NOT_EXIST && codec.name == "lin-kv" {
+            return Ok((Kind::Ok, Value::Nil));
+        }
+        let text = reply["text"].as_str().unwrap_or_default();
+        let text = Value::text(format!("{code} {name} {text}").trim_end());
+        Ok(match is_definite || is_read && !is_first {
+            true => (Kind::Fail, text),
+            false => (Kind::Info, text),
+        })
+    }
+}
+
+/// Returns whether a call changes nothing. If it is not answered, it counts as not having happened.
+fn is_idempotent(call: &Call) -> bool {
+    ["assign", "read", "final-read"].contains(&call.function)
+}

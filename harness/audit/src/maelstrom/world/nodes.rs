@@ -1,0 +1,282 @@
+//! Nodes. Delivers messages to them, and handles the lines that they write, which are messages, answers to the harness,
+//! or violations.
+
+use std::collections::VecDeque;
+use std::path::PathBuf;
+
+use serde_json::json;
+use tribunal_protocols::draw::{Domain, Draw};
+
+use super::super::error_code::NODE_NOT_FOUND;
+use super::super::members::Node;
+use super::super::message::{BodyHeader, Endpoint, Envelope, HARNESS, Message};
+use super::super::process::{NodeProcess, START};
+use super::super::service;
+use super::super::violation::NodeProblem;
+use super::{EarlyEnd, MaelstromWorld};
+use crate::output::{end_of_log, shown};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Progress {
+    /// It was sent `init`.
+    #[default]
+    Starting,
+    /// It has answered `init`, and was sent the workload's first message.
+    Greeted,
+    /// It takes part in the cluster.
+    Ready,
+}
+
+/// Answers of the harness take no time. So a node that writes something after each of this many answers would never
+/// come to rest.
+const ANSWERS_MAX: usize = 1_000;
+
+/// The place of a node, whose process can end and start again.
+#[derive(Debug, Default)]
+pub(super) struct Program {
+    process: Option<NodeProcess>,
+    progress: Progress,
+    last_given: Option<String>,
+    to_give: VecDeque<String>,
+    /// Why virtual time does not work for the program, if that was noticed. The text follows the node's name.
+    timer: Option<String>,
+}
+
+impl MaelstromWorld {
+    pub(in super::super) fn is_up(&self, node: Node) -> bool {
+        self.programs[node.index()].process.is_some()
+    }
+
+    /// Returns whether a node accepts messages from others.
+    pub(in super::super) fn is_ready(&self, node: Node) -> bool {
+        self.is_up(node) && self.programs[node.index()].progress == Progress::Ready
+    }
+
+    /// Returns the first node that has not answered its first messages yet.
+    pub(in super::super) fn not_ready(&self) -> Option<Node> {
+        let mut nodes = self.members().all();
+        nodes.find(|node| self.is_up(*node) && !self.is_ready(*node))
+    }
+
+    pub(in super::super) fn processes(&mut self) -> impl Iterator<Item = &mut NodeProcess> {
+        let programs = self.programs.iter_mut();
+        programs.filter_map(|program| program.process.as_mut())
+    }
+
+    pub(in super::super) fn process(&mut self, node: Node) -> Option<&mut NodeProcess> {
+        self.programs[node.index()].process.as_mut()
+    }
+
+    /// Returns why virtual time does not work for these programs, if one of them was seen to depend on real time.
+    pub(in super::super) fn timer(&self) -> Option<String> {
+        self.members().all().find_map(|node| {
+            let program = &self.programs[node.index()];
+            let seen = || program.process.as_ref()?.probe.timer.as_ref();
+            let reason = program.timer.as_ref().or_else(seen)?;
+            Some(format!("{node} {reason}"))
+        })
+    }
+
+    pub(super) fn start(&mut self, node: Node) {
+        let folder = self.setup.folder.join(node.to_string());
+        let draw = Draw::keyed(self.setup.seed, Domain::Choice, node.index() as u64, 0).next_u64();
+        let stderr = self.stderr_path(node);
+        let (command, is_virtual) = (&self.setup.config.command, self.setup.is_virtual);
+        // Every language can read a number of 31 bits.
+        let started = NodeProcess::start(command, draw >> 33, &folder, &stderr, is_virtual);
+        let program = &mut self.programs[node.index()];
+        program.progress = Progress::Starting;
+        match started {
+            Ok(process) => program.process = Some(process),
+            Err(error) => {
+                let program = command.first().map_or("", String::as_str);
+                let why = format!("{node} could not be started: `{program}`: {error}");
+                return self.fail(why);
+            }
+        }
+
+        let names: Vec<_> = self.members().all().map(|node| node.to_string()).collect();
+        let init =
+            json!({"type": "init", "msg_id": 1, "node_id": node.to_string(), "node_ids": names});
+        self.send_to(node, init.to_string());
+        self.give_next(node);
+    }
+
+    /// Kills the process. What was noticed about it is kept.
+    pub(super) fn kill(&mut self, node: Node) {
+        let program = &mut self.programs[node.index()];
+        if let Some(process) = program.process.take() {
+            let seen = || process.probe.timer.clone();
+            program.timer = program.timer.take().or_else(seen);
+        }
+    }
+
+    /// Sends a node a message of the harness itself, which is delivered next.
+    fn send_to(&mut self, node: Node, body: String) {
+        self.numbered += 1;
+        let message = Message {
+            from: HARNESS,
+            to: Endpoint::Node(node),
+            ordinal: 0,
+            id: self.numbered,
+            body,
+        };
+        let to_give = &mut self.programs[node.index()].to_give;
+        to_give.push_back(message.line());
+    }
+
+    pub(super) fn give(&mut self, node: Node, line: String) {
+        self.programs[node.index()].to_give.push_back(line);
+        self.give_next(node);
+    }
+
+    /// Delivers the waiting messages of the harness to a node. In virtual time, continues until the node is at rest and
+    /// there are no more.
+    fn give_next(&mut self, node: Node) {
+        let mut answered = 0;
+        while !self.is_over() {
+            let program = &mut self.programs[node.index()];
+            let (Some(process), Some(line)) = (&mut program.process, program.to_give.pop_front())
+            else {
+                return;
+            };
+            // In virtual time, a node at rest writes nothing until it gets a message. If it did write something, its
+            // own clock must have been the reason.
+            if self.setup.is_virtual && process.read() {
+                let why = "uses a timer (it wrote when nobody had said anything to it)";
+                program.timer.get_or_insert_with(|| why.to_owned());
+            }
+            process.write(&line);
+            program.last_given = Some(line);
+            if self.setup.is_virtual {
+                let patience = match program.progress {
+                    Progress::Starting => START.max(self.setup.patience),
+                    _ => self.setup.patience,
+                };
+                let settled = process.settle(patience, program.progress == Progress::Ready);
+                let lines = std::mem::take(&mut process.lines);
+                self.accept_all(node, &lines);
+                if let Err(problem) = settled {
+                    self.blame(node, problem);
+                }
+                answered += usize::from(!lines.is_empty());
+                if answered > ANSWERS_MAX {
+                    self.blame(node, NodeProblem::floods(answered, lines.last()));
+                }
+            }
+        }
+    }
+
+    /// Records that a node cannot continue. The first such node ends the run.
+    pub(in super::super) fn blame(&mut self, node: Node, problem: NodeProblem) {
+        let stderr = end_of_log(&self.stderr_path(node));
+        let is_over = self.is_over();
+        let program = &mut self.programs[node.index()];
+        let (what, because) = match problem {
+            // This is no mistake of the program. The run continues in real time.
+            NodeProblem::AwaitsTime(why) => {
+                program.timer.get_or_insert(why);
+                self.end.get_or_insert(EarlyEnd::Adrift);
+                return;
+            }
+            _ if is_over => return,
+            NodeProblem::Ended(status) if program.progress == Progress::Starting => {
+                let command = self.setup.config.command.join(" ");
+                return self.fail(format!(
+                    "`{command}` ended before it answered init ({status}); the end of its standard error:{stderr}"
+                ));
+            }
+            NodeProblem::Ended(status) => (
+                format!("ended by itself ({status})"),
+                "Because nobody had killed it, it had to go on until its standard input is closed."
+                    .to_owned(),
+            ),
+            NodeProblem::Violation(what, because) => (what, because),
+        };
+        let mut sentences = vec![format!("{node} {what}"), because];
+        if let Some(line) = &program.last_given {
+            let line = shown(line);
+            sentences.push(format!("The last thing that {node} was given: {line}"));
+        }
+
+        if !stderr.is_empty() {
+            sentences.push(format!("The end of its standard error:{stderr}"));
+        }
+        self.end = Some(EarlyEnd::Violation { node, sentences });
+    }
+
+    /// Ends the run because of a failure for which the program may not be to blame.
+    pub(in super::super) fn fail(&mut self, why: String) {
+        self.end.get_or_insert(EarlyEnd::Failure(why));
+    }
+
+    fn stderr_path(&self, node: Node) -> PathBuf {
+        self.setup.folder.join(format!("{node}.stderr"))
+    }
+
+    pub(in super::super) fn accept_all(&mut self, node: Node, lines: &[Vec<u8>]) {
+        for line in lines {
+            if self.is_over() {
+                return;
+            }
+            if let Err(problem) = self.accept(node, line) {
+                self.blame(node, problem);
+            }
+        }
+        if !self.setup.is_virtual {
+            self.give_next(node);
+        }
+    }
+
+    fn accept(&mut self, node: Node, line: &[u8]) -> Result<(), NodeProblem> {
+        let malformed = |why: String| NodeProblem::malformed(line, &why);
+        let text = str::from_utf8(line).map_err(|error| malformed(error.to_string()))?;
+        if text.trim().is_empty() {
+            return Ok(());
+        }
+
+        let written = Envelope::parse(text).map_err(malformed)?;
+        // A node may forward a message with the original sender's name, so that the answer goes there.
+        let Some(from) = Endpoint::named(&written.src, self.members()) else {
+            return Err(NodeProblem::wrong_sender(text, &written.src, node));
+        };
+        let body = written.body.get();
+        match Endpoint::named(&written.dest, self.members()) {
+            Some(HARNESS) => return self.answer_to_us(node, body),
+            Some(to) => self.send(from, to, body.to_owned()),
+            None => {
+                if let Some(msg_id) = BodyHeader::of(body).msg_id {
+                    let text = format!("there is no {:?}", written.dest);
+                    self.send_to(node, service::error(&msg_id, NODE_NOT_FOUND, text));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Handles a node's answer to `init` or to the workload's first message.
+    fn answer_to_us(&mut self, node: Node, body: &str) -> Result<(), NodeProblem> {
+        let header = BodyHeader::of(body);
+        let greeting = (self.setup.codec).greeting(self.setup.config.topology, self.members());
+        let program = &mut self.programs[node.index()];
+        match (program.progress, header.in_reply_to.as_deref()) {
+            (Progress::Starting, Some("1")) if header.kind != "init_ok" => {
+                return Err(NodeProblem::no_init(&format!("it answered {body}")));
+            }
+            (Progress::Starting, Some("1")) if let Some(greeting) = greeting => {
+                program.progress = Progress::Greeted;
+                self.send_to(node, greeting.to_string());
+            }
+            (Progress::Greeted, Some("2")) if !header.kind.ends_with("_ok") => {
+                let greeting = program.last_given.as_deref().unwrap_or_default();
+                let why = "the workload begins when every node has taken this";
+                return Err(NodeProblem::not_a_reply(greeting, body, why));
+            }
+            (Progress::Starting, Some("1")) | (Progress::Greeted, Some("2")) => {
+                program.progress = Progress::Ready;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}

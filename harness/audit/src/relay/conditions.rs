@@ -1,0 +1,119 @@
+//! The conditions between nodes: which links are cut, and how messages are disturbed. Also records whether they had any
+//! effect.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tribunal_engine::nemesis::{Fault, Grudge, PacketRates};
+use tribunal_histories::{NodeId, SortedSet};
+use tribunal_protocols::draw::{Domain, Draw};
+
+/// A directed link: its sender and its receiver.
+pub type LinkEnds = (NodeId, NodeId);
+
+/// The longest delay of a message that others should overtake.
+const OVERTAKEN_US_MAX: u64 = 20_000;
+
+/// See the [module](self).
+#[derive(Clone, Debug, Default)]
+pub struct Conditions {
+    pub(crate) cuts: LinkCondition<SortedSet<LinkEnds>>,
+    pub(crate) rates: LinkCondition<PacketRates>,
+}
+
+impl Conditions {
+    /// Returns whether something may pass this link now. If not, the cut has had an effect.
+    pub(crate) fn lets_pass(&self, link: LinkEnds) -> bool {
+        let is_cut = self.cuts.now.contains(&link);
+        if is_cut {
+            self.cuts.note_effect();
+        }
+        !is_cut
+    }
+
+    /// Returns the delay of each copy of a message. There is no copy if the message is lost. The message is identified
+    /// by the key of its link and its number on the link.
+    pub(crate) fn copies(&self, seed: u64, link: u64, number: u64) -> Vec<Duration> {
+        let rates = self.rates.now;
+        if rates == PacketRates::default() {
+            return vec![Duration::ZERO];
+        }
+
+        let mut draw = Draw::keyed(seed, Domain::Link, link, number);
+        let count = match draw.chance(rates.loss_ppm) {
+            true => 0,
+            false => 1 + u64::from(draw.chance(rates.duplicate_ppm)),
+        };
+        let delay = |_| {
+            let mut delay_us = draw.between(0, rates.delay_us_max);
+            if draw.chance(rates.reorder_ppm) {
+                delay_us += draw.between(1, OVERTAKEN_US_MAX);
+            }
+            Duration::from_micros(delay_us)
+        };
+        let copies: Vec<Duration> = (0..count).map(delay).collect();
+        // The disturbance has changed something, so it counts as a fault.
+        if copies != [Duration::ZERO] {
+            self.rates.note_effect();
+        }
+        copies
+    }
+
+    /// Returns how many faults had no effect, by kind.
+    pub(crate) fn idle(&self) -> [(&'static str, u64); 2] {
+        let cut = Fault::Partition(Grudge::default()).kind();
+        let disturbance = Fault::Packet(PacketRates::default()).kind();
+        [(cut, self.cuts.idle()), (disturbance, self.rates.idle())]
+    }
+}
+
+/// A condition that lasts for a while, and whether it had any effect.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LinkCondition<T> {
+    pub(crate) now: T,
+    had_effect: Arc<AtomicBool>,
+    /// The number of earlier conditions that had no effect.
+    idle_before: u64,
+}
+
+impl<T: Default + PartialEq> LinkCondition<T> {
+    pub(crate) fn change(&mut self, now: T) {
+        *self = Self {
+            now,
+            had_effect: Arc::default(),
+            idle_before: self.idle(),
+        };
+    }
+
+    pub(crate) fn note_effect(&self) {
+        self.had_effect.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns how many conditions had no effect so far. The normal condition does not count.
+    pub(crate) fn idle(&self) -> u64 {
+        let is_idle = self.now != T::default() && !self.had_effect.load(Ordering::Relaxed);
+        self.idle_before + u64::from(is_idle)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cut_that_stops_nothing_is_idle() {
+        let (one, other) = ((NodeId(0), NodeId(1)), (NodeId(1), NodeId(0)));
+        let mut conditions = Conditions::default();
+        assert!(conditions.lets_pass(one));
+        assert_eq!(conditions.cuts.idle(), 0, "there is none");
+        conditions.cuts.change(SortedSet::from([one]));
+        assert!(conditions.lets_pass(other));
+        assert_eq!(conditions.cuts.idle(), 1);
+        assert!(!conditions.lets_pass(one));
+        assert_eq!(conditions.cuts.idle(), 0);
+        conditions.cuts.change(SortedSet::from([other]));
+        conditions.cuts.change(SortedSet::new());
+        assert_eq!(conditions.cuts.idle(), 1, "the second, which nobody met");
+    }
+}

@@ -1,0 +1,65 @@
+//! The faults of an earlier run, which another run can have at the same times.
+//!
+//! Each run leaves them in its folder, `nodes/SEED/faults.json`, with their times in microseconds:
+//!
+//! ```text
+//! [[607114, {"Kill": {"nodes": [1], "loss": "Nothing"}}], [2839007, {"Restart": {"nodes": [1]}}]]
+//! ```
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use tribunal_engine::nemesis::Fault;
+
+/// The faults of an earlier run.
+#[derive(Clone, Debug)]
+pub struct EarlierFaults {
+    /// The run.
+    pub(crate) run: PathBuf,
+    /// Faults, and what ended them, each with its time in microseconds.
+    pub faults: Vec<(u64, Fault)>,
+}
+
+const FILE: &str = "faults.json";
+
+/// Leaves the faults of a run in its folder.
+pub(super) fn keep(folder: &Path, faults: &[(u64, Fault)]) {
+    let text = serde_json::to_vec(faults).unwrap_or_default();
+    // Without them only another run cannot have the same.
+    let _ = fs::write(folder.join(FILE), text);
+}
+
+impl EarlierFaults {
+    /// Reads the faults of a run, given by its directory, or by the folder of one of its seeds. Of several seeds it is
+    /// the first.
+    ///
+    /// # Errors
+    /// There is no such run, or it has left none.
+    pub fn of(run: &Path) -> Result<Self, String> {
+        let path = file_of(run).ok_or_else(|| {
+            format!(
+                "{} has no {FILE}: name the directory of an audit of a file, or its nodes/SEED",
+                run.display()
+            )
+        })?;
+        let wrong = |error: String| format!("{}: {error}", path.display());
+        let text = fs::read(&path).map_err(|error| wrong(error.to_string()))?;
+        let faults = serde_json::from_slice(&text).map_err(|error| wrong(error.to_string()))?;
+        let run = run.to_owned();
+        Ok(Self { run, faults })
+    }
+}
+
+fn file_of(run: &Path) -> Option<PathBuf> {
+    let own = run.join(FILE);
+    if own.is_file() {
+        return Some(own);
+    }
+    let seeds = fs::read_dir(run.join("nodes")).ok()?.flatten();
+    let seeds = seeds.filter_map(|entry| {
+        let seed: u64 = entry.file_name().to_str()?.parse().ok()?;
+        let file = entry.path().join(FILE);
+        file.is_file().then_some((seed, file))
+    });
+    seeds.min().map(|(_, file)| file)
+}

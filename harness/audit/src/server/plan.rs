@@ -1,0 +1,136 @@
+//! The plan of runs against a subject that a file describes.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tribunal_checkers::Limits;
+use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_checkers::verdict::Judgement;
+use tribunal_engine::nemesis::{
+    Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
+};
+use tribunal_engine::workload;
+use tribunal_report::progress::note;
+
+use super::cluster::{Cluster, FirstCluster};
+use super::earlier_faults::EarlierFaults;
+use super::namespaces::NetworkKind;
+use super::settings::Settings;
+use crate::Availability;
+use crate::live::capabilities;
+
+/// If the first run takes longer than this to begin, the user is told what it waits for.
+const SLOW_START: Duration = Duration::from_secs(5);
+
+/// How long cuts last, in microseconds, if the file does not say it.
+const CUT_US: (u64, u64) = (5_000_000, 7_000_000);
+
+/// How long servers need to elect a leader, in microseconds.
+const ELECTION_US: u64 = 5_000_000;
+
+/// Everything that determines a run, apart from its seed.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    pub settings: Arc<Settings>,
+    pub workload: &'static workload::Entry,
+    pub nodes: usize,
+    pub network: NetworkKind,
+    /// True if packets are written to a file. That is possible only if nodes have their own addresses.
+    pub captures: bool,
+    pub options: workload::Options,
+    pub nemesis: Selection,
+    /// The rounds of the file's schedule, which replace those that the nemesis would draw.
+    pub schedule: Vec<ScheduledRound>,
+    /// The faults of an earlier run, in the place of all others.
+    pub repeated: Option<EarlierFaults>,
+    /// The additional capabilities of the nemesis.
+    pub claimed: BTreeSet<Capability>,
+    pub availability: Option<Availability>,
+    pub isolation: Option<RequiredLevels>,
+    /// The folder for the nodes' own folders and for what programs write. It has a folder for each seed.
+    pub directory: PathBuf,
+    pub limits: Limits,
+    /// The cluster of the first run, which is started before anything else.
+    pub first: FirstCluster,
+}
+
+impl Plan {
+    pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
+        if let Some(powers) = self.settings.remote_powers() {
+            return self.nemesis_of(&powers, seed);
+        }
+        let has_own = !self.settings.tables.faults.own.is_empty();
+        let own = has_own.then_some(Capability::Own);
+        let usual = capabilities();
+        let powers = usual.union(&self.claimed).copied().chain(own).collect();
+        self.nemesis_of(&powers, seed)
+    }
+
+    /// Returns the nemesis of a seed, which has these powers.
+    fn nemesis_of(
+        &self,
+        powers: &BTreeSet<Capability>,
+        seed: u64,
+    ) -> Result<Nemesis, MissingCapability> {
+        if let Some(earlier) = &self.repeated {
+            return Ok(Nemesis::scripted(earlier.faults.iter().cloned()));
+        }
+        if !self.schedule.is_empty() {
+            return Nemesis::scheduled(&self.schedule, powers, seed);
+        }
+        self.nemesis
+            .nemesis_in_real_time(powers, self.fault_time(), seed)
+    }
+
+    /// Returns how long faults last: what the file says, or else long enough for any election.
+    fn fault_time(&self) -> RealTime {
+        let (pace, end_us) = (self.settings.pace, self.options.time_limit_us);
+        match &self.settings.tables.faults.last_ms {
+            Some(_) => RealTime {
+                pace,
+                cut_us: pace.fault_us,
+                more_us: ELECTION_US.min(2 * pace.fault_us.1),
+                end_us,
+            },
+            None => RealTime {
+                pace,
+                cut_us: CUT_US,
+                more_us: ELECTION_US,
+                end_us,
+            },
+        }
+    }
+
+    /// Starts the nodes and clients of the first run, which has this seed. This shows whether there is anything to
+    /// audit. The error says why not.
+    pub fn start_first(&mut self, seed: u64, stop: &dyn Fn() -> bool) -> Result<(), String> {
+        let mut cluster = Cluster::new(self, seed)?;
+        let (began, is_told) = (Instant::now(), Cell::new(false));
+        cluster.start(&|| {
+            if !is_told.get() && began.elapsed() >= SLOW_START {
+                is_told.set(true);
+                let patience_s = self.settings.health_patience().as_secs_f64();
+                let folder = self.directory.join(seed.to_string());
+                note(&format!(
+                    "still starting: a node has {patience_s} s to serve (timeout_ms in [health]), and writes to {}",
+                    folder.display()
+                ));
+            }
+            stop()
+        });
+        if let Some(trouble) = cluster.trouble.take() {
+            cluster.stop();
+            return Err(match trouble.judgement {
+                Judgement::Unknown { why, .. } => why,
+                _ => trouble.sentences.join("\n"),
+            });
+        }
+
+        // The first run continues with this cluster, so nothing is started twice.
+        self.first = FirstCluster::new(cluster);
+        Ok(())
+    }
+}

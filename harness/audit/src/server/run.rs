@@ -1,0 +1,122 @@
+//! Makes the run of a seed: starts the nodes, and runs clients and a nemesis against them. The run is judged
+//! [separately](super::judge).
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::Verdict;
+use tribunal_engine::coverage::Coverage;
+use tribunal_engine::generator::{phases, sleep};
+use tribunal_engine::judge::RunStats;
+use tribunal_engine::system::drive::{Driven, Options, drive};
+use tribunal_histories::EventRecord;
+
+use super::addresses::Addresses;
+use super::around::LogLengths;
+use super::cluster::Cluster;
+use super::earlier_faults;
+use super::plan::Plan;
+use super::process_failure::failed;
+use crate::ending::ending;
+use crate::world::{as_scripted, keep_script};
+
+/// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
+const FINAL_PAUSE_US: u64 = 100_000;
+
+/// A run whose programs have ended, and that was not judged yet.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
+pub struct EndedRun {
+    /// What clients saw, and what the nemesis did.
+    pub(super) events: Vec<EventRecord>,
+    /// The number of events before everything was healed. `None` if that never happened.
+    pub(super) healed_after: Option<usize>,
+    pub(super) took_us: u64,
+    /// Whether the run was completed, or why not.
+    pub(super) ending: Verdict,
+    /// The finding about a node that ended by itself, if there was one.
+    pub(super) fallen: Option<Verdict>,
+    /// What the power failures of the run destroyed.
+    pub(super) damage: Option<String>,
+    /// The finding about nodes that communicated in spite of cuts, if there were any.
+    pub(super) bypass: Option<Verdict>,
+    pub(super) traffic: RunStats,
+    pub(super) faults: Coverage,
+    pub(super) log_lengths: LogLengths,
+    pub(super) addresses: Addresses,
+}
+
+/// Makes the run of a seed. What programs wrote remains in its folder.
+///
+/// # Errors
+///
+/// If there is no cluster that clients could call.
+pub(super) fn make(
+    plan: &Plan,
+    seed: u64,
+    stop: &dyn Fn() -> bool,
+) -> Result<EndedRun, Box<Verdict>> {
+    let mut cluster = started(plan, seed, stop).map_err(|why| Box::new(failed(why)))?;
+    let workload = match cluster.workload() {
+        Ok(workload) => workload,
+        Err(why) => {
+            cluster.stop();
+            return Err(Box::new(failed(why)));
+        }
+    };
+
+    cluster.begin();
+
+    // After the last fault, the system is left alone for a while. Then everything is read.
+    let settle = sleep(1_000 * plan.settings.tables.faults.settle_ms.unwrap_or(1_000));
+    let reads = workload.final_generator.back_off(FINAL_PAUSE_US);
+    let options = Options {
+        generator: workload.generator.until(Arc::clone(&cluster.is_over)),
+        final_generator: phases([settle, reads]),
+        concurrency: plan.options.concurrency,
+        seed,
+        nemesis: plan.nemesis(seed).expect("the plan was checked"),
+        timeout_us: plan.settings.timeout_us(),
+    };
+
+    let driven = drive(&mut cluster, as_scripted(options), stop);
+    let folder = plan.directory.join(seed.to_string());
+    earlier_faults::keep(&folder, cluster.run_log.faults());
+    keep_script(&folder, &cluster.run_log, &driven, plan.options.concurrency);
+    cluster.stop();
+    Ok(EndedRun::new(cluster, driven))
+}
+
+/// Returns the cluster of a seed with all its programs running. It may have been started before.
+fn started(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Result<Cluster, String> {
+    if let Some(cluster) = plan.first.take(seed) {
+        return Ok(cluster);
+    }
+    let mut cluster = Cluster::new(plan, seed)?;
+    cluster.start(stop);
+    Ok(cluster)
+}
+
+impl EndedRun {
+    fn new(cluster: Cluster, driven: Driven) -> Self {
+        let ports = &cluster.plan.settings.ports;
+        let bypass = cluster.network.bypass.get().map(|bypass| {
+            let why = bypass.explanation(&cluster.network.addresses.listen, ports);
+            Verdict::unknown("cuts", why, vec!["partitions".to_owned()])
+        });
+
+        Self {
+            healed_after: driven.healed_after,
+            took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
+            ending: cluster.trouble.unwrap_or_else(|| ending(&driven)),
+            fallen: cluster.ended,
+            damage: cluster.damages.remark(),
+            bypass,
+            traffic: cluster.network.traffic().into(),
+            faults: driven.faults,
+            log_lengths: cluster.log_lengths,
+            addresses: cluster.network.addresses,
+            events: cluster.run_log.into_parts().0,
+        }
+    }
+}

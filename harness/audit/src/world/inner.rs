@@ -1,0 +1,103 @@
+//! The program inside a world, and the program that judges the results of a world. Both create their plan from the same
+//! arguments.
+//!
+//! `TRIBUNAL_WORLD=0:1` tells a process to make the run of the first plan with seed 1. When the world has ended, its
+//! folder is `nodes/1`. Then `TRIBUNAL_WORLD=0:1:…/nodes/1` tells another process, outside the world, to judge that
+//! run.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::judge::Outcomes;
+
+use super::outcomes;
+
+/// The variable that says which run this process makes or judges: the position of its plan and its seed. A process that
+/// judges also gets the folder of the ended world.
+pub(super) const INSIDE: &str = "TRIBUNAL_WORLD";
+
+/// The file with the results of a run that has ended.
+const ENDED: &str = "ended.json";
+
+/// A plan whose runs are judged separately. Runs in virtual time are judged outside their worlds.
+pub trait JudgedApart: Experiment {
+    /// A run whose programs have ended.
+    type Ended: Serialize + Deserialize<'static>;
+
+    /// Makes the run of a seed.
+    fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> Self::Ended;
+
+    /// Judges the run of a seed.
+    fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Outcomes;
+}
+
+/// The run that [`INSIDE`] describes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InnerRun {
+    plan: usize,
+    seed: u64,
+    /// The folder of the ended world, if this process judges.
+    left: Option<PathBuf>,
+}
+
+/// Returns the run that this process should make or judge, if there is one.
+pub fn inner_run() -> Option<InnerRun> {
+    let text = std::env::var(INSIDE).ok()?;
+    let mut parts = text.splitn(3, ':');
+    Some(InnerRun {
+        plan: parts.next()?.parse().ok()?,
+        seed: parts.next()?.parse().ok()?,
+        left: parts.next().map(PathBuf::from),
+    })
+}
+
+/// Returns whether this process is in a world.
+pub fn is_in_world() -> bool {
+    inner_run().is_some_and(|run| run.left.is_none())
+}
+
+/// Returns the folder for the nodes of all runs inside a world.
+pub(super) fn inner_folder() -> &'static Path {
+    Path::new(tribunal_virtual_time::FOLDER)
+}
+
+impl InnerRun {
+    /// Returns the folder that contains a folder for each seed.
+    pub fn folder(&self) -> &Path {
+        let left = self.left.as_deref().and_then(Path::parent);
+        left.unwrap_or(inner_folder())
+    }
+
+    /// Makes the run in a world and stores the results, or judges the stored results.
+    pub fn carry_out<E: JudgedApart>(&self, plans: &[E]) -> anyhow::Result<()> {
+        let plan = &plans[self.plan];
+        let Some(left) = &self.left else {
+            let run = plan.make(self.seed, &|| false);
+            let folder = inner_folder().join(self.seed.to_string());
+            fs::create_dir_all(&folder)?;
+            return Ok(fs::write(folder.join(ENDED), serde_json::to_vec(&run)?)?);
+        };
+
+        let run = plan.judge(self.seed, taken(left)?, &|| false);
+        fs::create_dir_all(left)?;
+        Ok(outcomes::write(left, &run)?)
+    }
+}
+
+/// Reads the results of a run, and removes their file. Paths in them are those of the world, although its folder is
+/// elsewhere now.
+fn taken<T: Deserialize<'static>>(left: &Path) -> io::Result<T> {
+    let path = left.join(ENDED);
+    let text = fs::read_to_string(&path)?;
+    fs::remove_file(&path)?;
+
+    let inside = inner_folder().join(left.file_name().unwrap_or_default());
+    let [inside, outside] = [&inside, left].map(|path| path.to_string_lossy().into_owned());
+    let outside = serde_json::to_string(&outside)?;
+    let text = text.replace(&inside, outside.trim_matches('"'));
+    // Probes and faults have static names, so the text from which they are read must never be freed.
+    Ok(serde_json::from_str(text.leak())?)
+}

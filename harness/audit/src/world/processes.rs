@@ -1,0 +1,173 @@
+//! The processes of a run: one for its world, and one that judges its results.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::thread;
+use std::time::Duration;
+
+use tribunal_engine::judge::Outcomes;
+use tribunal_histories::Digest;
+use tribunal_virtual_time::{Ending, Outcome};
+
+use super::inner::INSIDE;
+use super::outcomes;
+use super::recipe::Recipe;
+use crate::pinned::Pinned;
+
+/// The ending of a world whose run was complete.
+const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
+
+/// The log with the standard error of all programs in a world, and of the process that judges it.
+const LOG: &str = "world.log";
+
+/// The time between two checks whether a process has ended.
+pub(super) const TICK: Duration = Duration::from_millis(10);
+
+/// Makes the run of a recipe, and has it judged. Records the outcome of the world in the recipe. The error says why
+/// there is no verdict.
+pub(super) fn live(
+    recipe: &mut Recipe,
+    folder: &Path,
+    stop: &dyn Fn() -> bool,
+) -> Result<Outcomes, String> {
+    let outcome = run_world(recipe, folder, stop)?;
+    let (ending, digest) = (
+        outcome.ending.clone(),
+        Digest::default().then(&*outcome.digest),
+    );
+    recipe.ended(outcome);
+    recipe.write(folder).map_err(|error| error.to_string())?;
+    if ending != COMPLETE {
+        return Err(format!("{ending} {}", last_words(folder))
+            .trim_end()
+            .to_owned());
+    }
+
+    judge(recipe, folder, stop)?;
+    let mut outcomes = outcomes::take(folder).map_err(|error| error.to_string())?;
+    outcomes.digest = digest;
+    if fs::metadata(folder.join(LOG)).is_ok_and(|log| log.len() == 0) {
+        // If the file cannot be removed, that does no harm.
+        let _ = fs::remove_file(folder.join(LOG));
+    }
+    Ok(outcomes)
+}
+
+/// Runs a world in its own process.
+pub(super) fn run_world(
+    recipe: &Recipe,
+    folder: &Path,
+    stop: &dyn Fn() -> bool,
+) -> Result<Outcome, String> {
+    recipe.write(folder).map_err(|error| error.to_string())?;
+    let mut command = this_program()?;
+    command.arg("world").arg(folder);
+    let mut pinned = Pinned::to_one_processor();
+    let printed = wait_for_end(command, folder, stop, || pinned.unpin())?;
+    serde_json::from_slice(&printed).map_err(|_| {
+        let said = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
+        match said.trim().trim_start_matches("error: ") {
+            "" => "the world ended without a result".to_owned(),
+            said => said.to_owned(),
+        }
+    })
+}
+
+/// Starts a process that judges the run whose results are in a folder.
+fn judge(recipe: &Recipe, folder: &Path, stop: &dyn Fn() -> bool) -> Result<(), String> {
+    let folder = fs::canonicalize(folder).map_err(|error| error.to_string())?;
+    let mut command = this_program()?;
+    command
+        .args(&recipe.arguments)
+        .current_dir(&recipe.directory)
+        .env(INSIDE, format!("{}:{}", recipe.run, folder.display()));
+    wait_for_end(command, &folder, stop, || {})?;
+    match folder.join(outcomes::FILE).exists() {
+        true => Ok(()),
+        false => Err(format!("the run was not judged: {}", last_words(&folder))),
+    }
+}
+
+fn this_program() -> Result<Command, String> {
+    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    Ok(Command::new(program))
+}
+
+/// Returns the last line of a run's log.
+fn last_words(folder: &Path) -> String {
+    let said = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
+    said.lines().last().unwrap_or_default().to_owned()
+}
+
+/// Waits until a process has ended, or until it should stop. Returns what it printed.
+fn wait_for_end(
+    mut command: Command,
+    folder: &Path,
+    stop: &dyn Fn() -> bool,
+    started: impl FnOnce(),
+) -> Result<Vec<u8>, String> {
+    let failed = |error: std::io::Error| format!("no world can be started: {error}");
+    let log = File::options()
+        .create(true)
+        .append(true)
+        .open(folder.join(LOG));
+    let mut process = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(log.map_err(failed)?)
+        .spawn()
+        .map_err(failed)?;
+    started();
+    // If a process prints more than fits into a pipe, it waits until its output is read.
+    let mut stdout = process.stdout.take();
+    let printed = thread::spawn(move || {
+        let mut printed = Vec::new();
+        let read = stdout
+            .as_mut()
+            .map(|stdout| stdout.read_to_end(&mut printed));
+        read.transpose().map(|_| printed)
+    });
+
+    while process.try_wait().map_err(failed)?.is_none() {
+        if stop() {
+            // This also ends everything in the process's world.
+            let _ = process.kill();
+            let _ = process.wait();
+            return Err("the run was stopped before its end".to_owned());
+        }
+        pause();
+    }
+    let printed = printed.join().expect("reading does not panic");
+    printed.map_err(failed)
+}
+
+/// Checks that this machine supports worlds, by running a small one. The error says what the machine would have to
+/// allow.
+pub fn can_run_worlds() -> Result<(), String> {
+    try_world(&["world"])
+}
+
+/// Checks that worlds can have disks on this machine. The error says why not.
+pub fn worlds_have_disks() -> Result<(), String> {
+    try_world(&["world", "--disk"])
+}
+
+fn try_world(arguments: &[&str]) -> Result<(), String> {
+    let tried = this_program()?.args(arguments).output();
+    let tried = tried.map_err(|error| error.to_string())?;
+    let said = String::from_utf8_lossy(&tried.stderr);
+    match tried.status.success() {
+        true => Ok(()),
+        false => Err(said.trim().trim_start_matches("error: ").to_owned()),
+    }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the processes of a run are others' and take real time"
+)]
+fn pause() {
+    thread::sleep(TICK);
+}

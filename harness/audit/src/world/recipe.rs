@@ -1,0 +1,205 @@
+//! The recipe of a world, which is stored in `world.json` so that the run can be repeated.
+//!
+//! Values of environment variables may be secret. So the file has only their digests, and a replay says which of them
+//! have changed.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tribunal_histories::Digest;
+use tribunal_report::directory::write_json;
+use tribunal_report::exit::Failure;
+use tribunal_virtual_time::{Ending, Outcome, World};
+
+use super::inner::INSIDE;
+use super::inputs;
+use super::script::{GIVEN, Script};
+use crate::server::{NetworkKind, TRIAL, serve_disk};
+
+/// The name of the recipe's file in the folder of a world.
+const FILE: &str = "world.json";
+
+/// Variables that differ even between two shells in which the same command is typed.
+const OF_THE_SHELL: [&str; 12] = [
+    "_",
+    "COLUMNS",
+    "DISPLAY",
+    "LINES",
+    "OLDPWD",
+    "PWD",
+    "SHLVL",
+    "SSH_AUTH_SOCK",
+    "SSH_CLIENT",
+    "SSH_CONNECTION",
+    "SSH_TTY",
+    "TERM",
+];
+
+/// See the [module](self).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Recipe {
+    program: PathBuf,
+    pub(super) arguments: Vec<String>,
+    pub(super) directory: PathBuf,
+    /// The run that the program makes: see [`INSIDE`].
+    pub(super) run: String,
+    /// The virtual time after which the run is given up.
+    #[serde(default = "a_day")]
+    limit: Duration,
+    pub(crate) seed: u64,
+    /// What clients do and which faults occur, if that is less than the plan provides.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) script: Option<Script>,
+    /// True if the world records the messages between nodes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) listens: bool,
+    /// The environment variables, each with a digest of its value.
+    environment: BTreeMap<String, Digest>,
+    /// The files that programs opened or ran, each with a digest.
+    #[serde(default)]
+    files: BTreeMap<PathBuf, Digest>,
+    /// The outcome of the world, once it has ended.
+    pub(crate) outcome: Option<Outcome>,
+}
+
+/// The arguments of this program. An earlier run that is called `latest` has its own name here. So this must be asked
+/// for before this run has a directory, because from then on `latest` is this run.
+pub static ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let mut arguments: Vec<String> = std::env::args().skip(1).collect();
+    let mut flags = arguments.iter();
+    if let Some(place) = flags.position(|argument| argument == EARLIER_RUN)
+        && let Some(run) = arguments.get_mut(place + 1)
+        && let Ok(directory) = fs::canonicalize(&run)
+    {
+        *run = directory.display().to_string();
+    }
+    arguments
+});
+
+/// The flag that names an earlier run.
+const EARLIER_RUN: &str = "--schedule-from";
+
+fn environment() -> BTreeMap<String, String> {
+    let is_wanted = |name: &str| name != INSIDE && !OF_THE_SHELL.contains(&name);
+    let variables = std::env::vars_os().filter_map(|(name, value)| {
+        // A variable that is not valid text cannot be stored in the file.
+        Some((name.into_string().ok()?, value.into_string().ok()?))
+    });
+    variables.filter(|(name, _)| is_wanted(name)).collect()
+}
+
+/// Returns the limit for runs that were recorded without one.
+fn a_day() -> Duration {
+    Duration::from_secs(24 * 3600)
+}
+
+fn digest(value: &str) -> Digest {
+    Digest::default().then(value)
+}
+
+impl Recipe {
+    /// Returns the recipe of a world in which this command runs again.
+    pub(super) fn of_this_command(run: String, seed: u64, limit: Duration) -> io::Result<Self> {
+        let environment = environment().into_iter();
+        Ok(Self {
+            program: std::env::current_exe()?,
+            arguments: ARGUMENTS.clone(),
+            directory: std::env::current_dir()?,
+            run,
+            limit,
+            seed,
+            script: None,
+            listens: false,
+            environment: environment
+                .map(|(name, value)| (name, digest(&value)))
+                .collect(),
+            files: BTreeMap::new(),
+            outcome: None,
+        })
+    }
+
+    /// Records the outcome of the world, and the files that it depended on.
+    pub(super) fn ended(&mut self, mut outcome: Outcome) {
+        self.files = inputs::digests(&std::mem::take(&mut outcome.files));
+        self.outcome = Some(outcome);
+    }
+
+    pub(crate) fn read(folder: &Path) -> Result<Self, Failure> {
+        let path = folder.join(FILE);
+        let text = fs::read(&path).map_err(Failure::cannot("read", &path))?;
+        let wrong = |error| Failure::usage(format!("{}: {error}", path.display()));
+        serde_json::from_slice(&text).map_err(wrong)
+    }
+
+    pub(super) fn write(&self, folder: &Path) -> Result<(), Failure> {
+        fs::create_dir_all(folder).map_err(Failure::cannot("make", folder))?;
+        write_json(&folder.join(FILE), self)
+    }
+
+    /// Returns the variables and files that have changed.
+    pub(crate) fn changed(&self) -> Vec<String> {
+        let now = environment();
+        let is_same =
+            |(name, then): (&String, &Digest)| now.get(name).map(|now| digest(now)) == Some(*then);
+        let then = self
+            .environment
+            .iter()
+            .filter(|variable| !is_same(*variable));
+        let variables = then.map(|(name, _)| format!("the variable {name}"));
+        variables.chain(inputs::changed(&self.files)).collect()
+    }
+
+    fn world(&self, results: &Path) -> World {
+        let mut environment = environment();
+        environment.retain(|name, _| self.environment.contains_key(name));
+        environment.insert(INSIDE.to_owned(), self.run.clone());
+        // The machine's own folder for temporary files may be read-only in a world.
+        environment.insert("TMPDIR".to_owned(), "/tmp".to_owned());
+        let script = { self.script.iter() }.filter_map(|script| serde_json::to_vec(script).ok());
+        let world = World::new(&self.program)
+            .args(&self.arguments)
+            .environment(environment)
+            .directory(&self.directory)
+            .seed(self.seed)
+            .limit(self.limit)
+            .first_watches()
+            .disks(serve_disk)
+            .results(results);
+        let world = if self.listens { world.listens() } else { world };
+        script.fold(world, |world, script| world.file(GIVEN, script))
+    }
+}
+
+/// Runs a small world in this process, to find out whether this machine supports worlds, or worlds with disks.
+pub fn try_here(with_disk: bool) -> Result<Outcome, Failure> {
+    let world = match with_disk {
+        false => World::new("true"),
+        true => World::new(std::env::current_exe().map_err(Failure::unavailable)?)
+            .args([TRIAL, NetworkKind::Loopback.name()])
+            .environment([(INSIDE, "0:0")])
+            .disks(serve_disk),
+    };
+    let outcome = world.run().map_err(Failure::unavailable)?;
+    match outcome.ending {
+        Ending::Exited { code: 0, signal: 0 } => Ok(outcome),
+        _ => {
+            let said = String::from_utf8_lossy(&outcome.stderr);
+            let why = said.trim().trim_start_matches("error: ");
+            Err(Failure::unavailable(why))
+        }
+    }
+}
+
+/// Runs in this process the world whose recipe is in a folder. The world's results are put next to the recipe.
+pub fn run_here(folder: &Path, trace: Option<&Path>) -> Result<Outcome, Failure> {
+    let recipe = Recipe::read(folder)?;
+    let results = folder.parent().unwrap_or(folder);
+    let world = recipe.world(results);
+    let world = { trace.into_iter() }.fold(world, |world, trace| world.trace(trace));
+    world.run().map_err(Failure::unavailable)
+}

@@ -1,0 +1,72 @@
+//! Repeats a whole run from its recipe.
+
+use std::fs;
+use std::path::Path;
+
+use tribunal_engine::command;
+use tribunal_engine::judge::Outcomes;
+use tribunal_report::exit::Failure;
+use tribunal_virtual_time::hosts::Message;
+
+use super::outcomes;
+use super::processes::{live, run_world};
+use super::recipe::Recipe;
+
+/// A run that was repeated.
+#[derive(Debug)]
+pub struct Replay {
+    pub outcomes: Outcomes,
+    pub calls: u64,
+    /// Whether every system call was the same, at the same time and with the same result. `None` if the run was
+    /// stopped.
+    pub is_identical: Option<bool>,
+    /// The variables and files that the run depends on and that have changed.
+    pub changes: Vec<String>,
+}
+
+/// Repeats the run whose recipe is in a folder.
+pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure> {
+    let recipe = Recipe::read(folder)?;
+    let mut again = recipe.clone();
+    // If this world has no outcome, that of the original run must not stand for it.
+    again.outcome = None;
+    let lived = in_scratch(&recipe, |scratch| live(&mut again, scratch, stop));
+    let (outcomes, outcome) = match (lived, &again.outcome) {
+        (Ok(outcomes), Some(outcome)) => (outcomes, outcome),
+        // The world did not reach its end, which may be just what the original run did.
+        (Err(why), Some(outcome)) => (outcomes::none(recipe.seed, why), outcome),
+        (Err(why), None) => return Err(Failure::unavailable(why)),
+        (Ok(_), None) => unreachable!("what is judged has ended"),
+    };
+    let then = recipe.outcome.as_ref();
+    Ok(Replay {
+        outcomes,
+        calls: outcome.calls,
+        is_identical: then.map(|then| then.digest == outcome.digest),
+        changes: recipe.changed(),
+    })
+}
+
+/// Repeats the run whose recipe is in a folder, and returns the messages between its hosts.
+pub(super) fn messages(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Vec<Message>, String> {
+    let mut listening = Recipe::read(folder).map_err(|error| error.to_string())?;
+    listening.listens = true;
+    let outcome = in_scratch(&listening, |scratch| run_world(&listening, scratch, stop));
+    outcome.map(|outcome| outcome.messages)
+}
+
+/// Repeats a run in a temporary folder.
+fn in_scratch<T>(recipe: &Recipe, run: impl FnOnce(&Path) -> T) -> T {
+    let own = format!("tribunal-replay-{}", std::process::id());
+    let scratch = std::env::temp_dir().join(own);
+    let done = run(&scratch.join(recipe.seed.to_string()));
+    // If the folder cannot be removed, that does no harm.
+    let _ = fs::remove_dir_all(&scratch);
+    done
+}
+
+/// Returns the command that repeats the run whose recipe is in a folder.
+pub(super) fn replay_command(folder: &Path) -> String {
+    let folder = command::quoted(&folder.display().to_string());
+    format!("tribunal replay {folder}")
+}

@@ -1,0 +1,68 @@
+//! Finds out whether virtual time works for a subject for which this is unknown, by making the first run.
+//!
+//! For example, a server may make a system call that worlds do not support, or use IPv6, which they do not have. Its
+//! first run then has no result, or no client of `n2` succeeds in it. In that case, real time may work. Otherwise, the
+//! first run counts like any other, even if a checker cannot judge what clients saw.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use tribunal_checkers::verdict::Judgement;
+use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::coverage::Coverage;
+use tribunal_engine::experiment::Experiment;
+use tribunal_engine::judge::{LIVENESS, Outcomes};
+use tribunal_histories::NodeId;
+use tribunal_report::progress::now;
+
+use super::InVirtualTime;
+
+/// The first run in virtual time.
+pub struct FirstRun {
+    outcomes: Outcomes,
+    /// How long it took in real time.
+    pub took: Duration,
+}
+
+impl<E: Experiment> InVirtualTime<E> {
+    /// Makes the run of a seed.
+    ///
+    /// # Errors
+    ///
+    /// If virtual time does not work for the subject. The error says why.
+    pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
+        let began = now();
+        let outcomes = self.run(seed, false, stop);
+        let took = began.elapsed();
+        match &outcomes.verdict.judgement {
+            Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
+                Err(why.lines().next().unwrap_or_default().to_owned())
+            }
+            Judgement::Valid { .. } | Judgement::Unknown { .. } if !stop() => {
+                match silent_node(&outcomes.faults) {
+                    Some(node) => Err(format!("no client of {node} succeeded in virtual time")),
+                    None => Ok(FirstRun { outcomes, took }),
+                }
+            }
+            _ => Ok(FirstRun { outcomes, took }),
+        }
+    }
+
+    /// Keeps a run until the run of its seed is asked for.
+    pub fn keep(&self, run: FirstRun) {
+        *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.outcomes);
+    }
+}
+
+/// Returns whether the run went on until clients were answered after all faults.
+fn was_complete(verdict: &Verdict) -> bool {
+    let mut parts = verdict.parts.iter();
+    parts.any(|part| part.checker == LIVENESS && part.answer() == Answer::Valid)
+}
+
+/// Returns the first node whose clients never succeeded.
+fn silent_node(covered: &Coverage) -> Option<NodeId> {
+    let mut nodes = covered.nodes.iter();
+    let silent = nodes.find(|(_, operations)| operations.all.ok == 0);
+    silent.map(|(node, _)| *node)
+}

@@ -1,0 +1,115 @@
+//! What a family of faults is: variants, each of which plans one round.
+
+use std::collections::BTreeSet;
+
+use tribunal_histories::NodeId;
+use tribunal_protocols::draw::Draw;
+
+use super::context::NemesisContext;
+use super::fault::{Capability, Fault};
+use super::own_fault::OwnFault;
+
+/// A family of similar faults.
+#[derive(Clone, Copy, Debug)]
+pub struct Family {
+    /// Its name on the command line.
+    pub name: &'static str,
+    /// What it does, and which bugs it finds. `tribunal list nemeses` prints this.
+    pub about: &'static str,
+    /// What a runtime must be able to do.
+    pub needs: &'static [Capability],
+    /// The [kinds](Fault::kind) of its faults.
+    pub strikes: &'static [&'static str],
+    /// The ways to plan a round.
+    pub variants: &'static [Variant],
+}
+
+/// A way to plan a round.
+#[derive(Clone, Copy, Debug)]
+pub struct Variant {
+    /// Its name within the family.
+    pub name: &'static str,
+    /// What happens, for people.
+    pub about: &'static str,
+    pub(super) plan: PlanRound,
+}
+
+/// How a variant plans a round.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum PlanRound {
+    /// By faults that runtimes know.
+    Known(fn(&mut RoundContext<'_>) -> Plan),
+    /// By a fault of the user's own, at the nodes that the target picks.
+    Own(OwnFault, PickNodes),
+}
+
+impl Family {
+    /// Returns whether it cuts links.
+    pub(super) fn is_cut(&self) -> bool {
+        self.strikes == ["partition"]
+    }
+
+    /// Returns whether it keeps nodes away from the others for a while.
+    pub(super) fn takes_nodes_away(&self) -> bool {
+        let away = ["partition", "kill", "pause", "full disk"];
+        self.strikes.iter().any(|kind| away.contains(kind))
+    }
+}
+
+impl Variant {
+    pub(super) const fn new(
+        name: &'static str,
+        about: &'static str,
+        plan: fn(&mut RoundContext<'_>) -> Plan,
+    ) -> Self {
+        let plan = PlanRound::Known(plan);
+        Self { name, about, plan }
+    }
+
+    /// Plans a round.
+    pub(super) fn plan(&self, round: &mut RoundContext<'_>) -> Plan {
+        match self.plan {
+            PlanRound::Known(plan) => plan(round),
+            PlanRound::Own(fault, target) => {
+                let nodes = target(round);
+                round.lasting(Fault::Own { fault, nodes }, Fault::OwnOver { fault })
+            }
+        }
+    }
+
+    /// Makes a variant that hits certain nodes, which `name` and `about` describe.
+    pub(super) const fn on(
+        (name, about): (&'static str, &'static str),
+        plan: fn(&mut RoundContext<'_>) -> Plan,
+    ) -> Self {
+        Self::new(name, about, plan)
+    }
+}
+
+/// Which nodes a fault hits. After the node specifications of `jepsen.nemesis.combined`.
+pub(super) type PickNodes = fn(&mut RoundContext<'_>) -> BTreeSet<NodeId>;
+
+/// The faults of a round with their times, in microseconds since the round began.
+pub(super) type Plan = Vec<(u64, Fault)>;
+
+/// What a round is planned from: the state of the cluster, and random numbers.
+pub(super) struct RoundContext<'a> {
+    pub(super) context: &'a NemesisContext,
+    pub(super) draw: Draw,
+    /// How long a fault lasts.
+    pub(super) duration_us: u64,
+}
+
+impl RoundContext<'_> {
+    /// Returns all nodes in a random order.
+    pub(super) fn shuffled(&mut self) -> Vec<NodeId> {
+        let mut nodes: Vec<NodeId> = NodeId::all(self.context.nodes).collect();
+        self.draw.shuffle(&mut nodes);
+        nodes
+    }
+
+    /// Plans a fault that lasts for the duration of the round, and then its end.
+    pub(super) fn lasting(&self, fault: Fault, remedy: Fault) -> Plan {
+        vec![(0, fault), (self.duration_us, remedy)]
+    }
+}

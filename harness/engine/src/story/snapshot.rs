@@ -1,0 +1,111 @@
+//! Snapshots of nodes between steps. The difference between two shows what a step changed.
+
+use tribunal_histories::{
+    EventRecord, Facet, Learned, LogRecord, MemberStatus, NodeId, NodeSet, OutcomeView, Phase,
+    Role, TableEntry, TransactionId, View,
+};
+use tribunal_protocols::cluster::Address;
+
+/// What one step of a replay changed.
+#[derive(Debug)]
+pub struct StepReport<'a> {
+    /// The protocol.
+    pub protocol: &'a str,
+    /// The number of the step, from 1.
+    pub step: usize,
+    /// Its name.
+    pub name: &'a str,
+    /// The nodes before the step.
+    pub before: &'a [NodeSnapshot],
+    /// The nodes after the step.
+    pub after: &'a [NodeSnapshot],
+    /// The events of the clients' history in this step.
+    pub events: &'a [EventRecord],
+    /// True if this is the first step that violates a property.
+    pub is_wrong: bool,
+    /// The node or client at which it happens, if there is one.
+    pub at: Option<Address>,
+    /// If the step delivers a message: its sender, and the step in which it was sent.
+    pub sent: Option<(Address, usize)>,
+}
+
+/// What a node shows after a step.
+#[derive(Debug, Default)]
+pub struct NodeSnapshot {
+    pub(crate) up: bool,
+    pub(crate) role: Role,
+    pub(crate) term: u64,
+    pub(crate) voted_for: Option<NodeId>,
+    pub(crate) last_index: u64,
+    /// The record of its last log entry, which identifies the whole log.
+    pub(crate) last: LogRecord,
+    pub(crate) commit_index: u64,
+    pub(crate) applied_index: u64,
+    /// More facts about it, depending on its protocol.
+    pub(crate) facts: Vec<Fact>,
+}
+
+impl NodeSnapshot {
+    /// Takes a snapshot of a node.
+    pub fn of(view: &View<'_>, up: bool) -> Self {
+        Self {
+            up,
+            role: view.role,
+            term: view.term,
+            voted_for: view.voted_for,
+            last_index: view.log.last_index(),
+            last: view.log.last(),
+            commit_index: view.commit_index,
+            applied_index: view.applied_index,
+            facts: facts(&view.facet),
+        }
+    }
+}
+
+/// Something about a node that a report mentions when it is new.
+#[derive(Debug, PartialEq)]
+pub enum Fact {
+    Learned(Learned),
+    /// It is prepared for a transaction, and does not know the outcome.
+    InDoubt(TransactionId),
+    /// It decided a transaction: true means commit.
+    Decided(TransactionId, bool),
+    Ended(OutcomeView),
+    Record(TableEntry),
+    /// It believes that this member, in this generation, has this status.
+    Member(NodeId, u64, MemberStatus),
+    /// It believes that this node owns the slot.
+    Owner(usize, NodeId),
+    /// It is a primary, and its view has these members.
+    Replicas(NodeSet),
+    /// It is in this phase of an epoch. The epoch is 0 as long as none is decided.
+    Phase(Phase, u64),
+}
+
+fn facts(facet: &Facet<'_>) -> Vec<Fact> {
+    match facet {
+        Facet::Ballots(view) => view.learned.iter().cloned().map(Fact::Learned).collect(),
+        Facet::Commitment(view) => {
+            let in_doubt = view.in_doubt.iter().copied().map(Fact::InDoubt);
+            let decisions = view.decisions.iter();
+            let decided =
+                decisions.map(|decision| Fact::Decided(decision.transaction, decision.commit));
+            let ended = view.outcomes.iter().copied().map(Fact::Ended);
+            in_doubt.chain(decided).chain(ended).collect()
+        }
+        Facet::Table(entries) => entries.iter().copied().map(Fact::Record).collect(),
+        Facet::Members(view) => {
+            let members = view.members.iter();
+            let members =
+                members.map(|known| Fact::Member(known.member, known.generation, known.status));
+            let slots = view.slots.iter().enumerate();
+            let owners = slots.map(|(slot, ownership)| Fact::Owner(slot, ownership.owner));
+            members.chain(owners).collect()
+        }
+        Facet::Replicas(members) => vec![Fact::Replicas(*members)],
+        Facet::Primaries(view) if view.phase != Phase::Election => {
+            vec![Fact::Phase(view.phase, view.epoch)]
+        }
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,305 @@
+//! The vocabulary of reports. All protocols have something in common: some node leads, a number counts the leaders, a
+//! log grows. Each family of protocols has its own words for that, and they are defined here. What only some protocols
+//! have is described by a [`Fact`].
+
+use std::fmt;
+
+use tribunal_histories::{Learned, MemberStatus, NodeId, Role, TableEntry};
+use tribunal_protocols::state_machine::Key;
+
+use crate::story::{Fact, NodeSnapshot};
+
+/// The words of a family. `{}` stands for the node's term, or what the family has instead, and `{next}` for the
+/// following one.
+#[derive(Clone, Copy, Debug)]
+pub struct FamilyWords {
+    /// The protocols of the family.
+    protocols: &'static [&'static str],
+    /// The letters for a node that asks for pre-votes, a candidate, and a leader.
+    letters: [char; 3],
+    pub sounds_out: &'static str,
+    pub seeks_lead: &'static str,
+    pub leads: &'static str,
+    /// What a leader is called in a drawing.
+    leader: &'static str,
+    steps_down: &'static str,
+    follows: &'static str,
+    /// What is said when the term changes; `None` if there are no terms.
+    moves: Option<&'static str>,
+    starts: &'static str,
+    /// One entry of the log, and several; `None` if the log has only what is committed.
+    pub entries: Option<[&'static str; 2]>,
+    /// What is said when more is committed or delivered.
+    advances: &'static str,
+    /// Returns how much is committed or delivered.
+    reached: fn(&NodeSnapshot) -> u64,
+}
+
+const RAFT: FamilyWords = FamilyWords {
+    protocols: &["raft"],
+    letters: ['P', 'C', 'L'],
+    sounds_out: "asks whether it could win term {next}",
+    seeks_lead: "asks for votes in term {}",
+    leads: "becomes leader in term {}",
+    leader: "leader, term {}",
+    steps_down: "steps down in term {}",
+    follows: "follows in term {}",
+    moves: Some("moves to term {}"),
+    starts: "is up again in term {}",
+    entries: Some(["entry", "entries"]),
+    advances: "commits up to {}",
+    reached: |node| node.commit_index,
+};
+
+/// The words for protocols without terms, leaders and logs.
+const PLAIN: FamilyWords = FamilyWords {
+    protocols: &["gossip", "membership"],
+    moves: None,
+    starts: "is up again",
+    ..RAFT
+};
+
+/// All families. A user's own protocols are described in the words of Raft, which most papers use.
+const FAMILIES: &[FamilyWords] = &[
+    RAFT,
+    PLAIN,
+    FamilyWords {
+        protocols: &["two_phase_commit"],
+        letters: ['?', '?', 'C'],
+        leads: "coordinates a transaction",
+        leader: "coordinator",
+        steps_down: "has no transaction to coordinate",
+        ..PLAIN
+    },
+    FamilyWords {
+        protocols: &["paxos"],
+        letters: ['?', 'P', 'A'],
+        seeks_lead: "prepares a ballot",
+        leads: "asks to accept a value",
+        leader: "proposes, ballot {}",
+        steps_down: "ends its ballot",
+        follows: "gives up its ballot",
+        moves: Some("promises ballot {}"),
+        starts: "is up again, bound to ballot {}",
+        ..RAFT
+    },
+    FamilyWords {
+        protocols: &["multi_paxos"],
+        letters: ['?', 'P', 'L'],
+        seeks_lead: "prepares ballot {}",
+        leads: "leads with ballot {}",
+        leader: "leader, ballot {}",
+        steps_down: "gives way to ballot {}",
+        follows: "follows ballot {}",
+        moves: Some("promises ballot {}"),
+        starts: "is up again, bound to ballot {}",
+        entries: None,
+        advances: "knows what is chosen up to slot {}",
+        ..RAFT
+    },
+    FamilyWords {
+        protocols: &["primary_backup"],
+        letters: ['?', 'C', 'P'],
+        seeks_lead: "wants to be the primary of view {}",
+        leads: "becomes the primary of view {}",
+        leader: "primary, view {}",
+        steps_down: "is a backup again, in view {}",
+        follows: "is a backup in view {}",
+        moves: Some("moves to view {}"),
+        starts: "is up again in view {}",
+        entries: Some(["operation", "operations"]),
+        ..RAFT
+    },
+    FamilyWords {
+        protocols: &["zab"],
+        letters: ['E', 'C', 'L'],
+        sounds_out: "looks for a leader",
+        seeks_lead: "is elected",
+        leads: "is established as leader",
+        leader: "leader, epoch {}",
+        steps_down: "follows",
+        follows: "follows",
+        moves: Some("promises epoch {}"),
+        starts: "is up again, bound to epoch {}",
+        entries: Some(["transaction", "transactions"]),
+        advances: "delivers up to {}",
+        reached: |node| node.applied_index,
+    },
+];
+
+impl FamilyWords {
+    /// Returns the words for a protocol.
+    pub fn of(protocol: &str) -> &'static Self {
+        let speaks = |words: &&Self| words.protocols.contains(&protocol);
+        FAMILIES.iter().find(speaks).unwrap_or(&RAFT)
+    }
+
+    /// Returns whether a number counts the leaders.
+    pub fn has_terms(&self) -> bool {
+        self.moves.is_some()
+    }
+
+    /// Describes a leader of this term: `leader, term 3`.
+    pub fn leader(&self, term: u64) -> String {
+        numbered(self.leader, term)
+    }
+
+    /// Returns the mark of a node: `L3` leads in term 3, `·` is a follower, `x` is down.
+    pub fn mark(&self, node: &NodeSnapshot) -> String {
+        let [sounds_out, seeks_lead, leads] = self.letters;
+        let letter = match node.role {
+            _ if !node.up => return "x".to_owned(),
+            Role::Follower => return "·".to_owned(),
+            Role::PreCandidate => sounds_out,
+            Role::Candidate => seeks_lead,
+            Role::Leader => leads,
+            Role::Recovering => 'R',
+        };
+        match self.moves {
+            Some(_) => format!("{letter}{}", node.term),
+            None => letter.to_string(),
+        }
+    }
+
+    /// Describes what changed at a node.
+    pub fn changes(
+        &self,
+        node: NodeId,
+        before: &NodeSnapshot,
+        after: &NodeSnapshot,
+    ) -> Vec<String> {
+        let mut changes = Vec::new();
+        match (before.up, after.up) {
+            (true, false) => changes.push("goes down".to_owned()),
+            (false, true) => changes.push(numbered(self.starts, after.term)),
+            _ => {}
+        }
+
+        // `becomes leader in term 2` includes the term, so the change of the term is not mentioned separately.
+        let role = (after.up && before.role != after.role).then(|| self.role(before, after));
+        changes.extend(role.map(|role| numbered(role, after.term)));
+        if let Some(moves) = self.moves
+            && after.up
+            && before.up
+            && before.term != after.term
+            && !role.is_some_and(|role| role.contains('{'))
+        {
+            changes.push(numbered(moves, after.term));
+        }
+
+        // A candidate always votes for itself, so that is not mentioned.
+        if let Some(candidate) = after.voted_for
+            && before.voted_for != after.voted_for
+            && after.role != Role::Candidate
+        {
+            changes.push(format!("votes for {candidate}"));
+        }
+
+        changes.extend(self.entries.and_then(|names| log(names, before, after)));
+        let reached = (self.reached)(after);
+        if reached > (self.reached)(before) {
+            changes.push(numbered(self.advances, reached));
+        }
+
+        if before.up && after.up {
+            let new = after
+                .facts
+                .iter()
+                .filter(|fact| !before.facts.contains(fact));
+            changes.extend(new.map(|fact| fact_text(node, fact).0));
+        }
+        changes
+    }
+
+    fn role(&self, before: &NodeSnapshot, after: &NodeSnapshot) -> &'static str {
+        match after.role {
+            Role::Leader => self.leads,
+            Role::Candidate => self.seeks_lead,
+            Role::PreCandidate => self.sounds_out,
+            Role::Follower if before.role == Role::Leader => self.steps_down,
+            Role::Follower => self.follows,
+            Role::Recovering => "recovers from the loss of its disk",
+        }
+    }
+}
+
+pub fn numbered(text: &str, number: u64) -> String {
+    let next = (number + 1).to_string();
+    text.replace("{next}", &next)
+        .replace("{}", &number.to_string())
+}
+
+/// Describes what changed in a node's log.
+fn log([one, many]: [&str; 2], before: &NodeSnapshot, after: &NodeSnapshot) -> Option<String> {
+    let last = after.last_index;
+    let count = format!("{last} {}", if last == 1 { one } else { many });
+    if last < before.last_index {
+        Some(format!("has its log cut back to {count}"))
+    } else if last > before.last_index {
+        Some(format!("has {count}"))
+    } else if after.last != before.last {
+        Some(format!("has another {one} {last}"))
+    } else {
+        None
+    }
+}
+
+/// Describes a fact about a node: as news, and as part of the node's state, unless there would be too many to read.
+pub fn fact_text(node: NodeId, fact: &Fact) -> (String, Option<String>) {
+    let both = |[news, state]: [&str; 2], what: &dyn fmt::Display| {
+        let what = what.to_string();
+        (news.replace("{}", &what), Some(state.replace("{}", &what)))
+    };
+    match fact {
+        Fact::Learned(Learned { slot: 0, value }) => {
+            both(["learns that {} is chosen", "{} is chosen"], value)
+        }
+        Fact::Learned(Learned { slot, value }) => {
+            let chosen = format!("{value} is chosen in slot {slot}");
+            both(["learns that {}", "{}"], &chosen)
+        }
+        Fact::InDoubt(id) => both(["is prepared for {}", "prepared for {}"], id),
+        Fact::Decided(id, true) => both(["decides to commit {}", "decided to commit {}"], id),
+        Fact::Decided(id, false) => both(["decides to abort {}", "decided to abort {}"], id),
+        Fact::Ended(end) if end.committed => both(["commits {}", "committed {}"], &end.transaction),
+        Fact::Ended(end) => both(["aborts {}", "aborted {}"], &end.transaction),
+        Fact::Record(entry) => record(node, entry),
+        Fact::Member(member, _, status) => {
+            let words = match status {
+                MemberStatus::Alive => ["takes {} for alive", "{} alive"],
+                MemberStatus::Suspect => ["suspects {}", "{} suspected"],
+                MemberStatus::Dead => ["takes {} for dead", "{} dead"],
+                MemberStatus::Removed => ["knows that {} is removed", "{} removed"],
+            };
+            both(words, member)
+        }
+        Fact::Replicas(members) => both(["has the members {} in its view", "members {}"], members),
+        Fact::Owner(slot, owner) => (format!("takes {owner} for the owner of slot {slot}"), None),
+        Fact::Phase(phase, epoch) => {
+            let phase = format!("{phase:?}").to_lowercase();
+            let news = match epoch {
+                0 => format!("begins {phase}"),
+                _ => format!("is in the {phase} phase of epoch {epoch}"),
+            };
+            (news, None)
+        }
+    }
+}
+
+/// Describes a record of a node's table, like [`fact_text`].
+fn record(node: NodeId, entry: &TableEntry) -> (String, Option<String>) {
+    let (author, time) = (entry.author, entry.time);
+    let share = entry.owner.map(|owner| format!("{owner}'s share of "));
+    let object = format!("{}{}", share.unwrap_or_default(), Key(entry.key));
+    let news = match entry.value {
+        Some(_) if author == node => format!("has {object} as it wrote it at {time}"),
+        Some(_) => format!("learns {object} as {author} wrote it at {time}"),
+        None if author == node => format!("has {object} deleted since {time}"),
+        None => format!("learns that {author} deleted {object} at {time}"),
+    };
+    let deleted = entry.value.map_or(" deleted", |_| "");
+    (
+        news,
+        Some(format!("{object}{deleted} by {author} at {time}")),
+    )
+}

@@ -1,0 +1,106 @@
+//! The log of an audit. It records the clients' events, the faults, and the steps in between.
+
+use tribunal_histories::{Digest, EventRecord, Kind, Process, TraceLine, Value};
+
+use crate::generator::Call;
+use crate::nemesis::Fault;
+
+/// Everything that happened, in order.
+#[derive(Debug, Default)]
+pub struct RunLog {
+    /// The time of the next event, in nanoseconds since the start. `None` if there is no time.
+    pub now_ns: Option<u64>,
+    /// Converts the names of nodes in faults, if the subject's nodes are not named n1, n2, ….
+    pub named: Option<fn(&str) -> String>,
+    /// The history that clients saw, and what the nemesis did.
+    events: Vec<EventRecord>,
+    /// The faults, each with its time in microseconds.
+    faults: Vec<(u64, Fault)>,
+    /// The steps and events, if they are recorded.
+    lines: Option<Vec<TraceLine>>,
+    digest: Digest,
+    steps: usize,
+}
+
+impl RunLog {
+    /// Returns an empty log. With `record`, it also keeps the steps.
+    pub fn new(record: bool) -> Self {
+        Self {
+            lines: record.then(Vec::new),
+            ..Self::default()
+        }
+    }
+
+    /// Adds a step, by its name.
+    pub fn step(&mut self, name: &str) {
+        self.digest = self.digest.then(name);
+        self.steps += 1;
+        if let Some(lines) = &mut self.lines {
+            lines.push(TraceLine::Step(name.to_owned()));
+        }
+    }
+
+    /// Adds the beginning of an operation.
+    pub fn invoke(&mut self, process: u32, call: &Call) {
+        self.complete(process, Kind::Invoke, call, &Value::Nil);
+    }
+
+    /// Adds the end of an operation. `value` is the result of an `ok`, or the reason for any other kind.
+    pub fn complete(&mut self, process: u32, kind: Kind, call: &Call, value: &Value) {
+        let (value, error) = match kind {
+            Kind::Ok => (value.clone(), Value::Nil),
+            _ => (call.value.clone(), value.clone()),
+        };
+        let process = Process::Client(process);
+        let event = EventRecord::new(process, kind, call.function, call.key.clone(), value);
+        self.event(EventRecord { error, ..event });
+    }
+
+    /// Adds what the nemesis does. This is for people who read the history, because the effects are in the steps.
+    pub fn fault(&mut self, fault: &Fault) {
+        let message = fault.to_string();
+        let what = Value::text(&self.named.map_or(message.clone(), |named| named(&message)));
+        let (nemesis, kind) = (Process::Nemesis, fault.kind());
+        let mut event = EventRecord::new(nemesis, Kind::Info, kind, Value::Nil, what);
+        event.time_ns = self.now_ns;
+        self.events.push(event);
+        let now_us = self.now_ns.unwrap_or_default() / 1_000;
+        self.faults.push((now_us, fault.clone()));
+    }
+
+    /// Adds an event of a client.
+    pub fn event(&mut self, mut event: EventRecord) {
+        // The digest is about what happened and not when, because a replay of the steps takes another time.
+        self.digest = self.digest.then(&event);
+        event.time_ns = self.now_ns;
+        if let Some(lines) = &mut self.lines {
+            lines.push(TraceLine::Event(event.clone()));
+        }
+        self.events.push(event);
+    }
+
+    /// Returns the history that clients saw so far, and what the nemesis did.
+    pub fn events(&self) -> &[EventRecord] {
+        &self.events
+    }
+
+    /// Returns the faults so far and the events that ended them, each with its time in microseconds.
+    pub fn faults(&self) -> &[(u64, Fault)] {
+        &self.faults
+    }
+
+    /// Returns a digest of all steps and events.
+    pub fn digest(&self) -> Digest {
+        self.digest
+    }
+
+    /// Returns the number of steps.
+    pub fn steps(&self) -> usize {
+        self.steps
+    }
+
+    /// Returns the events, and all lines if they were recorded.
+    pub fn into_parts(self) -> (Vec<EventRecord>, Option<Vec<TraceLine>>) {
+        (self.events, self.lines)
+    }
+}

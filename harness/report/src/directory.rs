@@ -1,0 +1,176 @@
+//! Creates the directory of a run, with a link to the latest one. Files in it are either complete or absent.
+
+use std::fmt::Display;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use crate::exit::Failure;
+use crate::progress::note;
+
+/// Returns what was written. If writing failed, prints the error. This changes neither the answer nor the exit code.
+pub fn kept<T, E: Display>(written: Result<T, E>) -> Option<T> {
+    let text = |error| note(&format!("error: {error}; the answer stands without it"));
+    written.map_err(text).ok()
+}
+
+/// Writes a file under a temporary name and renames it, so that readers only ever see the complete file. If the path is
+/// not a regular file but, for example, a device, a pipe or a symbolic link, writes to it directly.
+pub fn write_whole(
+    path: &Path,
+    write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+) -> Result<(), Failure> {
+    let filled = |file: File| {
+        let mut out = BufWriter::new(file);
+        write(&mut out)?;
+        out.flush()
+    };
+
+    let written = if fs::symlink_metadata(path).is_ok_and(|file| !file.is_file()) {
+        File::create(path).and_then(filled)
+    } else {
+        let mut name = path.file_name().unwrap_or_default().to_owned();
+        name.push(".part");
+        let part = path.with_file_name(name);
+        let written = File::create(&part).and_then(filled);
+        let written = written.and_then(|()| fs::rename(&part, path));
+        if written.is_err() {
+            // An incomplete file is useless, and a full disk needs the space.
+            let _ = fs::remove_file(&part);
+        }
+        written
+    };
+    written.map_err(Failure::cannot("write", path))
+}
+
+/// Writes a text file, either completely or not at all.
+pub fn write_text(path: &Path, text: &str) -> Result<(), Failure> {
+    write_whole(path, |out| out.write_all(text.as_bytes()))
+}
+
+/// Writes a JSON file for people to read, either completely or not at all.
+pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Failure> {
+    write_whole(path, |out| {
+        serde_json::to_writer_pretty(&mut *out, value)?;
+        out.write_all(b"\n")
+    })
+}
+
+/// Creates a directory below `out` for a run with this name that begins now, and makes `latest` point to it. If the
+/// disk is full or may not be written, prints that, and the run continues without files.
+pub fn run_directory(out: &Path, name: &str) -> Result<PathBuf, Failure> {
+    let time = chrono::Utc::now().format("%Y-%m-%dT%H-%M-%S");
+    let name = format!("{time}-{name}");
+    match make(out, &name) {
+        Ok(path) => {
+            link_latest(out, &path);
+            Ok(path)
+        }
+        Err(error) => {
+            let why = format!("cannot make a directory in {}: {error}", out.display());
+            // Even if the disk is full or the folder belongs to another user, people should get their answer.
+            if !is_refused(&error) {
+                return Err(Failure::io(why));
+            }
+            note(&format!(
+                "error: {why}; there will be an answer, and no files"
+            ));
+            Ok(out.join(name))
+        }
+    }
+}
+
+/// Creates a directory with this name, or with a similar one if it is taken.
+fn make(out: &Path, name: &str) -> io::Result<PathBuf> {
+    fs::create_dir_all(out)?;
+    let others = (2..).map(|count| format!("{name}-{count}"));
+    for name in [name.to_owned()].into_iter().chain(others) {
+        let path = out.join(name);
+        match fs::create_dir(&path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            made => return made.map(|()| path),
+        }
+    }
+    unreachable!("there is always another name")
+}
+
+/// Returns whether the error means that the place is right but cannot be written now.
+fn is_refused(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull
+            | io::ErrorKind::QuotaExceeded
+            | io::ErrorKind::ReadOnlyFilesystem
+            | io::ErrorKind::PermissionDenied
+    )
+}
+
+/// Makes `latest` point to a run. If the system has no links, that does not matter, because the path is printed.
+fn link_latest(out: &Path, run: &Path) {
+    let fresh = out.join(format!("latest.{}", std::process::id()));
+    let target = run.file_name().unwrap_or_default();
+    if std::os::unix::fs::symlink(target, &fresh).is_ok()
+        && fs::rename(&fresh, out.join("latest")).is_err()
+    {
+        let _ = fs::remove_file(&fresh);
+    }
+}
+
+/// Returns the short path of a run's directory, which is `latest` if that points to it.
+pub fn latest(out: &Path, directory: &Path) -> PathBuf {
+    let latest = out.join("latest");
+    let [one, other] = [&*latest, directory].map(fs::canonicalize);
+    match (one, other) {
+        (Ok(one), Ok(other)) if one == other => latest,
+        _ => directory.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::{FileTypeExt, symlink};
+
+    use super::*;
+
+    #[test]
+    fn a_link_stays_one_and_its_target_is_written() {
+        let folder = tempfile::tempdir().unwrap();
+        let (link, target) = (folder.path().join("link"), folder.path().join("target"));
+        symlink("target", &link).unwrap();
+        // The second text is shorter, and nothing of the first may remain.
+        for text in ["it is new", "it is"] {
+            write_text(&link, text).unwrap();
+            assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
+            assert_eq!(fs::read_to_string(&target).unwrap(), text);
+        }
+    }
+
+    #[test]
+    fn a_pipe_stays_one_and_is_written_to() {
+        let folder = tempfile::tempdir().unwrap();
+        let pipe = folder.path().join("pipe");
+        let made = std::process::Command::new("mkfifo").arg(&pipe).status();
+        assert!(made.unwrap().success());
+        let reader = std::thread::spawn({
+            let pipe = pipe.clone();
+            move || fs::read_to_string(pipe).unwrap()
+        });
+        write_text(&pipe, "all of it").unwrap();
+        assert_eq!(reader.join().unwrap(), "all of it");
+        assert!(fs::metadata(&pipe).unwrap().file_type().is_fifo());
+    }
+
+    #[test]
+    fn what_cannot_be_finished_leaves_nothing_behind() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.json");
+        let failed = write_whole(&path, |out| {
+            out.write_all(b"half")?;
+            Err(io::ErrorKind::StorageFull.into())
+        });
+        assert!(failed.unwrap_err().message.contains("a.json"));
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+}

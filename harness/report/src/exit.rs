@@ -1,0 +1,147 @@
+//! Exit codes, which tell a script the result.
+
+use std::fmt::Display;
+use std::path::Path;
+use std::process::ExitCode;
+
+use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::sweep::Finish;
+use tribunal_histories::LoadError;
+
+/// How the tool ended. The numbers are part of its interface.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exit {
+    /// Everything that was asked for was decided, and holds.
+    Valid = 0,
+    /// There is a counterexample.
+    Invalid = 1,
+    /// The answer is not known, because of a limit or because a probe was never hit.
+    Unknown = 2,
+    /// The same seed gave two different runs, so no result can be trusted.
+    Nondeterministic = 3,
+    /// The selection matched nothing.
+    NothingRan = 4,
+    /// The arguments, a file's content or the configuration are wrong.
+    Usage = 64,
+    /// A system could not be started or reached.
+    Unavailable = 69,
+    /// A bug of the tool.
+    Internal = 70,
+    /// A file could not be read or written.
+    Io = 74,
+    /// Ctrl-C: what was found so far was kept.
+    Interrupted = 130,
+}
+
+/// The table of exit codes, as `--help` shows it.
+pub const EXIT_CODES: &str = "\
+Exit codes:
+  0    valid: everything asked for was decided, and holds
+  1    invalid: there is a counterexample
+  2    unknown: a bound or time was reached, no operation succeeded, the checker gave up
+  3    nondeterministic: the same seed gave two different runs
+  4    nothing ran
+  64   usage: wrong arguments, configuration, or content of a file
+  69   unavailable: a system could not be started or reached
+  70   internal error: a bug of this tool
+  74   a file could not be read or written
+  130  interrupted: what was found so far was kept, marked incomplete";
+
+impl Exit {
+    /// Returns the exit code of the process.
+    pub fn code(self) -> u8 {
+        self as u8
+    }
+
+    /// Returns the word for it in a list of answers.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Valid => "VALID",
+            Self::Invalid => "INVALID",
+            Self::Unknown => "UNKNOWN",
+            Self::Nondeterministic => "NONDETERMINISTIC",
+            Self::Interrupted => "STOPPED",
+            _ => "ERROR",
+        }
+    }
+}
+
+impl From<Answer> for Exit {
+    fn from(answer: Answer) -> Self {
+        match answer {
+            Answer::Valid => Self::Valid,
+            Answer::Unknown => Self::Unknown,
+            Answer::Invalid => Self::Invalid,
+        }
+    }
+}
+
+/// The exit code for a sweep, before `--expect` and `--fail-on` are applied.
+impl From<&Conclusion> for Exit {
+    fn from(conclusion: &Conclusion) -> Self {
+        match conclusion.answer {
+            _ if conclusion.finish == Finish::Interrupted => Self::Interrupted,
+            _ if conclusion.totals.runs == 0 && conclusion.finish == Finish::Complete => {
+                Self::NothingRan
+            }
+            Answer::Invalid => Self::Invalid,
+            _ if conclusion.nondeterministic => Self::Nondeterministic,
+            _ if conclusion.internal => Self::Internal,
+            answer => answer.into(),
+        }
+    }
+}
+
+impl From<Exit> for ExitCode {
+    fn from(exit: Exit) -> Self {
+        Self::from(exit.code())
+    }
+}
+
+/// An error with its exit code. Errors without one are bugs of the tool.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct Failure {
+    /// How the tool ends.
+    pub exit: Exit,
+    /// What is wrong, where, and what to do.
+    pub message: String,
+}
+
+impl From<LoadError> for Failure {
+    fn from(error: LoadError) -> Self {
+        if error.is_io() {
+            Self::io(error)
+        } else {
+            Self::usage(error)
+        }
+    }
+}
+
+impl Failure {
+    fn new(exit: Exit, message: impl ToString) -> Self {
+        let message = message.to_string();
+        Self { exit, message }
+    }
+
+    /// Returns the failure for wrong arguments, a wrong configuration or a wrong file.
+    pub fn usage(message: impl ToString) -> Self {
+        Self::new(Exit::Usage, message)
+    }
+
+    /// Returns the failure for an error while a file is read or written.
+    pub fn io(message: impl ToString) -> Self {
+        Self::new(Exit::Io, message)
+    }
+
+    /// Returns the failure for a system that cannot be started or reached.
+    pub fn unavailable(message: impl ToString) -> Self {
+        Self::new(Exit::Unavailable, message)
+    }
+
+    /// Returns a function that creates the failure for an error with a file or folder: `cannot read a.json: …`.
+    pub fn cannot<E: Display>(act: &str, path: &Path) -> impl Fn(E) -> Self {
+        move |error| Self::io(format!("cannot {act} {}: {error}", path.display()))
+    }
+}

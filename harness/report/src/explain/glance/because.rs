@@ -1,0 +1,136 @@
+//! Says who gave the wrong answer, from which state, and who knew better.
+//!
+//! For example, a client read an old value, and three nodes did this before:
+//!
+//! | step | n1 | n2 | n3 |
+//! |---|---|---|---|
+//! | 9 | leads term 1, has committed entry 1 | follows | follows |
+//! | 19 | is cut off, and still leads term 1 | follows n3 | leads term 2 |
+//! | 24 | answers the read | | has committed entry 2 |
+//!
+//! The sentence is "n1 answered as leader, term 1, but n3 was leader, term 2, from step 19 on".
+
+use tribunal_engine::story::Standing;
+use tribunal_engine::story::words::FamilyWords;
+use tribunal_histories::Role;
+
+use super::failure::FailureSteps;
+
+/// The node that gave the wrong answer, and the step in which it did.
+struct Answer<'a> {
+    failure: &'a FailureSteps<'a>,
+    words: &'static FamilyWords,
+    node: usize,
+    step: usize,
+    standing: Standing,
+}
+
+/// Explains a wrong answer by the states of the nodes. Returns `None` if these do not show what was wrong.
+pub(super) fn because(failure: &FailureSteps<'_>) -> Option<String> {
+    failure.marked.wrong?;
+    let story = failure.story;
+    let words = story.words.filter(|words| words.has_terms())?;
+    let (node, sent) = story.steps[failure.wrong].from?;
+    let step = sent.checked_sub(1)?.min(failure.wrong);
+    let standing = *story.steps[step].standings.get(node)?;
+
+    let answer = Answer {
+        failure,
+        words,
+        node,
+        step,
+        standing,
+    };
+    let loss = answer.loss();
+    loss.or_else(|| answer.newer_leader())
+        .or_else(|| answer.more_committed())
+}
+
+impl Answer<'_> {
+    /// Returns the standings of a node until the answer, each with the number of its step. Leaves out when it was down.
+    fn standings(&self, node: usize) -> impl Iterator<Item = (usize, Standing)> {
+        let steps = self.failure.story.steps[..=self.step].iter();
+        let standings = (1..).zip(steps.filter_map(move |step| step.standings.get(node).copied()));
+        standings.filter(|(_, standing)| standing.is_up)
+    }
+
+    fn name(&self, node: usize) -> &str {
+        &self.failure.story.lines[node]
+    }
+
+    /// Tells that the node itself had more before, and lost it in a crash or gave up what was committed.
+    fn loss(&self) -> Option<String> {
+        let mut found = None;
+        let mut before: Option<(usize, Standing)> = None;
+        for (step, now) in self.standings(self.node) {
+            if let Some((last, had)) = before {
+                let was_down = step > last + 1;
+                let had_to_keep = if was_down {
+                    had.last_index
+                } else {
+                    had.commit_index
+                };
+                if now.last_index < had_to_keep {
+                    found = Some((last, had.last_index, step, now.last_index));
+                }
+            }
+            before = Some((step, now));
+        }
+
+        let (last, had, step, has) = found?;
+        let [one, _] = self.words.entries?;
+        let has = match has {
+            0 => "nothing".to_owned(),
+            has => format!("only up to {has}"),
+        };
+        let name = self.name(self.node);
+        Some(format!(
+            "{name} had its log up to {one} {had} in step {last}, and {has} in step {step}"
+        ))
+    }
+
+    /// Tells that another node already led a later term.
+    fn newer_leader(&self) -> Option<String> {
+        let others = (0..self.failure.story.nodes).filter(|node| *node != self.node);
+        let leaders = others.filter_map(|node| {
+            let leads = |(_, standing): &(usize, Standing)| {
+                standing.role == Role::Leader && standing.term > self.standing.term
+            };
+            let (step, standing) = self.standings(node).find(leads)?;
+            Some((step, node, standing.term))
+        });
+        let (step, other, term) = leaders.min()?;
+
+        let (name, other) = (self.name(self.node), self.name(other));
+        let newer = self.words.leader(term);
+        Some(match self.standing.role {
+            Role::Leader => {
+                let own = self.words.leader(self.standing.term);
+                format!("{name} answered as {own}, but {other} was {newer}, from step {step} on")
+            }
+            _ => format!("{name} had not heard of {other}, which was {newer}, from step {step} on"),
+        })
+    }
+
+    /// Tells that another node knew more to be committed.
+    fn more_committed(&self) -> Option<String> {
+        let others = (0..self.failure.story.nodes).filter(|node| *node != self.node);
+        let ahead = others.filter_map(|node| {
+            let has_more = |(_, standing): &(usize, Standing)| {
+                standing.commit_index > self.standing.commit_index
+            };
+            let (step, standing) = self.standings(node).find(has_more)?;
+            Some((step, node, standing.commit_index))
+        });
+        let (step, other, committed) = ahead.min()?;
+
+        let (name, other) = (self.name(self.node), self.name(other));
+        let own = match self.standing.commit_index {
+            0 => "knew of nothing committed".to_owned(),
+            own => format!("knew what was committed up to {own}"),
+        };
+        Some(format!(
+            "{name} {own} when it answered, but {other} had committed up to {committed} in step {step}"
+        ))
+    }
+}

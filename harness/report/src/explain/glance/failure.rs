@@ -1,0 +1,195 @@
+//! A failure with steps: which step is wrong, what led to it, and which operations it is about.
+
+use std::collections::BTreeSet;
+
+use tribunal_engine::fault_spans::FaultSpan;
+use tribunal_engine::story::{Story, StoryStep};
+use tribunal_histories::{History, Operation, Process, SortedSet};
+
+use super::Moment;
+use super::marked::MarkedOperations;
+use super::parts::{Turn, turns};
+use crate::explain::headline::Headline;
+use crate::explain::operation::{asked, shortened};
+use crate::explain::standstill::Standstill;
+
+/// How many steps are drawn at most. A trace that was shrunk has fewer.
+pub(super) const STEPS_MAX: usize = 60;
+
+/// How many operations are drawn at most, those of the counterexample first.
+pub(super) const OPERATIONS_MAX: usize = 8;
+
+/// How many faults are shown at most.
+const FAULTS_MAX: usize = 3;
+
+/// The length at which the text of a moment is cut.
+pub(super) const WHAT_MAX: usize = 64;
+
+/// A failure with steps.
+pub(super) struct FailureSteps<'a> {
+    pub(super) story: &'a Story,
+    pub(super) history: &'a History,
+    pub(super) marked: &'a MarkedOperations,
+    /// For each step, the number of events until its end.
+    ends: Vec<usize>,
+    /// The index of the wrong step.
+    pub(super) wrong: usize,
+    /// Why the cluster does not answer, if that is the failure.
+    pub(super) standstill: Option<&'a Standstill>,
+    pub(super) turns: Vec<Turn>,
+}
+
+impl<'a> FailureSteps<'a> {
+    pub(super) fn new(
+        story: &'a Story,
+        history: &'a History,
+        marked: &'a MarkedOperations,
+        standstill: Option<&'a Standstill>,
+    ) -> Self {
+        let mut failure = Self {
+            story,
+            history,
+            marked,
+            ends: story.event_ends(),
+            wrong: story.steps.len() - 1,
+            standstill,
+            turns: turns(story),
+        };
+        let answered = marked.wrong.and_then(|wrong| wrong.returned);
+        let answered = answered.map(|event| failure.step_of(event));
+        let violated = || story.steps.iter().position(|step| step.is_wrong);
+        failure.wrong = answered.or_else(violated).unwrap_or(failure.wrong);
+        failure
+    }
+
+    /// Adds to a headline about a wrong answer which node gave it.
+    pub(super) fn with_node(&self, mut headline: Headline) -> Headline {
+        let from = self.marked.wrong.and(self.story.steps[self.wrong].from);
+        let name = from.and_then(|(line, _)| self.story.lines[..self.story.nodes].get(line));
+        if let Some(name) = name.filter(|name| !headline.what.contains(*name)) {
+            headline.what += &format!("; {name} gave the wrong answer");
+        }
+        headline
+    }
+
+    /// Returns the step in which an event happened.
+    pub(super) fn step_of(&self, event: usize) -> usize {
+        let step = self.ends.partition_point(|end| *end <= event);
+        step.min(self.story.steps.len() - 1)
+    }
+
+    /// Returns the operations to show: those of the counterexample, or else the last ones before the wrong step.
+    pub(super) fn operations(&self) -> Vec<Operation> {
+        if let Some(standstill) = self.standstill {
+            return standstill.waits.into_iter().collect();
+        }
+        if !self.marked.operations.is_empty() {
+            return self.marked.operations.clone();
+        }
+        let is_before = |operation: &Operation| self.step_of(operation.invoked) <= self.wrong;
+        let mut operations: Vec<_> = self.history.operations().filter(is_before).collect();
+        operations.drain(..operations.len().saturating_sub(OPERATIONS_MAX));
+        operations
+    }
+
+    /// Returns the faults to show: the first ones that overlap the operations, or else the last one before them.
+    pub(super) fn faults(&self) -> Vec<&FaultSpan> {
+        let since = self.operations().first().map_or(0, |first| first.invoked);
+        let faults = self.story.faults.iter();
+        let mut before = faults.filter(|fault| fault.began < self.ends[self.wrong]);
+
+        let overlaps = |fault: &&FaultSpan| fault.ended.is_none_or(|ended| ended > since);
+        let during: Vec<_> = before.clone().filter(overlaps).take(FAULTS_MAX).collect();
+        match during.is_empty() {
+            true => before.next_back().into_iter().collect(),
+            false => during,
+        }
+    }
+
+    /// Describes an operation that waited in vain: `read x: never answered`.
+    pub(super) fn waits(&self, operation: &Operation) -> String {
+        let how = match operation.returned {
+            Some(_) => "answered too late",
+            None => "never answered",
+        };
+        format!("{}: {how}", asked(self.history, operation))
+    }
+
+    /// Returns the process of a client's line, by the first event there.
+    pub(super) fn process_of(&self, line: usize) -> Option<Process> {
+        if line < self.story.nodes {
+            return None;
+        }
+        let steps = self.story.steps.iter().zip(&self.ends);
+        let mut own = steps.filter(|(step, _)| step.at == Some(line) && step.events > 0);
+        let (step, end) = own.next()?;
+        Some(self.history.events().get(end - step.events)?.process())
+    }
+
+    /// Describes the step that violates a property.
+    pub(super) fn violation(&self) -> Moment {
+        let changed = self.change(self.wrong);
+        let moment = changed.unwrap_or_else(|| self.happening(self.wrong));
+        Moment {
+            is_wrong: true,
+            ..moment
+        }
+    }
+
+    /// Describes what a step changed at its node: `votes for n2, moves to term 3`.
+    pub(super) fn change(&self, step: usize) -> Option<Moment> {
+        let changes = &self.story.steps[step].changes;
+        let (who, _) = changes.first()?.split_once(' ')?;
+        let nodes = &self.story.lines[..self.story.nodes];
+        let is_node = nodes.iter().any(|line| line == who);
+        let of_node = changes.iter().filter_map(|change| change.strip_prefix(who));
+        let what: Vec<_> = of_node.map(str::trim_start).collect();
+        is_node.then(|| Moment {
+            number: step + 1,
+            who: who.to_owned(),
+            what: shortened(&what.join(", "), WHAT_MAX),
+            is_wrong: false,
+        })
+    }
+
+    /// Describes a step by its name: `gets Append t3 from n1`, `election timer fires`.
+    pub(super) fn happening(&self, step: usize) -> Moment {
+        let step_number = step + 1;
+        let step = &self.story.steps[step];
+        let line = |line: usize| self.story.lines[line].clone();
+        let who = step.at.map_or_else(String::new, line);
+        let timer = step.name.strip_prefix("fire ");
+        let timer = timer.and_then(|rest| rest.strip_prefix(&*who));
+        let what = match (step.from, step.message(), timer) {
+            (Some((from, _)), Some(message), _) => format!("gets {message} from {}", line(from)),
+            (_, _, Some(timer)) => format!("{} timer fires", timer.trim_start()),
+            _ => step.name.clone(),
+        };
+        Moment {
+            number: step_number,
+            who,
+            what: shortened(&what, WHAT_MAX),
+            is_wrong: false,
+        }
+    }
+
+    /// Returns the steps that led to a step, including that step: earlier ones at the same place, and the ones that
+    /// sent its message. Returns at most `most` steps, the latest ones, and none before `since`.
+    pub(super) fn causes(&self, of: usize, since: usize, most: usize) -> SortedSet<usize> {
+        let steps = &self.story.steps;
+        let (mut open, mut seen) = (BTreeSet::from([of]), SortedSet::default());
+        while let Some(step) = open.pop_last() {
+            if step < since || seen.len() == most {
+                break;
+            }
+            seen.insert(step);
+            let StoryStep { at, from, .. } = &steps[step];
+            let sent = from.map(|(_, sent)| sent.saturating_sub(1));
+            open.extend(sent.filter(|sent| *sent < step));
+            if at.is_some() {
+                open.extend((0..step).rev().find(|other| steps[*other].at == *at));
+            }
+        }
+        seen
+    }
+}

@@ -1,0 +1,51 @@
+//! Selects the operations of a counterexample that are shown.
+
+use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_engine::culprits::{culprits, wrong_answer};
+use tribunal_histories::{History, Operation, SortByIndex};
+
+use super::super::headline::decisive;
+
+/// How many operations of a counterexample are shown at most.
+const OPERATIONS_MAX: usize = 8;
+
+/// The same for a read that misses elements. Each of their writes shows the same, so a few are enough.
+const OF_ELEMENTS_MAX: usize = 4;
+
+/// The operations that show what is wrong. There may be none.
+pub(super) struct MarkedOperations {
+    /// Some of them, in the order of their invocations.
+    pub(super) operations: Vec<Operation>,
+    /// The operation whose answer is wrong.
+    pub(super) wrong: Option<Operation>,
+}
+
+impl MarkedOperations {
+    pub(super) fn of(history: &History, verdict: &Verdict) -> Self {
+        let Judgement::Invalid { counterexample } = &decisive(verdict).judgement else {
+            return Self {
+                operations: Vec::new(),
+                wrong: None,
+            };
+        };
+        let most = match counterexample {
+            Counterexample::Elements { .. } => OF_ELEMENTS_MAX,
+            _ => OPERATIONS_MAX,
+        };
+
+        let wrong = wrong_answer(history, counterexample);
+        let wrong = wrong.and_then(|invoked| history.operation(invoked));
+        let all = culprits(history, counterexample).into_iter();
+        let others = all.filter(|invoked| wrong.is_none_or(|wrong| wrong.invoked != *invoked));
+        let others = others.filter_map(|invoked| history.operation(invoked));
+        let mut operations: Vec<_> = others.take(most - 1).chain(wrong).collect();
+        operations.order_by_key(|operation| operation.invoked);
+        Self { operations, wrong }
+    }
+
+    pub(super) fn is_wrong(&self, operation: &Operation) -> bool {
+        self.wrong
+            .is_some_and(|wrong| wrong.invoked == operation.invoked)
+    }
+}

@@ -1,0 +1,101 @@
+//! A failure at a glance: the few steps that matter, and a picture of clients and nodes over time.
+//!
+//! For example, a write is lost within 26 steps, and seven of them are listed:
+//!
+//! ```text
+//!      1  client 2  write x 6
+//!      6  n1        becomes leader in term 1
+//!     15  client 2  ok
+//!     16  n1        crashes, and restarts
+//!     18  client 9  read x
+//!     23  n1        becomes leader in term 2
+//!   ✗ 26  client 9  nil, from n1
+//! ```
+//!
+//! The [`Scene`] has a bar for each of the two operations, a bar for each time that a node led, and the messages
+//! between them.
+
+mod because;
+mod failure;
+mod marked;
+mod moments;
+mod parts;
+mod scene;
+mod staging;
+
+use tribunal_checkers::Verdict;
+use tribunal_histories::History;
+
+pub use moments::Moment;
+pub use scene::{Arrow, ArrowLook, Bar, BarLook, Lane, Mark, Scene};
+
+use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::story::Story;
+
+use super::headline::{Headline, decisive};
+use super::standstill::Standstill;
+use failure::FailureSteps;
+use marked::MarkedOperations;
+
+/// A failure at a glance: see the [module](self).
+#[derive(Clone, Debug, Default)]
+pub struct Glance {
+    /// What happened, in a sentence.
+    pub headline: Headline,
+    /// Which node was wrong, and who knew better, if the states of the nodes show it.
+    pub because: Option<String>,
+    /// The steps that matter or, if there are no steps, the operations.
+    pub moments: Vec<Moment>,
+    /// How many steps, or operations, there are in total.
+    pub all: usize,
+    /// True if the failure has steps.
+    pub has_steps: bool,
+    /// The picture.
+    pub scene: Scene,
+    /// For a run that repeats itself: the steps of one repetition, counted from 0.
+    pub cycle: Option<Vec<usize>>,
+}
+
+impl Glance {
+    /// Summarises the failure that a verdict is about, given its history and, if there are any, its steps.
+    pub fn of(story: Option<&Story>, history: &History, verdict: &Verdict) -> Self {
+        let headline = Headline::of(history, verdict);
+        let marked = MarkedOperations::of(history, verdict);
+        let story = story.filter(|story| !story.steps.is_empty());
+        let Some(story) = story else {
+            return Self {
+                headline,
+                because: None,
+                moments: moments::of_history(history, &marked),
+                all: history.invocations().count(),
+                has_steps: false,
+                scene: scene::of_history(history, &marked),
+                cycle: None,
+            };
+        };
+
+        // If a cluster does not answer, no single step is wrong. So the steps that it repeats are shown.
+        let is_stuck = decisive(verdict).checker == LIVENESS;
+        let standstill = is_stuck.then(|| Standstill::of(story, history)).flatten();
+        let headline = match &standstill {
+            Some(standstill) => Headline {
+                what: format!("{}; that violates {LIVENESS}", standstill.what),
+                violated: NOT_LIVE.to_owned(),
+            },
+            None => headline.with_property(verdict),
+        };
+        let failure = FailureSteps::new(story, history, &marked, standstill.as_ref());
+        Self {
+            headline: failure.with_node(headline),
+            because: because::because(&failure),
+            moments: moments::of_steps(&failure),
+            all: story.steps.len() + story.more,
+            has_steps: true,
+            scene: staging::scene(&failure),
+            cycle: standstill.map(|standstill| standstill.steps),
+        }
+    }
+}
+
+/// The name of the violation, after the headline, for a run that does not answer.
+const NOT_LIVE: &str = "not live";

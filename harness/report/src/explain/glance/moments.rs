@@ -1,0 +1,248 @@
+//! Selects the moments of a failure that are listed, one on each line.
+
+use tribunal_engine::story::NO_RETURN;
+use tribunal_engine::story::words::numbered;
+use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedSet};
+
+use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
+use super::marked::MarkedOperations;
+use super::parts::Part;
+use super::scene::client;
+use crate::explain::operation::{answered, asked, shortened, whole};
+
+/// How many moments are listed at most.
+const MOMENTS_MAX: usize = 9;
+
+/// How many moments are listed if there are enough, even if they are unimportant.
+const MOMENTS_USUAL: usize = 7;
+
+/// Up to this many operations, the request and the answer have a line each. With more, they share one.
+const TOLD_IN_TWO: usize = 3;
+
+/// If a node becomes leader more often than this, it coordinates transactions, and that is not worth mentioning.
+const LEADERS_MAX: usize = 4;
+
+/// Something that readers have to know in order to understand the failure.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Moment {
+    /// The number of the step, from 1. Without steps, the number of the operation.
+    pub number: usize,
+    /// Who did it: `client 2`, `n1`.
+    pub who: String,
+    /// What happened: `write x 6`, `becomes leader in term 1`.
+    pub what: String,
+    /// True for the moment at which something is wrong.
+    pub is_wrong: bool,
+}
+
+/// How important a moment is. The last kind is left out first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Importance {
+    Wrong,
+    Operation,
+    Fault,
+    Leader,
+    Other,
+}
+
+/// Returns the operations that contradict each other, for a failure without steps.
+pub(super) fn of_history(history: &History, marked: &MarkedOperations) -> Vec<Moment> {
+    let moment = |operation: &Operation| Moment {
+        number: 1 + history
+            .invocations()
+            .take_while(|at| *at < operation.invoked)
+            .count(),
+        who: client(operation.process),
+        what: whole(history, operation),
+        is_wrong: marked.is_wrong(operation) && operation.outcome == Outcome::Ok,
+    };
+    marked.operations.iter().map(moment).collect()
+}
+
+/// Returns the steps that matter, for a failure with steps.
+pub(super) fn of_steps(failure: &FailureSteps<'_>) -> Vec<Moment> {
+    let mut moments = match failure.standstill {
+        Some(standstill) => of_standstill(failure, &standstill.steps),
+        None => of_violation(failure),
+    };
+    if let Some(step) = failure.story.no_return {
+        mark_no_return(failure, step, &mut moments);
+    }
+    moments
+}
+
+/// Marks the step after which the run could not go right, and adds it if it is not listed.
+fn mark_no_return(failure: &FailureSteps<'_>, step: usize, moments: &mut Vec<Moment>) {
+    let place = moments.partition_point(|moment| moment.number <= step);
+    if moments
+        .get(place)
+        .is_none_or(|moment| moment.number != step + 1)
+    {
+        let moment = failure
+            .change(step)
+            .unwrap_or_else(|| failure.happening(step));
+        moments.insert(place, moment);
+    }
+
+    let moment = &mut moments[place];
+    moment.what = format!(
+        "{}: {NO_RETURN}",
+        shortened(&moment.what, WHAT_MAX - NO_RETURN.len() - 2)
+    );
+    moment.is_wrong = true;
+}
+
+/// Returns the steps that led to a wrong answer, or to the violation of a property.
+fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
+    let mut moments = of_operations(failure);
+    let mut turns = of_turns(failure);
+    if failure.marked.wrong.is_none() {
+        let wrong = failure.violation();
+        turns.retain(|(_, turn)| (turn.number, &turn.who) != (wrong.number, &wrong.who));
+        moments.push((Importance::Wrong, wrong));
+    }
+    moments.extend(turns);
+    moments.extend(of_faults(failure));
+    if moments.len() < MOMENTS_USUAL {
+        let others = of_causes(failure, &moments);
+        moments.extend(others.into_iter().take(MOMENTS_USUAL - moments.len()));
+    }
+
+    // Among equally important moments, the later ones say more.
+    moments.order_by_key(|(importance, moment)| (*importance, std::cmp::Reverse(moment.number)));
+    moments.truncate(MOMENTS_MAX);
+    let mut moments: Vec<_> = moments.into_iter().map(|(_, moment)| moment).collect();
+    moments.order_by_key(|moment| moment.number);
+    moments
+}
+
+/// Returns who waits, and what the nodes do meanwhile.
+fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
+    let waits = failure.operations().into_iter().map(|operation| Moment {
+        number: failure.step_of(operation.invoked) + 1,
+        who: client(operation.process),
+        what: failure.waits(&operation),
+        is_wrong: true,
+    });
+    let moments = waits.chain(steps.iter().map(|step| failure.happening(*step)));
+    let mut moments: Vec<_> = moments.take(MOMENTS_MAX).collect();
+    moments.order_by_key(|moment| moment.number);
+    moments
+}
+
+fn of_operations(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
+    let operations = failure.operations();
+    let in_two = operations.len() <= TOLD_IN_TWO;
+    let mut moments = Vec::new();
+    for operation in &operations {
+        let mut add = |event: usize, what: String, is_wrong: bool| {
+            let importance = match (is_wrong, failure.marked.operations.is_empty()) {
+                (true, _) => Importance::Wrong,
+                (false, true) => Importance::Other,
+                (false, false) => Importance::Operation,
+            };
+            let moment = Moment {
+                number: failure.step_of(event) + 1,
+                who: client(operation.process),
+                what: shortened(&what, WHAT_MAX),
+                is_wrong,
+            };
+            moments.push((importance, moment));
+        };
+        let is_wrong = failure.marked.is_wrong(operation);
+        let text = whole(failure.history, operation);
+        let asks = asked(failure.history, operation);
+        match operation.returned {
+            Some(returned) if in_two && text.starts_with(&asks) => {
+                add(operation.invoked, asks, false);
+                let answer = answered(failure.history, operation);
+                let from = failure.story.steps[failure.step_of(returned)].from;
+                let from = from.filter(|_| is_wrong);
+                let from = from.map(|(line, _)| format!(", from {}", failure.story.lines[line]));
+                add(returned, answer + &from.unwrap_or_default(), is_wrong);
+            }
+            Some(returned) => add(returned, text, is_wrong),
+            None => add(operation.invoked, asks, false),
+        }
+    }
+    moments
+}
+
+/// Returns the steps in which the faults of an audit begin.
+fn of_faults(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
+    let moments = failure.faults().into_iter().map(|fault| Moment {
+        number: failure.step_of(fault.began) + 1,
+        who: "fault".to_owned(),
+        what: shortened(&fault.what, WHAT_MAX),
+        is_wrong: false,
+    });
+    moments.map(|moment| (Importance::Fault, moment)).collect()
+}
+
+/// Finds the steps in which nodes become leader, crash, or restart before the end.
+fn of_turns(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
+    // In a long trace, what happened before the operations has little to do with them.
+    let is_long = failure.story.steps.len() > STEPS_MAX;
+    let first = failure.marked.operations.first().filter(|_| is_long);
+    let since = first.map_or(0, |first| failure.step_of(first.invoked));
+    let near = since..=failure.wrong;
+    let turns = failure
+        .turns
+        .iter()
+        .filter(|turn| near.contains(&turn.step));
+    let leaders = turns
+        .clone()
+        .filter(|turn| matches!(turn.into, Part::Leader(_)));
+    let are_news = leaders.count() <= LEADERS_MAX;
+
+    let mut turns = turns.peekable();
+    let mut moments = Vec::new();
+    while let Some(turn) = turns.next() {
+        let (importance, what) = match turn.into {
+            Part::Leader(term) if are_news => {
+                let leads = failure.story.words.map_or("leads", |words| words.leads);
+                (Importance::Leader, numbered(leads, term))
+            }
+            Part::Down => {
+                let is_back = |next: &&_| is_back(turn.node, next);
+                let text = match turns.next_if(is_back) {
+                    Some(_) => "crashes, and restarts",
+                    None => "crashes",
+                };
+                (Importance::Fault, text.to_owned())
+            }
+            Part::Up => (Importance::Fault, "restarts".to_owned()),
+            Part::Leader(_) | Part::Follower => continue,
+        };
+        let moment = Moment {
+            number: turn.step + 1,
+            who: failure.story.lines[turn.node].clone(),
+            what,
+            is_wrong: false,
+        };
+        moments.push((importance, moment));
+    }
+    moments
+}
+
+fn is_back(node: usize, next: &super::parts::Turn) -> bool {
+    next.node == node && next.into == Part::Up
+}
+
+/// Finds other steps that led to the failure and changed something, latest first.
+fn of_causes(
+    failure: &FailureSteps<'_>,
+    moments: &[(Importance, Moment)],
+) -> Vec<(Importance, Moment)> {
+    let numbers = moments.iter().map(|(_, moment)| moment.number);
+    let turned = failure.turns.iter().map(|turn| turn.step + 1);
+    let known: SortedSet<usize> = numbers.chain(turned).collect();
+    let causes = failure
+        .causes(failure.wrong, 0, STEPS_MAX)
+        .into_iter()
+        .rev();
+    let others = causes.filter(|step| !known.contains(&(step + 1)));
+    others
+        .filter_map(|step| Some((Importance::Other, failure.change(step)?)))
+        .collect()
+}

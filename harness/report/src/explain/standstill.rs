@@ -1,0 +1,379 @@
+//! Explains why a cluster does not answer: who waits for whom, and since when.
+//!
+//! A run that is not live ends with thousands of steps that lead nowhere. For example, n3 asks for votes in term 7, in
+//! term 8, and so on, and n1 and n2 deny them, because their logs are longer. The explanation has the step after which
+//! no client was answered any more, what some node has asked again and again since then, and the answers.
+
+use std::ops::Range;
+
+use tribunal_engine::story::words::numbered;
+use tribunal_engine::story::{Standing, Story};
+use tribunal_histories::{History, Kind, Operation, Role};
+
+use super::exchange::{Exchange, listed};
+use super::ignored::Ignored;
+
+/// If more nodes than this have become leader since a client was answered, leadership changes without end.
+const LEADERS_MAX: usize = 3;
+
+/// Why a cluster does not answer.
+#[derive(Clone, Debug)]
+pub(super) struct Standstill {
+    /// Who waits for whom.
+    pub(super) what: String,
+    /// The steps that show it. They repeat again and again.
+    pub(super) steps: Vec<usize>,
+    /// An operation that was never answered, or too late.
+    pub(super) waits: Option<Operation>,
+}
+
+impl Standstill {
+    /// Explains why nobody is answered in the last part of a run. Returns `None` if nodes do not show their state.
+    pub(super) fn of(story: &Story, history: &History) -> Option<Self> {
+        if story.steps.last()?.standings.is_empty() {
+            return None;
+        }
+        if let Some(Ignored {
+            operation,
+            what,
+            steps,
+        }) = Ignored::of(story, history)
+        {
+            let waits = Some(operation);
+            return Some(Self { what, steps, waits });
+        }
+
+        let late = answered_late(history);
+        let (steps, since) = silence(story, history, late.as_ref());
+        // If an operation was answered late, the answer came at the end of these steps.
+        let stuck = match late {
+            Some(_) => steps.start + steps.len() / 2,
+            None => steps.end - 1,
+        };
+        let unanswered_steps = UnansweredSteps {
+            story,
+            nodes: &story.steps[stuck].standings,
+            steps,
+        };
+        let (what, mut steps) = unanswered_steps.explain();
+        if steps.is_empty() {
+            steps = unanswered_steps.last_steps();
+        }
+        Some(Self {
+            what: format!("{what}; {since}"),
+            waits: late.or_else(|| unanswered(story, history, *steps.first()?)),
+            steps,
+        })
+    }
+}
+
+/// Returns the operation that was answered last, if the run ended with that because the operation had waited too long.
+fn answered_late(history: &History) -> Option<Operation> {
+    let last = history.len().checked_sub(1);
+    history
+        .operations()
+        .find(|operation| operation.returned == last)
+}
+
+/// Returns the last operation that was never answered and had begun before this step, or else the last one of all.
+fn unanswered(story: &Story, history: &History, step: usize) -> Option<Operation> {
+    let seen = story.event_ends().get(step).copied().unwrap_or_default();
+    let open = || history.operations().filter(|one| one.returned.is_none());
+    open()
+        .filter(|one| one.invoked < seen)
+        .last()
+        .or_else(|| open().last())
+}
+
+/// Returns the longest time in which no operation succeeded while this one waited, as steps and in words.
+fn silence(story: &Story, history: &History, late: Option<&Operation>) -> (Range<usize>, String) {
+    let ends = story.event_ends();
+    let number = |event: usize| ends.partition_point(|end| *end <= event) + 1;
+    let all = story.steps.len();
+    let late = late.and_then(|late| Some(late.invoked..late.returned?));
+
+    let is_ok = |event: &usize| history.events()[*event].kind == Kind::Ok;
+    let Some(late) = late else {
+        let last = (0..history.len()).rev().find(is_ok);
+        let since = last.map_or(0, number).min(all - 1);
+        let words = match since {
+            0 => "no operation ever succeeds".to_owned(),
+            _ => format!("no operation succeeds after step {since}"),
+        };
+        return (since..all, words);
+    };
+    let answered = (0..history.len())
+        .filter(is_ok)
+        .map(|event| number(event).min(all));
+    let steps: Vec<_> = [0].into_iter().chain(answered).collect();
+    let waits = number(late.start)..number(late.end);
+    let gaps = steps.windows(2).map(|pair| pair[0]..pair[1]);
+    let gaps = gaps.filter(|gap| gap.end > waits.start && gap.start < waits.end);
+    let gap = gaps.max_by_key(ExactSizeIterator::len);
+    let gap = gap.filter(|gap| !gap.is_empty()).unwrap_or(all - 1..all);
+    let words = format!(
+        "no operation succeeds from step {} to step {}",
+        gap.start, gap.end
+    );
+    (gap, words)
+}
+
+/// The steps in which nobody is answered, and the state of the nodes after them.
+struct UnansweredSteps<'a> {
+    story: &'a Story,
+    steps: Range<usize>,
+    nodes: &'a [Standing],
+}
+
+impl UnansweredSteps<'_> {
+    fn explain(&self) -> (String, Vec<usize>) {
+        let leading = self.leading();
+        let leads = self.story.words.map_or("", |words| words.leads);
+        if leading.len() > LEADERS_MAX && self.story.words.is_some_and(|words| words.has_terms()) {
+            return self.explain_leader_chain(&leading, leads);
+        }
+        let leaders = (0..self.nodes.len()).filter(|node| self.nodes[*node].role == Role::Leader);
+        match leaders.max_by_key(|node| self.nodes[*node].term) {
+            Some(leader) => self.led_by(leader),
+            None => self.leaderless(),
+        }
+    }
+
+    /// Returns the steps in which a node becomes leader, each with the node.
+    fn leading(&self) -> Vec<(usize, usize)> {
+        let mut turns = Vec::new();
+        for step in self.steps.start + 1..self.steps.end {
+            let [before, after] = [step - 1, step].map(|step| &self.story.steps[step].standings);
+            let nodes = before.iter().zip(after).enumerate();
+            let new = nodes.filter(|(_, (before, after))| {
+                after.role == Role::Leader
+                    && (before.role != Role::Leader || before.term != after.term)
+            });
+            turns.extend(new.map(|(node, _)| (step, node)));
+        }
+        turns
+    }
+
+    /// Explains a run in which one leader follows another, and none gets anything done.
+    fn explain_leader_chain(
+        &self,
+        leading: &[(usize, usize)],
+        leads: &str,
+    ) -> (String, Vec<usize>) {
+        // The last leader may not have had enough time.
+        let of = |(step, node): &(usize, usize)| {
+            let mut steps = *step..self.steps.end;
+            let is_over =
+                |step: &usize| self.story.steps[*step].standings[*node].role != Role::Leader;
+            let end = steps.find(is_over)?;
+            Exchange::once(self.story, *node, *step..end)
+        };
+        let exchange = leading.iter().rev().find_map(of);
+        let count = leading.len();
+        let leads = match leads.strip_suffix(" {}") {
+            // `becomes leader in term {}`
+            Some(text) => text.rsplitn(3, ' ').last().unwrap_or(text),
+            None => leads,
+        };
+        let answers = exchange.as_ref().map(|exchange| {
+            let who = self.name(exchange.node);
+            format!("; when {who} does, {}", exchange.answers(self.story))
+        });
+        let what = format!(
+            "{count} times a node {leads}, and nothing comes of it{}",
+            answers.unwrap_or_default()
+        );
+        (what, steps_of(exchange.as_ref()))
+    }
+
+    /// Returns what a node asks these others again and again.
+    fn asks(&self, node: usize, others: &[usize]) -> Option<Exchange> {
+        Exchange::of(self.story, node, others, self.steps.clone())
+    }
+
+    /// Describes the answers, as the end of a sentence.
+    fn answers(&self, exchange: Option<&Exchange>) -> String {
+        exchange.map_or_else(String::new, |exchange| {
+            format!(": {}", exchange.answers(self.story))
+        })
+    }
+
+    /// Explains why a leader does not commit the end of its log. `who` is what the text calls the leader.
+    fn never_commits(&self, leader: usize, who: &str) -> (String, Vec<usize>) {
+        let own = self.nodes[leader];
+        let (next, last) = (own.commit_index + 1, own.last_index);
+        let others = (0..self.nodes.len()).filter(|node| *node != leader);
+        let (behind, level): (Vec<_>, Vec<_>) =
+            others.partition(|node| self.nodes[*node].last_index < last);
+        let exchange = self.asks(leader, if behind.is_empty() { &level } else { &behind });
+
+        let what = match &behind[..] {
+            [] => format!("{who} never commits entry {next}, though everybody has it"),
+            _ if behind.len() * 2 < self.nodes.len() => {
+                format!("{who} never commits entry {next}, though a majority has it")
+            }
+            _ => {
+                let names = listed(behind.iter().map(|node| self.name(*node)));
+                let never = if behind.len() == 1 { "gets" } else { "get" };
+                let answers = self.answers(exchange.as_ref());
+                format!("{who} waits for {names}, which never {never} its entry {last}{answers}")
+            }
+        };
+        (what, steps_of(exchange.as_ref()))
+    }
+
+    /// Explains a run in which there is a leader, but no progress.
+    fn led_by(&self, leader: usize) -> (String, Vec<usize>) {
+        let own = self.nodes[leader];
+        let words = self.story.words;
+        let leads = words.map_or_else(|| "leader".to_owned(), |words| words.leader(own.term));
+        let who = format!("{} ({leads})", self.name(leader));
+        if own.commit_index < own.last_index {
+            return self.never_commits(leader, &who);
+        }
+
+        let others = (0..self.nodes.len()).filter(|node| *node != leader);
+        let everybody: Vec<_> = others.clone().collect();
+        let is_apart = |node: &usize| {
+            let node = self.nodes[*node];
+            node.is_up && (node.role != Role::Follower || node.term != own.term)
+        };
+        let apart = others
+            .filter(is_apart)
+            .find_map(|node| self.asks(node, &[leader]));
+        if let Some(exchange) = apart {
+            let node = self.name(exchange.node);
+            let answers = self.answers(Some(&exchange));
+            let what = format!("{node} cannot follow {who}{answers}");
+            return (what, steps_of(Some(&exchange)));
+        }
+
+        // A node that redirects clients does not follow the leader yet.
+        let turned = self.turns_away().filter(|node| *node != leader);
+        if let Some((node, exchange)) = turned.map(|node| (node, self.asks(node, &[leader]))) {
+            let what = format!(
+                "{} never gets done with following {who}, and turns clients away{}",
+                self.name(node),
+                self.answers(exchange.as_ref())
+            );
+            return (what, steps_of(exchange.as_ref()));
+        }
+        let what = format!("{who} has done all that it knows of, and answers nobody");
+        (what, steps_of(self.asks(leader, &everybody).as_ref()))
+    }
+
+    /// Returns the node that redirects clients most often.
+    fn turns_away(&self) -> Option<usize> {
+        let mut counts = vec![0; self.story.nodes];
+        for step in &self.story.steps[self.steps.clone()] {
+            if let (Some(at), Some((from, _))) = (step.at, step.from)
+                && at >= self.story.nodes
+                && from < self.story.nodes
+            {
+                counts[from] += 1;
+            }
+        }
+        let most = (0..counts.len()).max_by_key(|node| counts[*node])?;
+        (counts[most] > 0).then_some(most)
+    }
+
+    /// Explains a run without a leader: who wants to lead, and what the others answer.
+    fn leaderless(&self) -> (String, Vec<usize>) {
+        let all: Vec<_> = (0..self.nodes.len()).collect();
+        let asks = |node: &usize| Exchange::of(self.story, *node, &all, self.steps.clone());
+        let exchanges: Vec<_> = all.iter().filter_map(asks).collect();
+        if let Some(told) = self.undecided(&exchanges) {
+            return told;
+        }
+        let Some(exchange) = { exchanges.into_iter() }
+            .max_by_key(|exchange| (self.seeks(exchange).is_some(), exchange.times))
+        else {
+            return (
+                "nobody leads, and nobody asks for votes".to_owned(),
+                Vec::new(),
+            );
+        };
+        let who = self.name(exchange.node);
+        let seeks = self
+            .seeks(&exchange)
+            .unwrap_or("asks the others".to_owned());
+        let longer = (0..self.nodes.len())
+            .filter(|node| self.nodes[*node].last_index > self.nodes[exchange.node].last_index);
+        let longer = listed(longer.map(|node| self.name(node)));
+        let why = match &*longer {
+            "" => String::new(),
+            longer => format!(", and the log of {longer} is longer"),
+        };
+        let times = match exchange.times {
+            0 | 1 => String::new(),
+            times => format!(", {times} times"),
+        };
+        let answers = exchange.answers(self.story);
+        let what = format!("nobody leads: {who} {seeks}{times}; {answers}{why}");
+        (what, exchange.steps())
+    }
+
+    /// Explains a run in which nodes do not ask each other, but tell each other whom they want, and do not agree.
+    fn undecided(&self, exchanges: &[Exchange]) -> Option<(String, Vec<usize>)> {
+        let news = exchanges.iter().map(|exchange| exchange.news(exchanges));
+        let news: Option<Vec<_>> = news.collect();
+        let news = news.filter(|news| !news.is_empty())?;
+        let told = exchanges
+            .iter()
+            .zip(news)
+            .map(|(one, text)| format!("{} says `{text}`", self.name(one.node)));
+        let told: Vec<_> = told.collect();
+        let what = format!(
+            "nobody leads, and the nodes do not agree on whom they want: {}",
+            told.join(", ")
+        );
+        let mut steps: Vec<_> = exchanges.iter().map(Exchange::arrives).collect();
+        steps.sort_unstable();
+        Some((what, steps))
+    }
+
+    /// Describes what a node wants: `asks for votes in term 7`, and if it repeats that, `… in term 7 … 412`.
+    fn seeks(&self, exchange: &Exchange) -> Option<String> {
+        let words = self.story.words?;
+        let at = |step: usize| self.story.steps[step].standings[exchange.node];
+        let asks = at(exchange.begins);
+        let text = match asks.role {
+            Role::Candidate => words.seeks_lead,
+            Role::PreCandidate => words.sounds_out,
+            _ => return None,
+        };
+        let mut same = self
+            .steps
+            .clone()
+            .map(at)
+            .filter(|then| then.role == asks.role);
+        let first = same.next().map_or(asks.term, |then| then.term);
+        let last = same.next_back().map_or(asks.term, |then| then.term);
+        let from = numbered(text, first);
+        Some(match text.ends_with('}') && first < last {
+            true => {
+                let to = numbered(text, last);
+                let to = to.rsplit(' ').next().unwrap_or_default();
+                format!("{from} … {to}")
+            }
+            false => from,
+        })
+    }
+
+    /// Returns the last steps, for a run in which nobody asks anything.
+    fn last_steps(&self) -> Vec<usize> {
+        let first = self.steps.end.saturating_sub(STEPS_MAX);
+        (first.max(self.steps.start)..self.steps.end).collect()
+    }
+
+    fn name(&self, node: usize) -> &str {
+        &self.story.lines[node]
+    }
+}
+
+fn steps_of(exchange: Option<&Exchange>) -> Vec<usize> {
+    exchange.map(Exchange::steps).unwrap_or_default()
+}
+
+/// How many steps are shown if nothing is known about them.
+const STEPS_MAX: usize = 7;

@@ -1,0 +1,221 @@
+//! Draws the steps of a failure as a space-time diagram. Each node and client has a line from top to bottom. Arrows
+//! lead from the step that sent a message to the step in which it arrived. Next to each step is what it changed.
+
+use std::fmt::Write;
+
+use maud::{Markup, PreEscaped, html};
+use serde::Serialize;
+use tribunal_engine::quantity::grouped;
+use tribunal_engine::story::NO_RETURN;
+use tribunal_histories::SortedMap;
+
+use super::page::data;
+use super::{DOWN, Story, StoryStep};
+
+/// The height of a step, which is also the distance between two lines.
+const ROW: usize = 24;
+const LINE: usize = 46;
+
+/// The most steps that are drawn. The last ones show what is wrong.
+const STEPS_MAX: usize = 400;
+
+/// The data for the page's script.
+#[derive(Serialize)]
+struct DiagramData<'a> {
+    nodes: &'a [String],
+    /// All different states. `states` has the index of each node's state after each step.
+    texts: Vec<&'a str>,
+    states: Vec<Vec<usize>>,
+}
+
+/// The steps that are drawn, each with its position among all steps.
+type ShownSteps<'a> = [(usize, &'a StoryStep)];
+
+/// Draws the last steps or, if the steps repeat a cycle, only the cycle.
+pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Markup {
+    let all = story.steps.len();
+    let last = || (all.saturating_sub(STEPS_MAX)..all).collect();
+    let places = cycle.map_or_else(last, <[usize]>::to_vec);
+    let shown: Vec<_> = places
+        .iter()
+        .map(|place| (*place, &story.steps[*place]))
+        .collect();
+    let ends = story.event_ends();
+    let events = |(place, step): &(usize, &StoryStep)| {
+        let end = ends[*place];
+        format!("{} {end}", end - step.events)
+    };
+
+    html! {
+        section.story aria-label="steps, from first to last" {
+            h3 { "Step by step" }
+            @if cycle.is_some() {
+                p.whole {
+                    "These steps are taken again and again. All "
+                    (grouped((all + story.more) as u64)) " are in the trace."
+                }
+            } @else if places.first() > Some(&0) {
+                p.whole { (grouped(places[0] as u64)) " steps before these are in the trace." }
+            }
+            div.with-details {
+                div.steps tabindex="0" role="group" aria-label="steps: arrow keys lead from one to the next" {
+                    (svg(story, &shown))
+                    ol {
+                        @for one in &shown {
+                            @let (place, step) = one;
+                            @let is_no_return = story.no_return == Some(*place);
+                            li class=[(step.is_wrong || is_no_return).then_some("wrong")] data-events=(events(one)) {
+                                b { (place + 1) } " " (step.name)
+                                @if !step.changes.is_empty() { " " i { "⇒ " (step.changes.join(", ")) } }
+                                @if is_no_return { ": " (NO_RETURN) }
+                            }
+                        }
+                    }
+                }
+                aside.states aria-live="polite" hidden {}
+            }
+            (data(&states(story, &shown)))
+        }
+    }
+}
+
+fn states<'a>(story: &'a Story, shown: &ShownSteps<'a>) -> DiagramData<'a> {
+    let mut texts = Vec::new();
+    let mut places: SortedMap<&str, usize> = SortedMap::new();
+    let mut place = |state: &'a String| {
+        *places.entry(state).or_insert_with(|| {
+            texts.push(&**state);
+            texts.len() - 1
+        })
+    };
+    let states = shown.iter();
+    let states = states.map(|(_, step)| step.states.iter().map(&mut place).collect());
+    DiagramData {
+        nodes: &story.lines[..story.nodes],
+        states: states.collect(),
+        texts,
+    }
+}
+
+fn svg(story: &Story, shown: &ShownSteps<'_>) -> Markup {
+    let (width, height) = size(story, shown);
+    html! {
+        svg width=(width) height=(height) viewBox={ "0 0 " (width) " " (height) } aria-hidden="true" {
+            (drawing(story, shown))
+        }
+    }
+}
+
+/// Returns the diagram as a picture that does not need a page around it. The names are next to the lines.
+pub fn picture(story: &Story) -> String {
+    let first = story.steps.len().saturating_sub(STEPS_MAX);
+    let shown: Vec<_> = story.steps.iter().enumerate().skip(first).collect();
+    let (width, height) = size(story, &shown);
+    let texts = shown.iter().map(|(place, step)| match &step.changes[..] {
+        [] => format!("{} {}", place + 1, step.name),
+        changes => format!("{} {} ⇒ {}", place + 1, step.name, changes.join(", ")),
+    });
+    let texts: Vec<_> = texts.collect();
+    let letters = texts.iter().map(|text| text.chars().count()).max();
+    let whole = width + letters.unwrap_or_default() * LETTER + LINE;
+    let svg = html! {
+        svg.way xmlns="http://www.w3.org/2000/svg" width=(whole) height=(height) viewBox={ "0 0 " (whole) " " (height) } {
+            (PreEscaped(STYLE))
+            (drawing(story, &shown))
+            @for (row, text) in texts.iter().enumerate() {
+                text.step x=(width + 8) y=((row + 1) * ROW + ROW / 2 + 4) { (text) }
+            }
+        }
+    };
+    svg.into_string()
+}
+
+/// The width of a character next to the lines.
+const LETTER: usize = 8;
+
+const STYLE: &str = "\
+<style>
+.way text { font: 12px system-ui, sans-serif; fill: #1c2330; text-anchor: middle; }
+.way .mark, .way .step { text-anchor: start; } .way .mark { font-weight: 600; } .way .step { font: 12.5px monospace; }
+.way .life { stroke: #c9ced6; stroke-width: 2; } .way .message { stroke: #56606f; } .way .wrong { stroke: #b71c1c; }
+</style>";
+
+fn size(story: &Story, shown: &ShownSteps<'_>) -> (usize, usize) {
+    let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
+    let lines = lines(story, &steps).len();
+    (lines * LINE + 8, (steps.len() + 1) * ROW)
+}
+
+fn drawing(story: &Story, shown: &ShownSteps<'_>) -> Markup {
+    let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
+    let lines = lines(story, &steps);
+    let x = |line: usize| {
+        let place = lines.iter().position(|other| *other == line);
+        place.unwrap_or_default() * LINE + LINE / 2
+    };
+    let y = |row: usize| (row + 1) * ROW + ROW / 2;
+    // Messages that were sent before the first drawn step come from above.
+    let row_of = |sent: usize| shown.partition_point(|(place, _)| place + 1 < sent);
+    let arrows = steps.iter().enumerate();
+    let arrows = arrows.filter_map(|(row, step)| Some((row, step, step.at?)));
+
+    html! {
+        defs {
+            marker #head viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" markerHeight="8"
+                markerUnits="userSpaceOnUse" orient="auto" { path d="M0,0L8,4L0,8z" {} }
+        }
+        @for line in lines.iter().copied() {
+            text.lane-name x=(x(line)) y="16" { (story.lines[line]) }
+            @for (row, mark) in marks(&steps, line) {
+                text.mark x=(x(line) + 8) y=(y(row) + 4) { (mark) }
+            }
+            path.life d=(line_path(&steps, line, x(line))) {}
+        }
+        @for (row, step, at) in arrows {
+            @let wrong = if step.is_wrong { " wrong" } else { "" };
+            @if let Some((from, sent)) = step.from {
+                @let sent = row_of(sent).min(row);
+                line class={ "message" (wrong) } data-step=(row) x1=(x(from)) y1=(y(sent)) x2=(x(at)) y2=(y(row))
+                    marker-end="url(#head)" {}
+                // The visible line is too thin to point at.
+                line.to-hit data-step=(row) x1=(x(from)) y1=(y(sent)) x2=(x(at)) y2=(y(row)) {}
+            } @else {
+                circle class={ "happens" (wrong) } data-step=(row) cx=(x(at)) cy=(y(row)) r="4" {}
+            }
+        }
+    }
+}
+
+/// Returns the lines on which something happens.
+fn lines(story: &Story, steps: &[&StoryStep]) -> Vec<usize> {
+    let has = |line: usize| {
+        let mut steps = steps.iter();
+        steps.any(|step| step.at == Some(line) || step.from.is_some_and(|(from, _)| from == line))
+    };
+    (0..story.lines.len()).filter(|line| has(*line)).collect()
+}
+
+/// Returns whether a node runs after a step. Clients always do.
+fn is_up(step: &StoryStep, line: usize) -> bool {
+    step.states.get(line).is_none_or(|state| state != DOWN)
+}
+
+/// Returns the path of a line. The line of a node exists only while the node runs.
+fn line_path(steps: &[&StoryStep], line: usize, x: usize) -> String {
+    let mut path = String::new();
+    let up = (1..).zip(steps).filter(|(_, step)| is_up(step, line));
+    for (row, _) in up {
+        let _ = write!(path, "M{x},{}v{ROW}", row * ROW);
+    }
+    path
+}
+
+/// Returns the texts next to a node's line, at the steps that change them.
+fn marks<'a>(steps: &'a [&'a StoryStep], line: usize) -> impl Iterator<Item = (usize, &'a str)> {
+    let mark = move |index: usize| steps[index].marks.get(line).map(String::as_str);
+    let changes = move |index: &usize| *index == 0 || mark(*index) != mark(index - 1);
+    (0..steps.len())
+        .filter(move |index| is_up(steps[*index], line) && changes(index))
+        .filter_map(move |index| Some((index, mark(index)?)))
+        .filter(|(_, mark)| mark.len() > 1 && *mark != "·")
+}

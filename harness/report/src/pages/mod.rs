@@ -1,0 +1,17 @@
+//! Pages for a browser, which need no network and no other files: of a failure, its steps, and what clients saw.
+
+pub mod diagram;
+pub mod html;
+pub mod load;
+pub mod page;
+pub mod picture;
+pub mod run;
+pub mod scene;
+
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::culprits::culprits;
+use tribunal_engine::fault_spans::{FaultSpan, fault_spans};
+use tribunal_engine::finding::{Finding, RunRecord};
+use tribunal_engine::story::{DOWN, Story, StoryStep};
+
+use crate::explain::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene, shortened};

@@ -1,0 +1,377 @@
+//! Draws a history on a page that needs no network and no other files.
+//!
+//! Each process has a lane, and each operation a bar. A line through the bars shows an order that explains the
+//! operations. If there is none, the line shows the longest possible order, and the operation that does not fit into it
+//! is marked. For a long history, only the part around the violation is drawn at first, so that the page opens at once.
+//! The rest is drawn when the reader clicks there.
+
+pub mod columns;
+pub mod cycle;
+mod order;
+mod packed;
+mod window;
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+use serde::Serialize;
+use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
+use tribunal_checkers::{CheckRequest, Verdict};
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_histories::{
+    History, Operation, OutcomeCounts, SortByIndex, SortedMap, Value, ValueId,
+};
+
+use super::{Glance, culprits, load, page as pages, scene, shortened};
+use cycle::Cycles;
+use window::Window;
+
+/// The most operations of one object on a page. This keeps the page below a few megabytes, however large the values
+/// are.
+const OPERATIONS_MAX: usize = 4_000;
+const OPERATIONS_OTHERS_MAX: usize = 300;
+
+/// The most operations on a page for all other keys together.
+const OPERATIONS_OF_OTHERS: usize = 8_000;
+
+/// If there are more other keys than this, the page has a field to search for one.
+const KEYS_AT_A_GLANCE: usize = 8;
+
+/// The most characters of a value on the page.
+const VALUE_MAX: usize = 200;
+
+/// A history and its verdict, from which a picture is drawn.
+pub struct JudgedHistory<'a> {
+    pub name: &'a str,
+    pub history: &'a History,
+    /// For each event, its line in the file. Empty if there is no file.
+    pub lines: &'a [u32],
+    pub request: CheckRequest,
+    pub verdict: &'a Verdict,
+}
+
+impl<'a> JudgedHistory<'a> {
+    /// Returns the history of a run, with the part of the verdict whose counterexample consists of clients' operations,
+    /// if there is one.
+    pub fn of_run(name: &'a str, history: &'a History, verdict: &'a Verdict) -> Option<Self> {
+        if !verdict.parts.is_empty() {
+            let mut parts = verdict.parts.iter();
+            return parts.find_map(|part| Self::of_run(name, history, part));
+        }
+        match &verdict.judgement {
+            // Steps of the cluster are not operations, and are drawn elsewhere.
+            Judgement::Invalid {
+                counterexample: Counterexample::Cluster { .. },
+            } => None,
+            Judgement::Invalid { .. } => Some(Self {
+                name,
+                history,
+                lines: &[],
+                request: CheckRequest::new(verdict.checker.as_str()),
+                verdict,
+            }),
+            _ => None,
+        }
+    }
+}
+
+/// The data for the page's script.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PictureData {
+    processes: Vec<String>,
+    operations: Vec<Drawn>,
+    columns: usize,
+    /// The columns before which events are missing, and how many.
+    breaks: Vec<(usize, usize)>,
+    /// For each fault, the columns before which it began and ended (-1 if it did not end), and its name.
+    faults: Vec<(usize, i64, String)>,
+    /// The order. For each operation: its index, its column, and its position in the whole order.
+    order: Vec<(usize, f64, usize)>,
+    order_length: usize,
+    /// The column of the event after which no order was possible, or -1 if there is none.
+    failed_at: i64,
+    /// The same position as a fraction of the whole history.
+    failed_fraction: f64,
+    /// The number of operations in each part of the whole history.
+    density: Vec<usize>,
+    /// The part that is shown, as fractions of the whole history.
+    shown: [f64; 2],
+}
+
+/// The bar of an operation.
+#[derive(Debug, Serialize)]
+struct Drawn {
+    lane: usize,
+    /// The columns of its invocation and of its return. The latter is -1 if the operation never returns.
+    from: usize,
+    to: i64,
+    /// 0 for ok, 1 for fail, and 2 for info.
+    outcome: u8,
+    what: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    core: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    impossible: bool,
+    /// The positions of its events in the history. The second is -1 if the operation never returns.
+    at: [i64; 2],
+    facts: Vec<(&'static str, String)>,
+}
+
+pub fn page(subject: &JudgedHistory<'_>) -> String {
+    let verdict = subject.verdict;
+    let glance = Glance::of(None, subject.history, verdict);
+    let headline = &glance.headline.what;
+    let because = verdict.sentences.get(1..).unwrap_or_default();
+    let body = html! {
+        article {
+            (scene::part(&glance.scene, headline))
+            (pages::because(because))
+            (part(subject))
+        }
+        (load::charts(subject.history))
+    };
+    let mut facts = facts(subject, &DrawnObject::of(subject));
+    if !glance.headline.violated.is_empty() {
+        facts = format!("{} · {facts}", glance.headline.violated);
+    }
+    pages::page(
+        subject.name,
+        verdict.answer().name(),
+        headline,
+        &html! { (facts) },
+        &body,
+    )
+}
+
+/// Draws a history as a part of a page. The object that is wrong is open, or else the one with the most operations. The
+/// others are collapsed.
+pub(super) fn part(subject: &JudgedHistory<'_>) -> Markup {
+    let object = DrawnObject::of(subject);
+    html! {
+        (drawing(subject, &object, &MarkedOperations::of(subject), OPERATIONS_MAX))
+        (others(subject, &object.others(subject.history)))
+    }
+}
+
+/// Returns the objects of other keys, each collapsed, and as many as fit on a page.
+fn others(subject: &JudgedHistory<'_>, others: &[DrawnObject]) -> Markup {
+    let mut room = OPERATIONS_OF_OTHERS;
+    let has_room = |other: &&DrawnObject| {
+        let left = room.checked_sub(other.operations.len().min(OPERATIONS_OTHERS_MAX));
+        room = left.unwrap_or_default();
+        left.is_some()
+    };
+
+    let drawn = others.iter().take_while(has_room).count();
+    html! {
+        @if others.len() > KEYS_AT_A_GLANCE {
+            input.find-key type="search" placeholder="find a key" aria-label="find a key";
+        }
+        @for other in &others[..drawn] {
+            @let key = other.key.as_ref().map_or_else(String::new, Value::to_string);
+            details.key {
+                summary {
+                    "key " (shortened(&key, VALUE_MAX)) ": " (counted(other.operations.len() as u64, "operation"))
+                }
+                (drawing(subject, other, &MarkedOperations::default(), OPERATIONS_OTHERS_MAX))
+            }
+        }
+        @if drawn < others.len() {
+            p.whole {
+                (counted((others.len() - drawn) as u64, "further key")) " with fewer operations are not in this page."
+            }
+        }
+    }
+}
+
+fn drawing(
+    subject: &JudgedHistory<'_>,
+    object: &DrawnObject,
+    marked: &MarkedOperations<'_>,
+    operations_max: usize,
+) -> Markup {
+    let is_wrong = !marked.positions.is_empty();
+    let order = order::of(subject, object, marked.core);
+    let window = Window::around(&object.operations, marked, operations_max);
+    let cycles = Cycles::of(subject.history, subject.verdict).filter(|_| is_wrong);
+
+    html! {
+        section.history {
+            @if let Some(cycles) = cycles { div.scrolled { (cycles.svg()) } }
+            h3 { "What clients saw" }
+            nav {
+                div.buttons {
+                    button.closer title="closer (+)" { "+" } " "
+                    button.farther title="farther (−)" { "−" } " "
+                    @if is_wrong { button.jump { "✗ the violation" } " " }
+                    input type="search" placeholder="find an operation" aria-label="find an operation";
+                }
+                div.legend {
+                    button.ok aria-pressed="true" { "ok: it happened" } " "
+                    button.fail aria-pressed="true" { "fail: it did not" } " "
+                    button.info aria-pressed="true" { "info: nobody knows, it stays open" } " "
+                    @if is_wrong { span.wrong { "what cannot be placed" } " " }
+                    @if !order.is_empty() {
+                        span.order { @if is_wrong { "the longest order there is" } @else { "an order that explains all" } }
+                    }
+                }
+            }
+            svg.overview preserveAspectRatio="none" {}
+            p.whole { (window.sentence(object.operations.len())) }
+            div.with-details {
+                div.stage tabindex="0" role="group" aria-label="operations by process, in the order of their events" {
+                    svg.names {}
+                    svg.lanes {}
+                }
+                aside.detail aria-live="polite" hidden {}
+            }
+            noscript { p.whole { "The picture is drawn by a script, which this browser does not run." } }
+            p.keys {
+                "Time runs to the right, a column for each event; a bar is an operation from its invocation to its completion. "
+                kbd { "←" } " " kbd { "→" } " the operation before and after, in the order drawn through them · "
+                kbd { "↑" } " " kbd { "↓" } " the process above and below · "
+                kbd { "+" } " " kbd { "−" } ", wheel with " kbd { "Ctrl" } ": closer, farther · "
+                kbd { "v" } " the violation · " kbd { "Home" } " " kbd { "End" } " · " kbd { "Esc" }
+            }
+            (pages::data(&window.data(subject, object, marked, &order)))
+            // Objects of other keys are collapsed, and have only few operations here.
+            @if operations_max == OPERATIONS_MAX && object.operations.len() > operations_max {
+                (packed::part(subject.history, &object.operations))
+            }
+        }
+    }
+}
+
+/// An object that is drawn, with all operations on its key, or with all operations if there are no keys.
+struct DrawnObject {
+    key: Option<Value>,
+    operations: Vec<Operation>,
+}
+
+impl DrawnObject {
+    fn of(subject: &JudgedHistory<'_>) -> Self {
+        let history = subject.history;
+        let key = match &subject.verdict.judgement {
+            Judgement::Invalid { counterexample } => key_of(counterexample),
+            Judgement::Valid {
+                evidence: Evidence::Linearization { orders },
+            } => {
+                // Reversed, so that of several objects with the most operations the first one is used.
+                let orders = orders.iter().rev();
+                let longest = orders.max_by_key(|order| order.operations.len());
+                longest.map(|order| order.key.clone())
+            }
+            Judgement::Valid { .. } | Judgement::Unknown { .. } => None,
+        };
+        let id = key.as_ref().and_then(|key| history.values().find(key));
+        let of_key = |operation: &Operation| id.is_none_or(|id| operation.key == id);
+        let operations = history.operations().filter(of_key).collect();
+        Self { key, operations }
+    }
+
+    /// Returns the objects of other keys, beginning with those that have the most operations.
+    fn others(&self, history: &History) -> Vec<Self> {
+        let Some(own) = self.key.as_ref().filter(|key| !key.is_nil()) else {
+            return Vec::new();
+        };
+        let mut of_keys: SortedMap<ValueId, Vec<Operation>> = SortedMap::new();
+        for operation in history.operations() {
+            of_keys.entry(operation.key).or_default().push(operation);
+        }
+        let object = |(key, operations): (ValueId, Vec<Operation>)| Self {
+            key: Some(history.value(key)),
+            operations,
+        };
+        let mut others: Vec<_> = of_keys.into_iter().map(object).collect();
+        others.retain(|other| other.key.as_ref() != Some(own));
+        others.order_by_key(|other| Reverse(other.operations.len()));
+        others
+    }
+}
+
+/// Returns the key of the object that a counterexample is about.
+fn key_of(counterexample: &Counterexample) -> Option<Value> {
+    match counterexample {
+        Counterexample::Core(core) => Some(core.key.clone()),
+        Counterexample::Elements { key, .. }
+        | Counterexample::Orders { key, .. }
+        | Counterexample::OutOfBounds { key, .. }
+        | Counterexample::Contradiction { key, .. } => Some(key.clone()),
+        // Transactions use several keys.
+        Counterexample::Transactions { .. }
+        | Counterexample::Tables { .. }
+        | Counterexample::Cluster { .. } => None,
+    }
+}
+
+/// The operations that show what is wrong, by the positions of their invocations, and the core of the contradiction if
+/// there is one.
+#[derive(Default)]
+struct MarkedOperations<'a> {
+    positions: Vec<usize>,
+    core: Option<&'a Core>,
+}
+
+impl<'a> MarkedOperations<'a> {
+    fn of(subject: &JudgedHistory<'a>) -> Self {
+        let Judgement::Invalid { counterexample } = &subject.verdict.judgement else {
+            return Self::default();
+        };
+        let core = match counterexample {
+            Counterexample::Core(core) => Some(core),
+            _ => None,
+        };
+        let positions = culprits(subject.history, counterexample);
+        Self { positions, core }
+    }
+}
+
+/// Returns how many operations ended with each outcome, in words.
+pub fn outcomes(operations: OutcomeCounts) -> String {
+    let OutcomeCounts { ok, fail, info } = operations;
+    let [ok, fail, info] = [ok, fail, info].map(grouped);
+    format!("{ok} ok, {fail} fail, {info} info")
+}
+
+fn facts(subject: &JudgedHistory<'_>, object: &DrawnObject) -> String {
+    let counts = subject.history.statistics();
+    let text = format!(
+        "{}: {} by {}: {}",
+        subject.name,
+        counted(counts.operations.total(), "operation"),
+        subject.verdict.checker,
+        outcomes(counts.operations),
+    );
+    let Some(key) = object.key.as_ref().filter(|key| !key.is_nil()) else {
+        return text;
+    };
+    let (keys, here) = (grouped(counts.keys as u64), object.operations.len() as u64);
+    let here = counted(here, "operation");
+    format!("{text}; drawn is key {key} of {keys}, {here}")
+}
+
+/// Returns everything that is shown about an operation when the reader points at its bar.
+fn facts_of(subject: &JudgedHistory<'_>, operation: &Operation) -> Vec<(&'static str, String)> {
+    let history = subject.history;
+    let value = |value: Value| match value {
+        Value::Nil => Vec::new(),
+        value => vec![shortened(&value.to_string(), VALUE_MAX)],
+    };
+
+    let completion = history.pair(operation.invoked);
+    let ends = || [Some(operation.invoked), completion].into_iter().flatten();
+    let lines = ends().filter_map(|at| subject.lines.get(at));
+    let times = ends().filter_map(|at| history.events()[at].time_ns());
+    let times = times.map(|time| format!("{:.6} s", time as f64 / 1e9));
+    let facts = [
+        ("invoked with", value(history.value(operation.input))),
+        ("returned", value(history.value(operation.output))),
+        ("lines", lines.map(u32::to_string).collect()),
+        ("time", times.collect()),
+    ];
+    let named = facts.into_iter().filter(|(_, texts)| !texts.is_empty());
+    named
+        .map(|(name, texts)| (name, texts.join(" – ")))
+        .collect()
+}

@@ -1,0 +1,112 @@
+//! Compresses all operations of a long history, so that the page opens at once. The page unpacks them when the reader
+//! wants to see operations that are not drawn yet. A million operations take a few megabytes.
+
+use std::fmt::Write as _;
+use std::io::{self, Write};
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use maud::{Markup, PreEscaped, html};
+use serde_json::json;
+use tribunal_engine::fault_spans::fault_spans;
+use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, SortedSet};
+
+use crate::explain::{shortened, whole};
+
+/// The most characters of an operation. Operations that are drawn have more.
+const WHAT_MAX: usize = 40;
+
+/// Returns the operations as a part of a page.
+pub(super) fn part(history: &History, operations: &[Operation]) -> Markup {
+    // This cannot fail, because it writes to memory.
+    let packed = packed(history, operations).map(|packed| base64(&packed));
+    html! {
+        @if let Ok(packed) = packed { script.packed type="text/plain" { (PreEscaped(packed)) } }
+    }
+}
+
+/// Returns the compressed text. The first line has the data that the operations share. Each other line is an operation:
+/// its process, the number of events since the previous one began, the number of events that it took (empty if it never
+/// ended), its outcome, and its description.
+fn packed(history: &History, operations: &[Operation]) -> io::Result<Vec<u8>> {
+    let processes: SortedSet<Process> = operations.iter().map(|one| one.process).collect();
+    let lanes: SortedMap<Process, usize> = processes.iter().copied().zip(0..).collect();
+    let faults = fault_spans(history).into_iter();
+    let faults = faults.map(|span| {
+        json!([
+            span.began,
+            span.ended.map_or(-1, |end| end as i64),
+            span.what
+        ])
+    });
+    let shared = json!({
+        "events": history.len(),
+        "processes": processes.iter().map(Process::to_string).collect::<Vec<_>>(),
+        "faults": faults.collect::<Vec<_>>(),
+    });
+    let mut out = GzEncoder::new(Vec::new(), Compression::default());
+    out.write_all(shared.to_string().as_bytes())?;
+
+    let (mut last, mut line) = (0, String::new());
+    for operation in operations {
+        let outcome = match operation.outcome {
+            Outcome::Ok => 0,
+            Outcome::Fail => 1,
+            Outcome::Info => 2,
+        };
+        let took = operation
+            .returned
+            .map(|end| (end - operation.invoked).to_string());
+        let what = shortened(&whole(history, operation), WHAT_MAX).replace('\n', " ");
+        line.clear();
+        let _ = write!(
+            line,
+            "\n{} {} {} {outcome} {what}",
+            lanes[&operation.process],
+            operation.invoked - last,
+            took.unwrap_or_default(),
+        );
+        out.write_all(line.as_bytes())?;
+        last = operation.invoked;
+    }
+    out.finish()
+}
+
+/// Encodes bytes in characters that a page may contain.
+fn base64(bytes: &[u8]) -> String {
+    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
+    for three in bytes.chunks(3) {
+        let bits = three
+            .iter()
+            .fold(0, |bits, byte| bits << 8 | u32::from(*byte));
+        let bits = bits << (8 * (3 - three.len()));
+        for place in 0..4 {
+            let letter = LETTERS[(bits >> (18 - 6 * place)) as usize & 63];
+            text.push(if place > three.len() {
+                '='
+            } else {
+                char::from(letter)
+            });
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bytes_are_letters() {
+        for (bytes, text) in [
+            ("", ""),
+            ("M", "TQ=="),
+            ("Ma", "TWE="),
+            ("Man", "TWFu"),
+            ("Many", "TWFueQ=="),
+        ] {
+            assert_eq!(base64(bytes.as_bytes()), text);
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! Draws a run in which nothing is wrong: its faults and the clients' operations over time.
+
+use maud::{Markup, PreEscaped, html};
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_histories::{History, Outcome, SortedMap, SortedSet, Trace, TraceLine};
+
+use crate::pages::load::{Span, spans};
+
+/// How the names of steps begin that begin a fault, and of steps that end it. If the fault is about a node, the names
+/// end with the node's name.
+const FAULTS: [(&str, &str, &str); 9] = [
+    ("partition", "cut ", "heal"),
+    ("kill", "crash ", "restart "),
+    ("pause", "remark pause ", "remark resume "),
+    (
+        "clock rate",
+        "remark run the clocks ",
+        "remark reset the clocks",
+    ),
+    ("clock bump", "remark bump the clocks ", ""),
+    (
+        "packet",
+        "remark disturb packets",
+        "remark calm the packets",
+    ),
+    (
+        "late copies",
+        "remark keep copies ",
+        "remark keep no more copies",
+    ),
+    (
+        "slow disk",
+        "remark slow the disks ",
+        "remark let the disks be fast",
+    ),
+    (
+        "full disk",
+        "remark fill the disks ",
+        "remark let the disks have space",
+    ),
+];
+
+/// A run, as it is drawn.
+pub struct RunPicture {
+    operations: Vec<(u64, u64, Outcome)>,
+    faults: Vec<Span>,
+    end_ns: u64,
+}
+
+impl RunPicture {
+    /// Returns the run of a recorded trace. Returns `None` if nothing in it has a time.
+    pub fn of_trace(trace: &Trace, history: &History) -> Option<Self> {
+        let (mut now_ns, mut open) = (0, SortedMap::<String, u64>::new());
+        let mut faults = Vec::new();
+        for line in &trace.lines {
+            let step = match line {
+                TraceLine::Step(step) => step,
+                TraceLine::Event(event) => {
+                    // Steps have no times. A fault gets the time of the last event of a client before it.
+                    now_ns = event.time_ns.unwrap_or(now_ns);
+                    continue;
+                }
+                TraceLine::End(_) => break,
+            };
+            for (name, begin, end) in FAULTS {
+                if step.starts_with(begin) {
+                    open.entry(name.to_owned()).or_insert(now_ns);
+                } else if !end.is_empty() && step.starts_with(end) {
+                    let began_ns = open.remove(name);
+                    faults.extend(began_ns.map(|began_ns| (began_ns, now_ns, name.to_owned())));
+                }
+            }
+        }
+
+        faults.extend(
+            open.into_iter()
+                .map(|(name, began_ns)| (began_ns, now_ns, name)),
+        );
+        Self::new(history, faults)
+    }
+
+    /// Returns a run of real processes, whose history contains its faults.
+    pub fn of_history(history: &History) -> Option<Self> {
+        let events = history.events().iter();
+        let end_ns = events.rev().find_map(|event| event.time_ns())?;
+        Self::new(history, spans(history, end_ns))
+    }
+
+    fn new(history: &History, faults: Vec<Span>) -> Option<Self> {
+        let time = |at: usize| history.events()[at].time_ns();
+        let end_ns = (0..history.len()).rev().find_map(time)?.max(1);
+        let operations = history.operations().filter_map(|operation| {
+            let end = operation
+                .returned
+                .or_else(|| history.pair(operation.invoked));
+            let ended_ns = end.and_then(time).unwrap_or(end_ns);
+            Some((time(operation.invoked)?, ended_ns, operation.outcome))
+        });
+        Some(Self {
+            operations: operations.collect(),
+            faults,
+            end_ns,
+        })
+    }
+
+    /// Returns the operations by lane. Each is in the first lane that is free when it begins.
+    fn lanes(&self) -> Vec<Vec<(u64, u64, Outcome)>> {
+        let mut lanes: Vec<Vec<(u64, u64, Outcome)>> = Vec::new();
+        for operation in &self.operations {
+            let is_free = |lane: &&mut Vec<(u64, u64, Outcome)>| {
+                lane.last()
+                    .is_none_or(|(_, ended_ns, _)| *ended_ns <= operation.0)
+            };
+            if let Some(lane) = lanes.iter_mut().find(is_free) {
+                lane.push(*operation);
+            } else if lanes.len() < LANES_MAX {
+                lanes.push(vec![*operation]);
+            }
+        }
+        lanes
+    }
+
+    fn count(&self, wanted: Outcome) -> String {
+        let those = self
+            .operations
+            .iter()
+            .filter(|(.., outcome)| *outcome == wanted);
+        grouped(those.count() as u64)
+    }
+
+    /// Returns the picture for a large screen or for a phone.
+    pub fn part(&self, which: &str) -> Markup {
+        let names: SortedSet<&str> = self.faults.iter().map(|(.., name)| &**name).collect();
+        let names: Vec<_> = names.into_iter().collect();
+        let all = counted(self.operations.len() as u64, "operation");
+        let label = format!(
+            "{which}: {all}, {} ok, {} failed, {} without an answer",
+            self.count(Outcome::Ok),
+            self.count(Outcome::Fail),
+            self.count(Outcome::Info)
+        );
+        html! {
+            div.glance role="img" aria-label=(label) {
+                @for (class, width) in [("wide", 960.0), ("middle", 640.0), ("narrow", 360.0)] { (self.svg(class, width, &names)) }
+            }
+            p.whole { (label) }
+        }
+    }
+
+    fn svg(&self, class: &str, width: f64, names: &[&str]) -> Markup {
+        let lanes = self.lanes();
+        let x = |at_ns: u64| {
+            let part = at_ns.min(self.end_ns) as f64 / self.end_ns as f64;
+            ((LEFT + part * (width - LEFT - 8.0)) * 10.0).round() / 10.0
+        };
+        let below = names.len() as f64 * FAULT + 10.0;
+        let bottom = below + lanes.len() as f64 * LANE;
+        let height = bottom + 24.0;
+        let seconds = self.end_ns as f64 / 1e9;
+        html! {
+            svg class={ "scene run " (class) } xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
+                width=(width) height=(height) {
+                (PreEscaped(STYLE))
+                @for (row, name) in names.iter().enumerate() {
+                    @let top = row as f64 * FAULT;
+                    text.name x=(LEFT - 8.0) y=(top + 14.0) text-anchor="end" { (name) }
+                    @for (from, to, _) in self.faults.iter().filter(|(.., other)| other == name) {
+                        rect.fault x=(x(*from)) y=(top + 3.0) width=((x(*to) - x(*from)).max(3.0)) height=(FAULT - 6.0) rx="2" {}
+                    }
+                }
+                text.name x=(LEFT - 8.0) y=(below + 14.0) text-anchor="end" { "clients" }
+                @for (row, lane) in lanes.iter().enumerate() {
+                    @for (from, to, outcome) in lane {
+                        rect class=(class_of(*outcome)) x=(x(*from)) y=(below + row as f64 * LANE + 1.5)
+                            width=((x(*to) - x(*from)).max(1.5)) height=(LANE - 3.0) rx="1.5" {}
+                    }
+                }
+                text.name x=(LEFT) y=(bottom + 17.0) { "0 s" }
+                text.name x=(width - 8.0) y=(bottom + 17.0) text-anchor="end" { (format!("{seconds:.1} s")) }
+            }
+        }
+    }
+}
+
+/// The most operations at the same time that are drawn.
+const LANES_MAX: usize = 16;
+
+/// The space for names on the left, and the heights of a lane for faults and a lane for operations.
+const LEFT: f64 = 88.0;
+const FAULT: f64 = 20.0;
+const LANE: f64 = 12.0;
+
+fn class_of(outcome: Outcome) -> &'static str {
+    match outcome {
+        Outcome::Ok => "ok",
+        Outcome::Fail => "fail",
+        Outcome::Info => "info",
+    }
+}
+
+const STYLE: &str = "\
+<style>
+.run text { font: 12.5px system-ui, -apple-system, 'Segoe UI', sans-serif; fill: var(--soft, #56606f); }
+.run .fault { fill: #d9534f; } .run .ok { fill: #3f83cc; } .run .fail { fill: #b0579a; } .run .info { fill: #c07a1c; }
+</style>";

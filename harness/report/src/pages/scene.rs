@@ -1,0 +1,428 @@
+//! Draws a failure with clients and nodes on one time axis, as an SVG that needs no other files.
+//!
+//! It is drawn for three widths, so that text always has the right size. If there is enough space, names are on the
+//! left and labels are in the bars. On a phone, a bar is only as wide as three letters, so both are above the bars.
+
+use maud::{Markup, PreEscaped, html};
+use tribunal_histories::SortByIndex;
+
+use super::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene};
+use crate::explain::shortened;
+use crate::paragraph::wrapped;
+
+/// The sizes of a picture.
+struct Layout {
+    class: &'static str,
+    width: f64,
+    /// The space on the left for the names of lanes. `None` if they are above the bars.
+    names: Option<f64>,
+    /// The heights of a lane, of its bars, and of its text.
+    lane: f64,
+    bar: f64,
+    font: f64,
+}
+
+const WIDE: Layout = Layout {
+    class: "wide",
+    width: 960.0,
+    names: Some(92.0),
+    lane: 46.0,
+    bar: 28.0,
+    font: 14.0,
+};
+
+/// For a window of half the width, or a page at 200 %. The picture is also lower, so that all of it is visible.
+const MIDDLE: Layout = Layout {
+    class: "middle",
+    width: 640.0,
+    names: Some(76.0),
+    lane: 33.0,
+    bar: 21.0,
+    font: 12.5,
+};
+
+const NARROW: Layout = Layout {
+    class: "narrow",
+    width: 360.0,
+    names: None,
+    lane: 48.0,
+    bar: 16.0,
+    font: 12.5,
+};
+
+/// The margin around a picture, and between a text and the edge of its bar.
+const MARGIN: f64 = 8.0;
+
+/// The average width of a character, relative to its height. Most are narrower.
+const LETTER: f64 = 0.56;
+const LETTER_BOLD: f64 = 0.63;
+
+/// The fewest characters of a label that are still useful.
+const LABEL_MIN: usize = 4;
+
+/// The space above the first lane for the mark of the error.
+const MARK: f64 = 16.0;
+
+/// The separator between labels above a lane's bars. If there is no room for it, the next label is left out.
+const GAP: &str = " · ";
+const LETTERS_MIN: usize = 6;
+
+/// Returns the picture as a part of a page, once for each width of a screen.
+pub(super) fn part(scene: &Scene, headline: &str) -> Markup {
+    html! {
+        @if scene.columns > 0 {
+            div.glance role="img" aria-label=(headline) {
+                @for layout in [&WIDE, &MIDDLE, &NARROW] {
+                    @let is_marked = scene.mark.as_ref().is_some_and(|mark| mark.lane == 0);
+                    @let top = if is_marked && layout.names.is_some() { MARK } else { 0.0 };
+                    @let drawing = Drawing { scene, layout, top };
+                    (svg(layout, drawing.height(), &drawing.markup()))
+                }
+            }
+        }
+    }
+}
+
+/// Returns the picture as a separate file, with the headline above it.
+pub(super) fn file(answer: &str, glance: &Glance, facts: &str) -> String {
+    let badge = answer.to_uppercase();
+    let badge_width = badge.chars().count() as f64 * 11.5 + 20.0;
+    let indent = MARGIN + badge_width + 14.0;
+    let letters = ((WIDE.width - indent - MARGIN) / (22.0 * LETTER_BOLD)) as usize;
+    let lines = wrapped(&capitalised(&glance.headline.what), letters);
+    let top = 40.0 + lines.len() as f64 * 28.0 + 22.0;
+    let drawing = Drawing {
+        scene: &glance.scene,
+        layout: &WIDE,
+        top,
+    };
+    let markup = html! {
+        rect.ground x="0" y="0" width=(WIDE.width) height=(drawing.height()) {}
+        rect class={ "badge " (answer) } x=(MARGIN) y="16" width=(badge_width) height="28" rx="5" {}
+        text.badge-text x=(MARGIN + badge_width / 2.0) y="36" text-anchor="middle" { (badge) }
+        @for (index, line) in lines.iter().enumerate() {
+            text.title x=(indent) y=(38 + index * 28) { (line) }
+        }
+        text.facts x=(MARGIN) y=(top - 16.0) { (shortened(facts, 124)) }
+        (drawing.markup())
+    };
+    svg(&WIDE, drawing.height(), &markup).into_string() + "\n"
+}
+
+fn svg(layout: &Layout, height: f64, content: &Markup) -> Markup {
+    html! {
+        svg class={ "scene " (layout.class) } xmlns="http://www.w3.org/2000/svg"
+            viewBox={ "0 0 " (layout.width) " " (height) } width=(layout.width) height=(height) {
+            (PreEscaped(STYLE))
+            (content)
+        }
+    }
+}
+
+/// Returns a text with a capital first letter, unless the first word is a name such as that of a node.
+pub fn capitalised(text: &str) -> String {
+    let word = text.split(' ').next().unwrap_or_default();
+    let mut letters = text.chars();
+    match letters.next() {
+        Some(first) if word.chars().all(char::is_alphabetic) => {
+            first.to_uppercase().chain(letters).collect()
+        }
+        _ => text.to_owned(),
+    }
+}
+
+struct Drawing<'a> {
+    scene: &'a Scene,
+    layout: &'static Layout,
+    /// The space above the lanes.
+    top: f64,
+}
+
+impl Drawing<'_> {
+    fn height(&self) -> f64 {
+        self.top + self.scene.lanes.len() as f64 * self.layout.lane + MARGIN
+    }
+
+    /// Returns the horizontal position of a column. After the last column, this is the edge.
+    fn x(&self, column: usize) -> f64 {
+        let left = self.layout.names.unwrap_or(MARGIN);
+        let room = self.layout.width - MARGIN - left;
+        left + (column as f64 + 0.5) / (self.scene.columns as f64 + 0.5) * room
+    }
+
+    /// Returns the vertical centre of a lane's bars.
+    fn y(&self, lane: usize) -> f64 {
+        let Layout {
+            lane: height,
+            bar,
+            names,
+            ..
+        } = self.layout;
+        let above = match names {
+            Some(_) => height / 2.0,
+            None => height - bar / 2.0 - 6.0,
+        };
+        self.top + lane as f64 * height + above
+    }
+
+    /// Returns the edges of a bar. Even the shortest bar is visible.
+    fn edges(&self, bar: &Bar) -> (f64, f64) {
+        let left = self.x(bar.from);
+        (left, self.x(bar.to).max(left + 6.0))
+    }
+
+    fn markup(&self) -> Markup {
+        let Scene {
+            lanes,
+            bars,
+            arrows,
+            mark,
+            ..
+        } = self.scene;
+        let (under, over): (Vec<_>, Vec<_>) = bars
+            .iter()
+            .partition(|bar| matches!(bar.look, BarLook::Leads | BarLook::Fault));
+        let mut arrows: Vec<_> = arrows.iter().collect();
+        arrows.order_by_key(|arrow| arrow.look);
+        html! {
+            @for lane in 0..lanes.len() {
+                line.lane x1=(round(self.x(0))) x2=(self.layout.width - MARGIN) y1=(self.y(lane)) y2=(self.y(lane)) {}
+            }
+            @for bar in under { (self.bar(bar)) }
+            @for arrow in arrows { (self.arrow(arrow)) }
+            @for bar in over { (self.bar(bar)) }
+            @for (lane, named) in lanes.iter().enumerate() {
+                @if let Some(edge) = self.layout.names {
+                    text.name x=(edge - 10.0) y=(self.y(lane) + 5.0) text-anchor="end" { (named.name) }
+                } @else {
+                    (self.line_of(lane, &named.name))
+                }
+            }
+            @if self.layout.names.is_some() {
+                @for bar in bars { (self.label(bar)) }
+            }
+            @if let Some(mark) = mark { (self.mark(mark)) }
+        }
+    }
+
+    fn bar(&self, bar: &Bar) -> Markup {
+        let (left, right) = self.edges(bar);
+        let height = match bar.look {
+            BarLook::Leads => self.layout.bar - 4.0,
+            _ => self.layout.bar,
+        };
+        html! {
+            rect class={ "bar " (class_of(bar.look)) } x=(round(left)) y=(self.y(bar.lane) - height / 2.0)
+                width=(round(right - left)) height=(height) rx="4" { title { (bar.text) } }
+        }
+    }
+
+    /// Returns the label of a bar. It is in the bar if it fits, and otherwise on the side with more room.
+    fn label(&self, bar: &Bar) -> Markup {
+        let (left, right) = self.edges(bar);
+        let others = self
+            .scene
+            .bars
+            .iter()
+            .filter(|other| other.lane == bar.lane && *other != bar);
+        let others: Vec<_> = others.map(|other| self.edges(other)).collect();
+        let after = others
+            .iter()
+            .map(|(from, _)| *from)
+            .filter(|from| *from >= right);
+        let before = others.iter().map(|(_, to)| *to).filter(|to| *to <= left);
+        let end = after.fold(self.layout.width, f64::min);
+        let start = before.fold(self.layout.names.unwrap_or_default(), f64::max);
+        let room = [
+            right - left - MARGIN,
+            end - right - MARGIN,
+            left - start - MARGIN,
+        ];
+        let mark = if bar.look == BarLook::Wrong {
+            " ✗"
+        } else {
+            ""
+        };
+        let room = room.map(|room| room - self.width_of(mark));
+        let needed = self.width_of(&bar.text);
+
+        // In the bar, after it, or before it: the first place in which the whole text fits.
+        let place = (0..3).find(|place| room[*place] >= needed);
+        let widest = || (0..3).max_by(|one, other| room[*one].total_cmp(&room[*other]));
+        let place = place.or_else(widest).unwrap_or_default();
+        let letters = (room[place] / (self.layout.font * LETTER_BOLD)) as usize;
+        let is_at_mark = |mark: &Mark| (mark.lane, mark.column) == (bar.lane, bar.from);
+        // At a marked step, the mark's own text says what begins there.
+        let is_told = place != 0 && self.scene.mark.as_ref().is_some_and(is_at_mark);
+        if is_told || letters < LABEL_MIN.min(bar.text.chars().count()) {
+            return Markup::default();
+        }
+        let text = shortened(&bar.text, letters);
+        let (x, anchor) = match place {
+            0 => (left + MARGIN, "start"),
+            1 => (right + MARGIN - 2.0, "start"),
+            _ => (left - MARGIN + 2.0, "end"),
+        };
+        let beside = if place == 0 { "" } else { " beside" };
+        html! {
+            text class={ "label " (class_of(bar.look)) (beside) } x=(round(x)) y=(self.y(bar.lane) + 5.0)
+                text-anchor=(anchor) { (text) (mark) }
+        }
+    }
+
+    /// Returns the name of a lane and the labels of its bars, which are above the bars.
+    fn line_of(&self, lane: usize, name: &str) -> Markup {
+        let mut bars: Vec<_> = self
+            .scene
+            .bars
+            .iter()
+            .filter(|bar| bar.lane == lane)
+            .collect();
+        bars.order_by_key(|bar| bar.from);
+        let letters = (self.layout.width - 2.0 * MARGIN) / (self.layout.font * LETTER);
+        let mut room = (letters as usize).saturating_sub(name.chars().count());
+        let mut labels = Vec::new();
+        let mark = self.scene.mark.as_ref().filter(|mark| mark.lane == lane);
+        if let Some(mark) = mark {
+            let text = shortened(&format!("✗ {}", mark.text), room.saturating_sub(GAP.len()));
+            room = room.saturating_sub(text.chars().count() + GAP.len());
+            labels.push(("wrong", text));
+        }
+        for bar in bars {
+            if room < LETTERS_MIN {
+                break;
+            }
+            let text = shortened(&bar.text, room.saturating_sub(GAP.len()).max(1));
+            room = room.saturating_sub(text.chars().count() + GAP.len());
+            labels.push((class_of(bar.look), text));
+        }
+
+        html! {
+            text.name x=(MARGIN) y=(round(self.y(lane) - self.layout.bar / 2.0 - 6.0)) {
+                (name)
+                @for (class, text) in labels { tspan class={ "label beside " (class) } { (GAP) (text) } }
+            }
+        }
+    }
+
+    fn mark(&self, mark: &Mark) -> Markup {
+        let (x, y) = (self.x(mark.column), self.y(mark.lane));
+        let needed = self.width_of(&mark.text);
+        let is_left = x + needed + 2.0 * MARGIN > self.layout.width;
+        let (at, anchor) = match is_left {
+            true => ((x + MARGIN).min(self.layout.width - MARGIN), "end"),
+            false => (x - MARGIN, "start"),
+        };
+        html! {
+            circle.wrong-step cx=(round(x)) cy=(y) r="7" { title { (mark.text) } }
+            @if self.layout.names.is_some() {
+                text.label.wrong.beside x=(round(at)) y=(y - self.layout.bar / 2.0 - 3.0) text-anchor=(anchor) {
+                    "✗ " (mark.text)
+                }
+            }
+        }
+    }
+
+    fn arrow(&self, arrow: &Arrow) -> Markup {
+        let (from, to) = (arrow.from, arrow.to);
+        let (x1, x2) = (self.x(from.1), self.x(to.1));
+        let (y1, y2) = (self.edge(from.0, to.0), self.edge(to.0, from.0));
+        let length = (x2 - x1).hypot(y2 - y1).max(1.0);
+        let (along, across) = ((x2 - x1) / length, (y2 - y1) / length);
+        // The head of the arrow: how far it extends back from the tip and to both sides.
+        let size = if self.layout.names.is_some() {
+            9.0
+        } else {
+            7.0
+        };
+        let (back_x, back_y) = (x2 - along * size, y2 - across * size);
+        let (side_x, side_y) = (-across * size * 0.42, along * size * 0.42);
+        let head = format!(
+            "M{x2:.1} {y2:.1}L{:.1} {:.1}L{:.1} {:.1}z",
+            back_x + side_x,
+            back_y + side_y,
+            back_x - side_x,
+            back_y - side_y,
+        );
+        let look = match arrow.look {
+            ArrowLook::Plain => "plain",
+            ArrowLook::Matters => "matters",
+            ArrowLook::Wrong => "wrong",
+        };
+
+        html! {
+            g class={ "arrow " (look) } {
+                path d={ "M" (round(x1)) " " (round(y1)) "L" (round(back_x)) " " (round(back_y)) } {}
+                path.head d=(head) {}
+            }
+        }
+    }
+
+    /// Returns where an arrow ends on a lane: at the edge of a client's bar, or in the middle of a node's bar.
+    fn edge(&self, lane: usize, other: usize) -> f64 {
+        let is_client = self.scene.lanes[lane].name.starts_with("client");
+        let half = if is_client {
+            self.layout.bar / 2.0
+        } else {
+            0.0
+        };
+        match lane < other {
+            true => self.y(lane) + half,
+            false => self.y(lane) - half,
+        }
+    }
+
+    fn width_of(&self, text: &str) -> f64 {
+        text.chars().count() as f64 * self.layout.font * LETTER_BOLD
+    }
+}
+
+fn round(number: f64) -> f64 {
+    (number * 10.0).round() / 10.0
+}
+
+fn class_of(look: BarLook) -> &'static str {
+    match look {
+        BarLook::Answered => "answered",
+        BarLook::Failed => "failed",
+        BarLook::Unanswered => "unanswered",
+        BarLook::Wrong => "wrong",
+        BarLook::Leads => "leads",
+        BarLook::Fault => "fault",
+    }
+}
+
+/// The colours are those of the page, or dark on white in a separate file.
+const STYLE: &str = "\
+<style>
+.scene text { font: 14px system-ui, -apple-system, 'Segoe UI', sans-serif; fill: var(--ink, #1c2330); }
+.scene.middle text, .scene.narrow text { font-size: 12.5px; }
+.scene .ground { fill: #ffffff; }
+.scene .name { font-weight: 600; fill: var(--soft, #56606f); }
+.scene .name, .scene .beside { paint-order: stroke; stroke: var(--ground, #ffffff); stroke-width: 3; stroke-linejoin: round; }
+.scene .lane { stroke: var(--rule, #dfe3e8); stroke-width: 2; }
+.scene .bar { stroke: none; }
+.scene .bar.answered { fill: #2d6cb0; }
+.scene .bar.wrong { fill: #c62828; }
+.scene .bar.failed { fill: #6a7383; }
+.scene .bar.unanswered { fill: var(--waits, #fdf3dc); stroke: #b07a1a; stroke-width: 1.5; stroke-dasharray: 5 4; }
+.scene .bar.leads { fill: var(--leads, #d9e9f8); }
+.scene .bar.fault { fill: var(--fault, #f9cccc); }
+.scene .label { font-weight: 600; fill: #ffffff; }
+.scene .label.leads { fill: var(--leads-ink, #17497b); }
+.scene .label.fault { fill: var(--fault-ink, #9b1c1c); }
+.scene .label.unanswered { fill: var(--ink, #1c2330); }
+.scene .label.beside { fill: var(--ink, #1c2330); }
+.scene .label.beside.fault, .scene .label.beside.wrong { fill: var(--fault-ink, #b3201f); }
+.scene .arrow path { fill: none; stroke: var(--arrow, #a9b2bf); stroke-width: 1.4; }
+.scene .arrow .head { fill: var(--arrow, #a9b2bf); stroke: none; }
+.scene .arrow.matters path { stroke: #3f83cc; stroke-width: 2; }
+.scene .arrow.matters .head { fill: #3f83cc; stroke: none; }
+.scene .arrow.wrong path { stroke: #d93636; stroke-width: 2.6; }
+.scene .arrow.wrong .head { fill: #d93636; stroke: none; }
+.scene .wrong-step { fill: #d93636; }
+.scene .badge { fill: #c62828; } .scene .badge.valid { fill: #23744a; } .scene .badge.unknown { fill: #8a5a0b; }
+.scene .badge-text { font-weight: 700; font-size: 16px; fill: #ffffff; }
+.scene .title { font-size: 22px; font-weight: 700; }
+.scene .facts { fill: #56606f; }
+</style>";

@@ -1,0 +1,120 @@
+//! Shows progress on standard error: a bar on a terminal, and a line now and then in a log.
+
+use std::io::{self, IsTerminal, Write};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressStyle};
+
+pub enum Progress {
+    /// A bar on a terminal, or a spinner.
+    Bar(ProgressBar),
+    Lines {
+        last: Instant,
+        /// The expected number of runs, or 0 if it is unknown.
+        total: u64,
+    },
+    Quiet,
+}
+
+/// The time between two lines in a log.
+const LINE_EVERY: Duration = Duration::from_secs(5);
+
+impl Progress {
+    /// Returns the progress display for `total` runs, or for an unknown number if `total` is 0. Shows nothing if
+    /// `quiet`.
+    pub fn towards(total: u64, quiet: bool) -> Self {
+        let template = "{bar:30} {pos}/{len} runs  {per_sec}  {eta}  {msg}";
+        Self::new(template, total, quiet)
+    }
+
+    /// Returns the progress display for something without a known end. Shows nothing if `quiet`.
+    pub fn without_end(quiet: bool) -> Self {
+        Self::new("{spinner} {msg}", 0, quiet)
+    }
+
+    fn new(template: &str, total: u64, quiet: bool) -> Self {
+        if quiet {
+            return Self::Quiet;
+        }
+        if !io::stderr().is_terminal() {
+            return Self::Lines { last: now(), total };
+        }
+        let bar = match total {
+            0 => ProgressBar::new_spinner(),
+            total => ProgressBar::new(total),
+        };
+        let style = ProgressStyle::with_template(template).expect("it is a template");
+        Self::Bar(bar.with_style(style))
+    }
+
+    /// Shows how many runs are done, and how many of them have failed.
+    pub fn at(&mut self, done: u64, failing: u64) {
+        let message = match failing {
+            0 => String::new(),
+            some => format!("{some} failing"),
+        };
+        match self {
+            Self::Bar(bar) => {
+                bar.set_position(done);
+                bar.set_message(message);
+            }
+            Self::Lines { total: 0, .. } => self.tick(&format!("{done} runs  {message}")),
+            Self::Lines { total, .. } => {
+                let text = format!("{done}/{total} runs  {message}");
+                self.tick(&text);
+            }
+            Self::Quiet => {}
+        }
+    }
+
+    /// Shows the current state, now and then.
+    pub fn tick(&mut self, text: &str) {
+        match self {
+            Self::Bar(bar) => {
+                bar.set_message(text.to_owned());
+                bar.tick();
+            }
+            Self::Lines { last, .. } if last.elapsed() >= LINE_EVERY => {
+                *last = now();
+                note(text);
+            }
+            Self::Lines { .. } | Self::Quiet => {}
+        }
+    }
+
+    /// Shows what is being done now.
+    pub fn say(&self, what: &str) {
+        match self {
+            Self::Bar(bar) => bar.set_message(what.to_owned()),
+            Self::Lines { .. } => note(what),
+            Self::Quiet => {}
+        }
+    }
+
+    /// Removes the bar while something is printed. Otherwise, an old copy of the bar would remain above each line.
+    pub fn aside(&self, print: impl FnOnce()) {
+        match self {
+            Self::Bar(bar) => bar.suspend(print),
+            Self::Lines { .. } | Self::Quiet => print(),
+        }
+    }
+
+    pub fn finish(&self) {
+        if let Self::Bar(bar) = self {
+            bar.finish_and_clear();
+        }
+    }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "progress, limits and how long something took are about real time; a verdict that a limit cuts short is unknown"
+)]
+pub fn now() -> Instant {
+    Instant::now()
+}
+
+/// Writes a line to standard error. If that fails, nobody can read it anyway.
+pub fn note(text: &str) {
+    let _ = writeln!(anstream::stderr(), "{}", text.trim_end());
+}

@@ -1,0 +1,164 @@
+//! Prints a short history as lines of text: the faults and the clients' operations, each with its place in real time.
+//!
+//! ```text
+//! seconds          who              what                   in real time
+//!  9.104 – 13.301                   partition n1 | n2 n3   ├────┤
+//!  9.912 –  9.950  process 2 at n3  write 7                 ├┤
+//! 10.201 – 10.204  process 0 at n1  read → 3                  ├┤
+//! ```
+
+use tribunal_checkers::{CheckerEntry, Verdict};
+use tribunal_engine::fault_spans::fault_spans;
+use tribunal_histories::{History, Outcome, Process};
+
+use crate::explain::what;
+use crate::pages::picture::columns::column_of;
+
+/// Something that began at an event, and perhaps ended at another.
+struct Row {
+    began: usize,
+    ended: Option<usize>,
+    who: String,
+    what: String,
+}
+
+/// Returns the node to which a process always belongs, if there is one.
+type NodeOfProcess<'a> = dyn Fn(u32) -> Option<String> + 'a;
+
+/// Returns the lines, with a heading.
+pub fn sketch(history: &History, verdict: &Verdict, node_of: &NodeOfProcess<'_>) -> Vec<String> {
+    let mut rows = faults(history);
+    rows.extend(operations(history, verdict, node_of));
+    rows.sort_by_key(|row| row.began);
+    let mut events: Vec<usize> = { rows.iter() }
+        .flat_map(|row| [Some(row.began), row.ended])
+        .flatten()
+        .collect();
+    events.sort_unstable();
+
+    let seconds = |event: Option<usize>| {
+        let time_ns = event.and_then(|event| history.events()[event].time_ns());
+        time_ns.map_or_else(String::new, |time| format!("{:.3}", time as f64 / 1e9))
+    };
+    let heads = ["seconds", "", "who", "what"].map(str::to_owned);
+    let cells = rows.iter().map(|row| {
+        [
+            seconds(Some(row.began)),
+            seconds(row.ended),
+            row.who.clone(),
+            row.what.clone(),
+        ]
+    });
+    let cells: Vec<[String; 4]> = [heads].into_iter().chain(cells).collect();
+    let width = |column: usize| {
+        let lengths = cells.iter().map(|cells| cells[column].chars().count());
+        lengths.max().unwrap_or(0)
+    };
+    let widths: [usize; 4] = std::array::from_fn(width);
+    let bars = rows.iter().map(|row| bar(&events, row));
+    let bars = ["in real time".to_owned()].into_iter().chain(bars);
+    let line = |([from, to, who, what], bar): (&[String; 4], String)| {
+        let [first, second, third, fourth] = widths;
+        let dash = if to.is_empty() { " " } else { "–" };
+        format!("  {from:>first$} {dash} {to:>second$}  {who:<third$}  {what:<fourth$}  {bar}")
+    };
+    cells.iter().zip(bars).map(line).collect()
+}
+
+fn faults(history: &History) -> Vec<Row> {
+    let spans = fault_spans(history).into_iter();
+    let rows = spans.map(|span| Row {
+        began: span.began,
+        ended: span.ended,
+        who: String::new(),
+        what: span.what,
+    });
+    rows.collect()
+}
+
+fn operations(history: &History, verdict: &Verdict, node_of: &NodeOfProcess<'_>) -> Vec<Row> {
+    let invalid = verdict
+        .parts
+        .iter()
+        .find(|part| part.answer() == verdict.answer());
+    let entry = CheckerEntry::named(&invalid.unwrap_or(verdict).checker);
+    let operations = history.operations().map(|operation| {
+        let mut what = what(history, entry, &operation);
+        if what == "read" && operation.outcome == Outcome::Ok {
+            // Without this, a `read` that found nothing would look like one without an answer.
+            what += " → nil";
+        }
+        let node = match operation.process {
+            Process::Client(process) => node_of(process),
+            Process::Nemesis => None,
+        };
+        let at = node.map(|node| format!(" at {node}"));
+        Row {
+            began: operation.invoked,
+            ended: operation.returned,
+            who: format!("process {}{}", operation.process, at.unwrap_or_default()),
+            what,
+        }
+    });
+    operations.collect()
+}
+
+/// The largest width of the column with the bars.
+const WIDTH_MAX: usize = 60;
+
+/// Returns the bar of a row: `  ├──┤`. If there are few events, each has its own column. A row that never ended has no
+/// right end.
+fn bar(events: &[usize], row: &Row) -> String {
+    let column = |position: usize| {
+        let column = column_of(events, position);
+        column * WIDTH_MAX.min(events.len()) / events.len().max(1)
+    };
+    let from = column(row.began);
+    let blank = " ".repeat(from);
+    match row.ended.map(column) {
+        Some(to) => format!("{blank}├{}┤", "─".repeat(to.saturating_sub(from + 1))),
+        None => format!("{blank}├{}…", "─".repeat(column(usize::MAX) - from)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::judge::{history_of, holds};
+    use tribunal_histories::{EventRecord, Kind, Value};
+
+    use super::*;
+
+    #[test]
+    fn faults_lie_behind_the_operations_of_clients() {
+        let event = |at_ms: u64, process, kind, function: &str, value: Value| EventRecord {
+            time_ns: Some(at_ms * 1_000_000),
+            ..EventRecord::new(process, kind, function, Value::Nil, value)
+        };
+        let (one, two) = (Process::Client(0), Process::Client(2));
+        let cut = Value::text("partition n1 | n2 n3");
+        let history = history_of(vec![
+            event(9_104, Process::Nemesis, Kind::Info, "partition", cut),
+            event(9_912, two, Kind::Invoke, "write", 7.into()),
+            event(9_950, two, Kind::Ok, "write", 7.into()),
+            event(10_201, one, Kind::Invoke, "read", Value::Nil),
+            event(10_204, one, Kind::Ok, "read", 3.into()),
+            event(
+                13_301,
+                Process::Nemesis,
+                Kind::Info,
+                "heal",
+                Value::text("heal the network"),
+            ),
+        ]);
+        let verdict = holds("register", "", 1);
+        let node_of = |process| (process == 0).then(|| "n1".to_owned());
+        let lines = sketch(&history, &verdict, &node_of);
+        let expected = [
+            "  seconds           who              what                  in real time",
+            "    9.104 – 13.301                   partition n1 | n2 n3  ├────┤",
+            "    9.912 –  9.950  process 2        write 7                ├┤",
+            "   10.201 – 10.204  process 0 at n1  read → 3                 ├┤",
+        ];
+        assert_eq!(lines, expected);
+    }
+}
