@@ -2,8 +2,8 @@
 //! disturb it.
 //!
 //! The relay knows the [conditions](Conditions) and counts the traffic. How something is carried depends on what it is.
-//! Frames of our own nodes may be lost or arrive twice (`runtime/live/links.rs`). In a stream of bytes, nothing may be
-//! missing (`audit/file/proxy.rs`). Packets of hosts are carried at a lower level than both (`audit/file/switch.rs`).
+//! Frames of our own nodes may be lost or arrive twice (`live/links.rs`). In a stream of bytes, nothing may be
+//! missing (`server/network/proxy.rs`). Packets of hosts are carried at a lower level than both (`server/network/switch.rs`).
 
 mod conditions;
 

@@ -14,7 +14,7 @@ use tribunal_histories::NodeId;
 
 use super::judge::judge;
 use super::plan::Plan;
-use super::process_failure::PROCESSES;
+use super::process::failure::PROCESSES;
 use super::run::{EndedRun, make};
 use crate::ending::logs_in;
 use crate::world::JudgedApart;

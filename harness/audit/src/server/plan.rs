@@ -16,9 +16,9 @@ use tribunal_engine::workload;
 use tribunal_report::progress::note;
 
 use super::cluster::{Cluster, FirstCluster};
+use super::config::settings::Settings;
 use super::earlier_faults::EarlierFaults;
 use super::namespaces::NetworkKind;
-use super::settings::Settings;
 use crate::Availability;
 use crate::live::capabilities;
 

@@ -11,12 +11,12 @@ use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::drive::{Driven, Options, drive};
 use tribunal_histories::EventRecord;
 
-use super::addresses::Addresses;
-use super::around::LogLengths;
 use super::cluster::Cluster;
 use super::earlier_faults;
+use super::logs::excerpt::LogLengths;
+use super::network::addresses::Addresses;
 use super::plan::Plan;
-use super::process_failure::failed;
+use super::process::failure::failed;
 use crate::ending::ending;
 use crate::world::{as_scripted, keep_script};
 

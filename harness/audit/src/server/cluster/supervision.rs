@@ -7,12 +7,12 @@ use tribunal_engine::experiment::Experiment;
 use tribunal_engine::system::{Kill, SystemUnderTest};
 use tribunal_histories::NodeId;
 
-use super::super::node::{NodeEnd, ServerNode};
-use super::super::process_failure::{
+use super::Cluster;
+use crate::server::process::failure::{
     does_not_serve, ended, ended_early, failed, failed_with_log, went_to_background,
 };
-use super::super::program::TICK;
-use super::Cluster;
+use crate::server::process::node::{NodeEnd, ServerNode};
+use crate::server::process::program::TICK;
 
 /// How many ticks pass between two checks of what nodes have written and which processes they have started.
 const TICKS_A_LOOK: u64 = 10;
@@ -53,7 +53,7 @@ impl Cluster {
     }
 
     /// Starts the first `count` nodes that are down, and waits until they serve or one of them fails to serve in time.
-    pub(in crate::server) fn wait_until_serve(&mut self, count: usize, stop: &dyn Fn() -> bool) {
+    pub(crate) fn wait_until_serve(&mut self, count: usize, stop: &dyn Fn() -> bool) {
         while !stop() && self.trouble.is_none() {
             // A node that ended while others were starting is started again.
             NodeId::all(count).for_each(|node| self.restart(node));
@@ -72,7 +72,7 @@ impl Cluster {
     }
 
     /// Records which nodes have ended by themselves. Now and then, also checks what else nodes have done.
-    pub(in crate::server) fn look_after_nodes(&mut self) {
+    pub(crate) fn look_after_nodes(&mut self) {
         self.ticks += 1;
         self.look_after_own_faults();
         if let Some(why) = self.network.uncut.take() {

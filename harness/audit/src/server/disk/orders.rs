@@ -21,7 +21,7 @@ pub(super) const ORDER: &str = "user.disk";
 const REPORT_BYTES_MAX: usize = 256;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::server) enum DiskOrder {
+pub(crate) enum DiskOrder {
     /// Everything that is written from now on is lost.
     PowerOff,
     /// Loses what was not synced when the power failed, or some of it, depending on the seed.
@@ -36,11 +36,11 @@ pub(in crate::server) enum DiskOrder {
 
 /// The effects of the orders.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(in crate::server) struct DiskReport {
+pub(crate) struct DiskReport {
     /// The number of writes that the last power failure undid.
     pub(super) lost: usize,
     /// True if a request failed because the disk was full.
-    pub(in crate::server) has_refused: bool,
+    pub(crate) has_refused: bool,
 }
 
 impl DiskOrder {

@@ -1,0 +1,62 @@
+//! The state of a client: its process, and the operation that it was sent.
+
+use std::time::{Duration, Instant};
+
+use rustix::io::ioctl_fionread;
+use tribunal_engine::generator::Invocation;
+
+use crate::maelstrom::{ProgramActivity, QuiescenceProbe};
+use crate::server::process::program::{Program, TICK};
+
+/// If a client reads nothing for this long, it is not starting up. It is not listening.
+const START_MAX: Duration = Duration::from_secs(30);
+
+/// The client of a thread, and the operation that it was sent and has not answered.
+#[derive(Default)]
+pub(crate) struct ClientThread {
+    /// The client's process. `None` if none was started yet, or if it has ended.
+    pub(crate) program: Option<Program>,
+    pub(crate) began: Option<Instant>,
+    pub(crate) has_answered: bool,
+    pub(crate) in_flight: Option<Invocation>,
+    /// The last time at which the client was known not to have taken its operation. `None` once the beginning of the
+    /// operation is in the log.
+    pub(crate) untaken_ns: Option<u64>,
+}
+
+/// A line from a client: its thread, the time at which the client was started, and the text. The text is `None` if the
+/// client has closed its output.
+pub(crate) type ClientLine = (usize, Option<Instant>, Option<String>);
+
+impl ClientThread {
+    /// Returns whether the client is still starting, so that the operation in flight waits in its pipe.
+    pub(crate) fn is_starting(&self) -> bool {
+        let program = self.program.as_ref();
+        let pipe = program.and_then(|program| program.child.stdin.as_ref());
+        self.untaken_ns.is_some()
+            && !self.has_answered
+            && self.began.is_some_and(|began| began.elapsed() < START_MAX)
+            && pipe.is_some_and(|pipe| ioctl_fionread(pipe).is_ok_and(|bytes| bytes > 0))
+    }
+
+    /// Waits until the client has started and is waiting for an operation, or has ended.
+    pub(crate) fn wait_until_ready(&mut self, stop: &dyn Fn() -> bool) {
+        let (Some(program), Some(began)) = (&mut self.program, self.began) else {
+            return;
+        };
+        let Ok(process) = i32::try_from(program.child.id()) else {
+            return;
+        };
+        let mut probe = QuiescenceProbe::of(process);
+        while probe.activity() == ProgramActivity::Runs
+            && program
+                .child
+                .try_wait()
+                .is_ok_and(|status| status.is_none())
+            && began.elapsed() < START_MAX
+            && !stop()
+        {
+            std::thread::sleep(TICK);
+        }
+    }
+}

@@ -1,0 +1,264 @@
+//! Injects faults into a running subject: kills and pauses nodes, damages disks, and sets clocks wrong.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+use tribunal_engine::nemesis::{DiskLoss, Fault, OwnFault};
+use tribunal_engine::system::{Damage, Kill, Pause, RunOwnFault, SetClock};
+use tribunal_histories::{NodeId, SortedMap};
+use tribunal_protocols::draw::{Domain, Draw};
+use tribunal_virtual_time::hosts;
+
+use super::Cluster;
+use crate::server::disk::{DiskOrder, MountedDisk, clear};
+use crate::server::plugins::fault::Order;
+use crate::server::process::clock::{self, ClockState};
+use crate::server::process::owner::ProcessOwner;
+use crate::server::process::program::TICK;
+use crate::world::is_in_world;
+
+/// The only file in a node's folder after the node has lost its disk.
+const REPLACED: &str = "replaced";
+
+impl Kill for Cluster {
+    fn kill(&mut self, node: NodeId) {
+        // If a node has just ended by itself, that is a finding, and must not be taken for a kill.
+        self.look_after_nodes();
+        self.nodes[node.index()].kill();
+    }
+
+    fn restart(&mut self, node: NodeId) {
+        let started = self.nodes[node.index()].start();
+        self.needed(started);
+    }
+}
+
+impl Pause for Cluster {
+    fn pause(&mut self, node: NodeId) {
+        let node = &mut self.nodes[node.index()];
+        if node.is_up() {
+            node.is_paused = true;
+            node.signal(Signal::STOP);
+        }
+    }
+
+    fn resume(&mut self, node: NodeId) {
+        let node = &mut self.nodes[node.index()];
+        node.is_paused = false;
+        node.signal(Signal::CONT);
+    }
+
+    fn paused(&self) -> BTreeSet<NodeId> {
+        let paused = self.nodes.iter().filter(|node| node.is_paused);
+        paused.map(|node| node.id).collect()
+    }
+}
+
+impl Damage for Cluster {
+    fn lose(&mut self, node: NodeId, loss: DiskLoss) {
+        let damaged = if loss == DiskLoss::Disk {
+            self.damages.recovering.insert(node);
+            let folder = self.data(node);
+            clear(&folder).and_then(|()| fs::write(folder.join(REPLACED), ""))
+        } else {
+            let number = self.damages.power_failures;
+            self.damages.power_failures += 1;
+            let mut draw = Draw::keyed(self.seed, Domain::Disk, node.index() as u64, number);
+            let disk = self.damages.disks.get(node.index());
+            let lost = disk.map_or(Ok(0), |disk| disk.lose(loss, draw.next_u64()));
+            lost.map(|lost| self.damages.lost_writes += lost)
+        };
+        self.damaged(node, damaged);
+    }
+
+    fn slow(&mut self, nodes: &BTreeSet<NodeId>, delay_us: u64) {
+        self.change_disks(|node, disk| {
+            let delay = Duration::from_micros(u64::from(nodes.contains(&node)) * delay_us);
+            match is_in_world() {
+                // In a world, the world has to delay the syncs.
+                true => hosts::slow_disk(ProcessOwner::Node(node).host(), delay),
+                false => disk.order(&DiskOrder::Slow(delay)),
+            }
+        });
+    }
+
+    fn fill(&mut self, nodes: &BTreeSet<NodeId>) {
+        self.change_disks(|node, disk| disk.order(&DiskOrder::Full(nodes.contains(&node))));
+        let before = std::mem::replace(&mut self.damages.full, nodes.clone());
+        // A node whose disk was full is started again, as an operator would do. It may have ended, or be about to.
+        for node in before.difference(nodes) {
+            self.nodes[node.index()].kill();
+            self.restart(*node);
+        }
+    }
+}
+
+impl Cluster {
+    /// Records a failure to damage a disk, because a run without its faults is not the run that was asked for.
+    fn damaged(&mut self, node: NodeId, result: io::Result<()>) {
+        let why = |error| format!("the disk of {node} cannot be damaged: {error}");
+        self.needed(result.map_err(why));
+    }
+
+    /// Changes the disk of each node.
+    fn change_disks(&mut self, change: impl Fn(NodeId, &MountedDisk) -> io::Result<()>) {
+        let disks = NodeId::all(self.nodes.len()).zip(&self.damages.disks);
+        let changed = disks.map(|(node, disk)| (node, change(node, disk)));
+        for (node, changed) in changed.collect::<Vec<_>>() {
+            self.damaged(node, changed);
+        }
+    }
+
+    /// Sets the clock of a node, in each of its processes. Returns whether the node has any.
+    fn set_clock(&self, node: NodeId, clock: ClockState) -> bool {
+        if is_in_world() {
+            let host = ProcessOwner::Node(node).host();
+            // Convert the clock so that it begins at this moment.
+            let clock = clock.now();
+            let set = hosts::set_clock(host, clock.ahead_ns(), clock.rate_ppm);
+            return set.is_ok() && self.nodes[node.index()].is_up();
+        }
+        let is_paused = self.nodes[node.index()].is_paused;
+        let processes = self.processes.of(node).into_iter();
+        // A process that has ended in the meantime needs no clock.
+        let set = processes.filter(|process| clock::set(*process, clock, is_paused).is_ok());
+        set.count() > 0
+    }
+
+    fn change_clocks(
+        &mut self,
+        nodes: &BTreeSet<NodeId>,
+        fault: &Fault,
+        change: impl Fn(&mut ClockState),
+    ) {
+        let mut is_idle = true;
+        for node in nodes {
+            let clock = self.damages.clocks.get(node).copied();
+            let mut clock = clock.unwrap_or_else(ClockState::right).now();
+            change(&mut clock);
+            self.damages.clocks.insert(*node, clock);
+            is_idle &= !self.set_clock(*node, clock);
+        }
+        if is_idle {
+            *self.damages.idle.entry(fault.kind()).or_default() += 1;
+        }
+    }
+
+    /// Sets wrong clocks in the processes that nodes have started in the meantime.
+    pub(crate) fn keep_clocks_wrong(&self) {
+        if is_in_world() {
+            // In a world, hosts have clocks, and processes have none of their own.
+            return;
+        }
+        for (node, clock) in &self.damages.clocks {
+            if self.nodes[node.index()].is_up() {
+                self.set_clock(*node, *clock);
+            }
+        }
+    }
+}
+
+impl SetClock for Cluster {
+    fn run_at(&mut self, nodes: &BTreeSet<NodeId>, rate_ppm: u32) {
+        let fault = Fault::ClockRate {
+            nodes: BTreeSet::new(),
+            rate_ppm,
+        };
+        self.change_clocks(nodes, &fault, |clock| clock.rate_ppm = rate_ppm);
+    }
+
+    fn bump(&mut self, nodes: &BTreeSet<NodeId>, ahead_us: i64) {
+        let fault = Fault::ClockBump {
+            nodes: BTreeSet::new(),
+            ahead_us,
+        };
+        self.change_clocks(nodes, &fault, |clock| clock.shown_ns += 1_000 * ahead_us);
+    }
+
+    fn reset(&mut self) {
+        for (node, _) in std::mem::take(&mut self.damages.clocks) {
+            self.set_clock(node, ClockState::right());
+        }
+    }
+}
+
+impl RunOwnFault for Cluster {
+    fn begin(&mut self, fault: OwnFault, nodes: &BTreeSet<NodeId>) {
+        for node in nodes {
+            self.own_faults.begun.insert((fault, *node));
+            self.order(fault, *node, false);
+        }
+    }
+
+    fn end(&mut self, fault: OwnFault) {
+        let begun = std::mem::take(&mut self.own_faults.begun).into_iter();
+        let (over, left): (BTreeSet<_>, _) = begun.partition(|(begun, _)| *begun == fault);
+        self.own_faults.begun = left;
+        for (_, node) in over {
+            self.order(fault, node, true);
+        }
+    }
+}
+
+impl Cluster {
+    /// Orders the program that begins a fault at a node, or ends it there.
+    fn order(&mut self, fault: OwnFault, node: NodeId, is_end: bool) {
+        let settings = Arc::clone(&self.plan.settings);
+        let mut own = settings.tables.faults.own.iter();
+        let Some((_, table)) = own.find(|(name, _)| name.get_ref() == fault.name) else {
+            return;
+        };
+        let command = if is_end {
+            table.end.as_ref()
+        } else {
+            Some(&table.begin)
+        };
+        let Some(command) = command else {
+            return;
+        };
+
+        let owner = Some(ProcessOwner::Node(node));
+        let start = self.program(owner, command.get_ref(), &SortedMap::new(), fault.name);
+        let Some(mut start) = self.needed(start) else {
+            return;
+        };
+        // It does not belong to the node, so it is neither killed nor cut off with it.
+        start.owner = None;
+        let what = if is_end {
+            format!("the end of {fault}")
+        } else {
+            fault.to_string()
+        };
+        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+        self.own_faults.orders.push(Order {
+            node,
+            what,
+            start,
+            timeout,
+            since: Instant::now(),
+            running: None,
+            is_disturbed: false,
+        });
+        self.look_after_own_faults();
+    }
+
+    /// Starts the next programs of users' faults, and notes if one failed.
+    pub(crate) fn look_after_own_faults(&mut self) {
+        let serves = |node: NodeId| self.nodes[node.index()].serves();
+        if let Err(failure) = self.own_faults.look_after(serves) {
+            self.trouble.get_or_insert(*failure);
+        }
+    }
+
+    /// Waits until the programs of all users' faults have ended.
+    pub(crate) fn finish_own_faults(&mut self, stop: &dyn Fn() -> bool) {
+        while !self.own_faults.orders.is_empty() && self.trouble.is_none() && !stop() {
+            std::thread::sleep(TICK / 2);
+            self.look_after_own_faults();
+        }
+    }
+}

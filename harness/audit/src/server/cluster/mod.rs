@@ -1,0 +1,365 @@
+//! A running subject that a file describes: its nodes, the network between them, and its clients.
+
+mod client;
+pub(super) mod codec;
+mod damages;
+mod faults;
+mod operations;
+mod supervision;
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::fs;
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::system::RunLog;
+use tribunal_engine::workload::Workload;
+use tribunal_histories::{NodeId, SortedMap};
+use tribunal_report::progress::note;
+use tribunal_virtual_time::hosts;
+
+use self::client::{ClientLine, ClientThread};
+use self::damages::Damages;
+use super::config::claims::needs_disks;
+use super::config::error::Text;
+use super::config::template::TemplateVars;
+use super::disk::MountedDisk;
+use super::logs::excerpt::LogLengths;
+use super::network::Network;
+use super::plan::Plan;
+use super::plugins::fault::OwnFaults;
+use super::plugins::leader::LeaderWatch;
+use super::process::failure::{failed, failed_with_log};
+use super::process::node::{HealthCheck, ServerNode, accepts};
+use super::process::owner::{ProcessOwner, Processes};
+use super::process::program::ProgramStart;
+use super::process::remote;
+use crate::relay::Relay;
+use crate::world::is_in_world;
+
+pub(super) struct Cluster {
+    pub(super) plan: Plan,
+    pub(super) seed: u64,
+    /// The folder for the nodes' own folders and for what programs write.
+    folder: PathBuf,
+    pub(super) processes: Processes,
+    pub(super) network: Network,
+    pub(super) nodes: Vec<ServerNode>,
+    /// True once clients have begun. If a node ends by itself after that, the run has failed.
+    has_begun: bool,
+    /// The finding about the first node that ended by itself after that. `fallen` has all such nodes.
+    pub(super) ended: Option<Verdict>,
+    fallen: BTreeSet<NodeId>,
+    /// True if there is such a finding. Clients then read once more, and the run is over.
+    pub(super) is_over: Arc<AtomicBool>,
+    pub(super) clients: Vec<ClientThread>,
+    pub(super) hear: Sender<ClientLine>,
+    pub(super) heard: Receiver<ClientLine>,
+    /// The number of clients that ended without an answer. `None` once any client has answered.
+    pub(super) barren: Option<usize>,
+    pub(super) start: Instant,
+    pub(super) run_log: RunLog,
+    /// The first problem that prevents the run from continuing.
+    pub(super) trouble: Option<Verdict>,
+    /// The program that says which node leads, if there is one.
+    pub(super) leader: Option<LeaderWatch>,
+    pub(super) damages: Damages,
+    pub(super) own_faults: OwnFaults,
+    /// When the nodes were last checked, and how often so far.
+    pub(super) looked: Instant,
+    ticks: u64,
+    pub(super) log_lengths: LogLengths,
+}
+
+/// The cluster of the first run, from the moment at which its nodes serve until that run begins.
+#[derive(Clone, Default)]
+pub struct FirstCluster(Arc<Mutex<Option<Cluster>>>);
+
+impl FirstCluster {
+    pub(super) fn new(cluster: Cluster) -> Self {
+        Self(Arc::new(Mutex::new(Some(cluster))))
+    }
+
+    /// Returns the cluster, if it was started for this run.
+    pub(super) fn take(&self, seed: u64) -> Option<Cluster> {
+        let cluster = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        cluster.filter(|cluster| cluster.seed == seed)
+    }
+}
+
+impl fmt::Debug for FirstCluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("FirstCluster")
+    }
+}
+
+impl Cluster {
+    /// Returns the cluster for a seed. Apart from the network, nothing runs yet.
+    pub(super) fn new(plan: &Plan, seed: u64) -> Result<Self, String> {
+        let folder = plan.directory.join(seed.to_string());
+        let empty = || {
+            // Files of an earlier run of the same seed must not be found again.
+            if folder.exists() {
+                fs::remove_dir_all(&folder)?;
+            }
+            fs::create_dir_all(&folder)?;
+            fs::canonicalize(&folder)
+        };
+
+        let folder = empty().map_err(|error| format!("{}: {error}", folder.display()))?;
+        let processes = Processes::new(plan.settings.tables.client.cut.unwrap_or(true));
+        let (relay, ports) = (Relay::new(seed), plan.settings.ports.len());
+        let network = match &*plan.settings.remote_hosts {
+            [] => Network::start(
+                plan.network,
+                (plan.nodes, ports),
+                relay,
+                (&folder, plan.captures),
+                &processes,
+            ),
+            hosts => Network::of_hosts(hosts[..plan.nodes].to_vec(), ports, relay),
+        };
+        let network = network.map_err(|error| format!("cannot make the network: {error}"))?;
+        let (hear, heard) = channel();
+        let mut cluster = Self {
+            plan: plan.clone(),
+            seed,
+            folder,
+            processes,
+            network,
+            nodes: Vec::new(),
+            has_begun: false,
+            ended: None,
+            fallen: BTreeSet::new(),
+            is_over: Arc::default(),
+            clients: { 0..plan.options.concurrency }
+                .map(|_| Default::default())
+                .collect(),
+            hear,
+            heard,
+            barren: Some(0),
+            start: Instant::now(),
+            run_log: RunLog::new(false),
+            trouble: None,
+            leader: None,
+            damages: Damages::default(),
+            own_faults: OwnFaults::default(),
+            looked: Instant::now(),
+            ticks: 0,
+            log_lengths: LogLengths::default(),
+        };
+
+        for node in NodeId::all(plan.nodes) {
+            if needs_disks(&plan.claimed) {
+                let disk = MountedDisk::mount(&cluster.data(node));
+                let disk = disk.map_err(|error| format!("cannot make the disks: {error}"))?;
+                cluster.damages.disks.push(disk);
+            }
+            let node = cluster.node(node)?;
+            cluster.nodes.push(node);
+        }
+        Ok(cluster)
+    }
+
+    fn node(&self, id: NodeId) -> Result<ServerNode, String> {
+        let (settings, tables) = (&self.plan.settings, &self.plan.settings.tables);
+        let (owner, environment) = (Some(ProcessOwner::Node(id)), &tables.node.environment);
+        let more = match id.index() {
+            0 => &tables.node.first,
+            _ => &tables.node.others,
+        };
+
+        let command = tables.node.command.get_ref().iter().chain(more);
+        let health = tables.health.get_ref();
+        let asking: HealthCheck = match settings.health_port {
+            Some(port) => {
+                let beside = self.network.host(Some(ProcessOwner::Client(id)));
+                let addresses = &self.network.addresses;
+                let place = (
+                    addresses.hosts[id.index()],
+                    addresses.listen[id.index()][port],
+                );
+                Arc::new(move |timeout| accepts(place.into(), beside.as_deref(), timeout))
+            }
+            None => {
+                let command = health.command.iter().flat_map(|command| command.get_ref());
+                let log = format!("{id}.health");
+                let mut start = self.program(owner, command, environment, &log)?;
+                // The health check has no owner, so no cut separates it from the node.
+                start.owner = None;
+                Arc::new(move |timeout| start.run(timeout))
+            }
+        };
+
+        let mut start = self.program(owner, command, environment, &id.to_string())?;
+        if tables.hosts.as_ref().is_some_and(|hosts| hosts.attach) {
+            // The node already runs, and this program stands for it.
+            start.command = ["sleep", "infinity"].map(str::to_owned).to_vec();
+        }
+
+        Ok(ServerNode {
+            id,
+            start,
+            asking,
+            patience: settings.health_patience(),
+            program: None,
+            health: Arc::default(),
+            is_paused: false,
+        })
+    }
+
+    pub(super) fn data(&self, node: NodeId) -> PathBuf {
+        self.folder.join(node.to_string())
+    }
+
+    pub(super) fn log(&self, name: &str) -> PathBuf {
+        self.folder.join(format!("{name}.log"))
+    }
+
+    fn filled(&self, owner: Option<ProcessOwner>, text: &Text) -> Result<String, String> {
+        let vars = TemplateVars {
+            owner,
+            seed: self.seed,
+            workload: self.plan.workload.name,
+            folder: &self.folder,
+            settings: &self.plan.settings,
+            addresses: &self.network.addresses,
+        };
+        vars.fill(text.get_ref())
+    }
+
+    /// Describes how to start a program for a node, for a client beside one, or for the cluster as a whole. `log` is
+    /// the name of its log.
+    pub(super) fn program<'t>(
+        &self,
+        owner: Option<ProcessOwner>,
+        command: impl IntoIterator<Item = &'t Text>,
+        environment: &'t SortedMap<String, Text>,
+        log: &str,
+    ) -> Result<ProgramStart, String> {
+        let fill = |text| self.filled(owner, text);
+        let variables = environment.iter();
+        let variables = variables.map(|(name, text)| Ok((name.clone(), fill(text)?)));
+        Ok(ProgramStart {
+            command: command.into_iter().map(fill).collect::<Result<_, _>>()?,
+            environment: variables.collect::<Result<_, String>>()?,
+            owner,
+            processes: self.processes.clone(),
+            folder: match owner {
+                Some(ProcessOwner::Node(node)) => self.data(node),
+                Some(ProcessOwner::Client(_)) => self.plan.settings.here.clone(),
+                None => self.folder.clone(),
+            },
+            log: self.log(log),
+            host: self.network.host(owner),
+            remote: match owner {
+                Some(ProcessOwner::Node(node)) => {
+                    self.plan.settings.remote_hosts.get(node.index()).cloned()
+                }
+                _ => None,
+            },
+        })
+    }
+
+    /// Returns the result. If there is none, the run cannot continue.
+    pub(super) fn needed<T>(&mut self, result: Result<T, String>) -> Option<T> {
+        result
+            .map_err(|why| self.trouble.get_or_insert_with(|| failed(why)))
+            .ok()
+    }
+
+    /// Starts all nodes, waits until they serve, sets the system up, and starts the clients.
+    pub(super) fn start(&mut self, stop: &dyn Fn() -> bool) {
+        let nodes = self.nodes.len();
+        let first = match self.plan.settings.tables.node.in_order {
+            true => 1,
+            false => nodes,
+        };
+        (first..=nodes).for_each(|count| self.wait_until_serve(count, stop));
+        if self.trouble.is_none() && !stop() {
+            self.set_up();
+            self.watch_leaders();
+            self.warm_up(stop);
+            self.wait_for_leader(stop);
+        }
+    }
+
+    /// Begins the run.
+    pub(super) fn begin(&mut self) {
+        self.has_begun = true;
+        if is_in_world() {
+            // If this run is in a world, the world may listen.
+            let _ = hosts::begin();
+        }
+        self.start = Instant::now();
+        self.log_lengths = LogLengths::new(self.nodes.iter().map(|node| node.start.log.clone()));
+    }
+
+    /// Creates the operations of this run.
+    ///
+    /// # Errors
+    ///
+    /// If the program that should list them does not.
+    pub(super) fn workload(&self) -> Result<Workload, String> {
+        let (entry, options) = (self.plan.workload, &self.plan.options);
+        let Some(table) = self.plan.settings.own_workload(entry) else {
+            return Ok(entry.workload(options));
+        };
+        table.workload(entry.name, options, |command| {
+            self.program(None, command.get_ref(), &SortedMap::new(), "operations")
+        })
+    }
+
+    fn set_up(&mut self) {
+        let settings = Arc::clone(&self.plan.settings);
+        let Some(setup) = &settings.tables.setup else {
+            return;
+        };
+        let timeout = Duration::from_millis(*setup.timeout_ms.get_ref());
+        let start = self.program(None, setup.command.get_ref(), &SortedMap::new(), "setup");
+        if let Err(why) = start.and_then(|start| start.run(timeout)) {
+            let why = format!("the setup failed: {why}");
+            self.trouble = Some(failed_with_log([why], &self.log("setup")));
+        }
+    }
+
+    fn watch_leaders(&mut self) {
+        let settings = Arc::clone(&self.plan.settings);
+        let Some(leader) = &settings.tables.leader else {
+            return;
+        };
+        let start = self.program(None, leader.command.get_ref(), &SortedMap::new(), "leader");
+        let watch = start.and_then(|start| LeaderWatch::new(start, self.nodes.len()));
+        self.leader = self.needed(watch);
+    }
+
+    /// Brings what nodes left on other machines.
+    fn fetch_data(&self) {
+        for node in &self.nodes {
+            if let Some(host) = &node.start.remote
+                && let Err(why) = remote::fetch(host, &node.start.folder)
+            {
+                note(&format!("the data of {} stay there: {why}", node.id));
+            }
+        }
+    }
+
+    /// Ends the clients, and then the nodes in the way that the file asks for.
+    pub(super) fn stop(&mut self) {
+        self.clients.clear();
+        self.leader = None;
+        self.own_faults = OwnFaults::default();
+        let settings = Arc::clone(&self.plan.settings);
+        let timeout = Duration::from_millis(settings.tables.stop.timeout_ms.unwrap_or(2_000));
+        for node in &mut self.nodes {
+            node.stop(settings.stop_signal, timeout);
+        }
+        self.damages.disks.clear();
+        self.fetch_data();
+    }
+}

@@ -1,0 +1,307 @@
+//! The clients of a subject and their operations. Each operation is sent to the client's process as one line, and
+//! answered by one line.
+//!
+//! A client that was just started takes its first operation when it is ready. Until then the operation has not begun:
+//! neither its time limit nor its place in the history.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tribunal_engine::generator::{Invocation, once, sleep};
+use tribunal_engine::nemesis::Nemesis;
+use tribunal_engine::system::Completion;
+use tribunal_engine::system::drive::{Options, drive};
+use tribunal_engine::system::{
+    Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault, SetClock, SystemUnderTest,
+};
+use tribunal_histories::{Kind, NodeId, SortedMap, Value};
+
+use super::Cluster;
+use super::client::ClientLine;
+use super::codec::{self, is_read};
+use crate::output::shown;
+use crate::server::plugins::leader::LeaderWatch;
+use crate::server::process::failure::failed_with_log;
+use crate::server::process::node::ServerNode;
+use crate::server::process::owner::ProcessOwner;
+use crate::server::process::program::TICK;
+use crate::world::is_in_world;
+
+/// How many clients may end without an answer before the run is given up, if no client has ever answered.
+const BARREN_MAX: usize = 5;
+
+/// The operation that makes a client end, with an unknown outcome. Another client takes its place.
+const CRASH: &str = "crash";
+
+impl Cluster {
+    /// Starts a new client on a thread, which replaces the old one.
+    fn start_client(&mut self, thread: usize) {
+        let beside = self.beside(thread);
+        let settings = Arc::clone(&self.plan.settings);
+        let table = &settings.tables.client;
+        let start = self.program(
+            beside.map(ProcessOwner::Client),
+            table.command.get_ref(),
+            &table.environment,
+            &client_log(thread),
+        );
+        let (began, hear) = (Some(Instant::now()), self.hear.clone());
+        // After the run is over, nobody listens.
+        let listener = Box::new(move |line| drop(hear.send((thread, began, line))));
+        let started = start.and_then(|start| start.spawn(Some(listener)));
+        let program = self.needed(started);
+        let client = &mut self.clients[thread];
+        (client.program, client.began, client.has_answered) = (program, began, false);
+    }
+
+    /// Handles a line from a client. Returns the operation that it ended, if any.
+    fn take(&mut self, (thread, began, line): ClientLine) -> Option<Completion> {
+        let client = &mut self.clients[thread];
+        // Lines are ignored if the client was given up, or if the run cannot continue.
+        if client.began != began || self.trouble.is_some() {
+            return None;
+        }
+
+        let operation = client.in_flight.as_ref();
+        let call = operation.map(|operation| operation.call.clone());
+        let Some(line) = line else {
+            let mut program = client.program.take()?;
+            let ended = program.ended_within(Duration::from_millis(200));
+            let closed = "its standard output is closed".to_owned();
+            let status = ended.map_or(closed, |status| status.to_string());
+            if let Some(barren) = &mut self.barren {
+                *barren += 1;
+                if *barren >= BARREN_MAX.min(self.clients.len()) {
+                    let what = format!("clients end before they have answered anything ({status})");
+                    let log = self.log(&client_log(thread));
+                    self.trouble = Some(failed_with_log([what], &log));
+                }
+            }
+            return call.map(|_| self.unanswered(thread, &format!("the client ended ({status})")));
+        };
+        let workload = self.plan.workload;
+        let ended = match &call {
+            Some(call) => codec::completion(workload, call, &line),
+            None => Err("nothing was asked".to_owned()),
+        };
+        match ended {
+            Ok((kind, value)) => {
+                client.has_answered = true;
+                self.barren = None;
+                if kind == Kind::Info {
+                    // Its process has ended, so a new client is started.
+                    self.start_client(thread);
+                }
+                Some(self.complete(thread, kind, value))
+            }
+            Err(why) => {
+                let request = call.map(|call| codec::request(workload, &call));
+                let request = request.map_or("nothing".to_owned(), |request| shown(&request));
+                let line = shown(&line);
+                let sentences = [
+                    format!("the client wrote a line that is no result: {line}"),
+                    format!(
+                        "It had been told {request}. A result is a line such as {{\"type\":\"ok\",\"value\":3}}, and this one is not: {why}."
+                    ),
+                ];
+                // What it wrote to its log may arrive shortly after the line.
+                std::thread::sleep(TICK);
+                let log = self.log(&client_log(thread));
+                self.trouble = Some(failed_with_log(sentences, &log));
+                None
+            }
+        }
+    }
+
+    /// Makes each client carry out an operation that is not recorded, if the workload has a harmless one, so that all
+    /// clients have started when the run begins.
+    pub(crate) fn warm_up(&mut self, stop: &dyn Fn() -> bool) {
+        if codec::is_own(self.plan.workload) {
+            // Any operation of this workload may change something, so the clients are only started. In a world, that
+            // takes no time.
+            if !is_in_world() {
+                (0..self.clients.len()).for_each(|thread| self.start_client(thread));
+                let clients = self.clients.iter_mut();
+                clients.for_each(|client| client.wait_until_ready(stop));
+            }
+            return;
+        }
+        let options = Options {
+            generator: once(codec::trial(self.plan.workload)).each_thread(),
+            final_generator: sleep(0),
+            concurrency: self.clients.len(),
+            seed: self.seed,
+            nemesis: Nemesis::scripted([]),
+            timeout_us: self.plan.settings.timeout_us(),
+        };
+        drive(self, options, stop);
+        self.run_log = RunLog::new(false);
+    }
+
+    /// Records the operations that clients have taken in the meantime. This must happen before anything else is
+    /// recorded: an operation that has returned by now came before another only if the other was not yet taken.
+    fn note_begun(&mut self) {
+        let now_ns = u64::try_from(self.start.elapsed().as_nanos()).ok();
+        for client in &mut self.clients {
+            if client.is_starting() {
+                client.untaken_ns = now_ns;
+            } else if let Some(untaken_ns) = client.untaken_ns.take()
+                && let Some(operation) = &client.in_flight
+            {
+                self.run_log.now_ns = Some(untaken_ns);
+                self.run_log.invoke(operation.process, &operation.call);
+            }
+        }
+        self.run_log.now_ns = now_ns;
+    }
+
+    fn complete(&mut self, thread: usize, kind: Kind, value: Value) -> Completion {
+        self.note_begun();
+        let operation = self.clients[thread].in_flight.take();
+        let operation = operation.expect("an operation that ends was in flight");
+        let (process, call) = (operation.process, operation.call);
+        self.run_log.complete(process, kind, &call, &value);
+        Completion {
+            thread,
+            kind,
+            value,
+        }
+    }
+
+    /// Ends the operation in flight on a thread, which was never answered for this reason. If it is a read, it had no
+    /// effect.
+    fn unanswered(&mut self, thread: usize, why: &str) -> Completion {
+        let operation = self.clients[thread].in_flight.as_ref();
+        let kind = match operation.is_some_and(|operation| is_read(&operation.call)) {
+            true => Kind::Fail,
+            false => Kind::Info,
+        };
+        self.complete(thread, kind, Value::text(why))
+    }
+}
+
+fn client_log(thread: usize) -> String {
+    format!("client-{}", thread + 1)
+}
+
+impl SystemUnderTest for Cluster {
+    fn nodes(&self) -> usize {
+        self.nodes.len()
+    }
+
+    fn now_us(&self) -> u64 {
+        u64::try_from(self.start.elapsed().as_micros()).unwrap_or(u64::MAX)
+    }
+
+    fn up(&self) -> BTreeSet<NodeId> {
+        let up = self.nodes.iter().filter(|node| node.is_up());
+        up.map(|node| node.id).collect()
+    }
+
+    fn ledger(&mut self) -> &mut RunLog {
+        self.note_begun();
+        &mut self.run_log
+    }
+
+    fn call(&mut self, invocation: &Invocation) {
+        let (thread, call) = (invocation.thread, &invocation.call);
+        if self.clients[thread].program.is_none() {
+            self.start_client(thread);
+        }
+        self.note_begun();
+        let client = &mut self.clients[thread];
+        client.in_flight = Some(invocation.clone());
+        client.untaken_ns = Some(self.run_log.now_ns.unwrap_or_default());
+        if call.function == CRASH {
+            let answer = r#"{"type":"info"}"#.to_owned();
+            let _ = self.hear.send((thread, client.began, Some(answer)));
+        } else if let Some(program) = &mut client.program
+            && let Some(stdin) = &mut program.child.stdin
+        {
+            // If the client has ended, that is noticed elsewhere.
+            let _ = stdin.write_all(codec::request(self.plan.workload, call).as_bytes());
+        }
+    }
+
+    fn has_begun(&self, thread: usize) -> bool {
+        !self.clients[thread].is_starting()
+    }
+
+    fn give_up(&mut self, thread: usize) -> Completion {
+        // The old client may still answer, and must be ignored.
+        self.start_client(thread);
+        self.unanswered(thread, "no answer in time")
+    }
+
+    fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {
+        if self.looked.elapsed() >= TICK {
+            self.looked = Instant::now();
+            self.look_after_nodes();
+        }
+        self.note_begun();
+        let left_us = until_us.map(|until_us| until_us.saturating_sub(self.now_us()));
+        let left = left_us.map_or(TICK, Duration::from_micros).min(TICK);
+        let first = self.heard.recv_timeout(left).ok();
+        let heard: Vec<_> = first.into_iter().chain(self.heard.try_iter()).collect();
+        let completions = heard.into_iter().filter_map(|line| self.take(line));
+        completions.collect()
+    }
+
+    fn recover(&mut self, stop: &dyn Fn() -> bool) {
+        self.finish_own_faults(stop);
+        self.nodes.iter_mut().for_each(ServerNode::ask_again);
+        self.wait_until_serve(self.nodes.len(), stop);
+    }
+
+    fn is_broken(&self) -> bool {
+        self.trouble.is_some()
+    }
+
+    fn beside(&self, thread: usize) -> Option<NodeId> {
+        Some(NodeId::from_index(thread % self.nodes.len()))
+    }
+
+    fn leaders(&self) -> Vec<NodeId> {
+        { self.leader.as_ref() }.map_or(Vec::new(), LeaderWatch::leaders)
+    }
+
+    fn idle_faults(&self) -> SortedMap<&'static str, u64> {
+        let mut idle = self.damages.idle();
+        idle.extend(self.network.idle());
+        idle
+    }
+
+    fn as_kill(&mut self) -> Option<&mut dyn Kill> {
+        Some(self)
+    }
+
+    fn as_pause(&mut self) -> Option<&mut dyn Pause> {
+        Some(self)
+    }
+
+    fn as_cut(&mut self) -> Option<&mut dyn Cut> {
+        Some(&mut self.network)
+    }
+
+    fn as_disturb(&mut self) -> Option<&mut dyn Disturb> {
+        Some(&mut self.network)
+    }
+
+    fn as_damage(&mut self) -> Option<&mut dyn Damage> {
+        Some(self)
+    }
+
+    fn as_set_clock(&mut self) -> Option<&mut dyn SetClock> {
+        Some(self)
+    }
+
+    fn as_own(&mut self) -> Option<&mut dyn RunOwnFault> {
+        Some(self)
+    }
+
+    fn recovering(&self) -> BTreeSet<NodeId> {
+        self.damages.recovering.clone()
+    }
+}

@@ -1,0 +1,102 @@
+//! The table `[faults]` of a subject's file, and the users' own faults in it.
+//!
+//! ```toml
+//! [faults]
+//! last_ms = [1000, 3000]
+//!
+//! [faults.upgrade]
+//! begin = ["{here}/install.sh", "{node}", "2.0"]
+//! end = ["{here}/install.sh", "{node}", "1.9"]
+//! ```
+
+use serde::Deserialize;
+use serde::de::{Deserializer, MapAccess, Visitor};
+use toml::Spanned;
+use tribunal_engine::nemesis::{FAMILIES, SELECTIONS, add_family};
+
+use super::error::{CommandLine, Mistake, Text, ensure, usual, wrong};
+
+#[derive(Debug, Default)]
+pub(crate) struct FaultsTable {
+    pub(crate) calm_ms: Option<Spanned<[u64; 2]>>,
+    pub(crate) last_ms: Option<Spanned<[u64; 2]>>,
+    pub(crate) settle_ms: Option<u64>,
+    pub(crate) survives: Vec<Text>,
+    /// The user's own faults, by their names.
+    pub(crate) own: Vec<(Text, OwnFaultTable)>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "calm_ms, last_ms, settle_ms, survives, or a table of its own with `begin = [\"PROGRAM\", …]`"
+)]
+pub(crate) struct OwnFaultTable {
+    pub(crate) begin: CommandLine,
+    pub(crate) end: Option<CommandLine>,
+    /// Which nodes it hits: `one`, `minority`, `majority`, `all` or `primaries`. One of these is drawn for each round.
+    #[serde(default)]
+    nodes: Vec<Text>,
+    #[serde(default = "usual::<30_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+/// Which nodes a fault hits by default.
+const USUAL_TARGETS: [&str; 2] = ["one", "primaries"];
+
+impl OwnFaultTable {
+    /// Makes the fault known to nemeses.
+    pub(crate) fn register(&self, name: &Text) -> Result<(), Mistake> {
+        let families = FAMILIES.iter().map(|family| family.name);
+        let mut taken = families.chain(SELECTIONS.iter().map(|(name, _)| *name));
+        let why = format!("`{name}` is a fault that comes along: give this one another name");
+        ensure(!taken.any(|taken| taken == name.get_ref()), name, why)?;
+        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
+        let why = format!("the name of a fault has letters, digits, - and _: `{name}` has others");
+        ensure(name.get_ref().chars().all(is_plain), name, why)?;
+
+        let targets: Vec<&str> = match &*self.nodes {
+            [] => USUAL_TARGETS.to_vec(),
+            nodes => nodes.iter().map(|text| text.get_ref().as_str()).collect(),
+        };
+        add_family(name.get_ref(), &targets).map_err(|unknown| {
+            let mut nodes = self.nodes.iter();
+            let place = nodes.find(|text| *text.get_ref() == unknown);
+            let why = format!(
+                "`{unknown}` says no nodes; there are: one, minority, majority, all, primaries"
+            );
+            wrong(place.unwrap_or(name), why)
+        })
+    }
+}
+
+impl<'de> Deserialize<'de> for FaultsTable {
+    /// Reads a table in which every key that is none of its own is the name of a fault.
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Fields;
+
+        impl<'de> Visitor<'de> for Fields {
+            type Value = FaultsTable;
+
+            fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str("a table")
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<FaultsTable, A::Error> {
+                let mut table = FaultsTable::default();
+                while let Some(name) = map.next_key::<Text>()? {
+                    match name.get_ref().as_str() {
+                        "calm_ms" => table.calm_ms = Some(map.next_value()?),
+                        "last_ms" => table.last_ms = Some(map.next_value()?),
+                        "settle_ms" => table.settle_ms = Some(map.next_value()?),
+                        "survives" => table.survives = map.next_value()?,
+                        _ => table.own.push((name, map.next_value()?)),
+                    }
+                }
+                Ok(table)
+            }
+        }
+
+        deserializer.deserialize_map(Fields)
+    }
+}

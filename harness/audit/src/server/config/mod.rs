@@ -1,0 +1,10 @@
+//! Subject files: their tables, validation and placeholders, and the built-in servers.
+
+pub mod built_in;
+pub(super) mod claims;
+pub(super) mod error;
+mod fault_tables;
+mod schedule;
+pub(super) mod settings;
+pub(super) mod tables;
+pub(super) mod template;

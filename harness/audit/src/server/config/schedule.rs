@@ -1,0 +1,96 @@
+//! Faults at given times: the tables `[[schedule]]` of a subject's file.
+//!
+//! ```toml
+//! [[schedule]]
+//! at = "5s"
+//! fault = "partition"
+//! of = "leader"
+//! for = "10s"
+//! ```
+
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_engine::nemesis::{ScheduledRound, Selection, Target};
+use tribunal_engine::quantity;
+use tribunal_histories::NodeId;
+
+use super::error::{Mistake, Text, ensure, wrong};
+
+/// The word that stands for the current leader.
+const LEADER: &str = "leader";
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ScheduleTable {
+    at: Text,
+    /// A family of faults, or one of its variants: `partition:halves`.
+    fault: Text,
+    of: Option<Spanned<Names>>,
+    #[serde(rename = "for")]
+    duration: Text,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(
+    untagged,
+    expecting = "`leader`, the name of a node such as \"n2\", or a list of them"
+)]
+enum Names {
+    One(String),
+    Many(Vec<String>),
+}
+
+impl ScheduleTable {
+    /// Returns the round that this entry describes, for a cluster of this size.
+    pub(crate) fn round(&self, nodes: usize) -> Result<ScheduledRound, Mistake> {
+        let selection: Selection = { self.fault.get_ref().parse() }
+            .map_err(|error| wrong(&self.fault, format!("{error}")))?;
+        let [family] = selection.families()[..] else {
+            let why = "a round has one kind of fault; write a table [[schedule]] for each";
+            return Err(wrong(&self.fault, why));
+        };
+
+        let target = match &self.of {
+            None => Target::Drawn,
+            Some(of) => {
+                let why = format!(
+                    "`{}` strikes nodes of its own choice: leave `of` out, or take a family such as kill, pause or partition",
+                    family.name
+                );
+                ensure(family.can_be_aimed(), of, why)?;
+                target(of, nodes)?
+            }
+        };
+        Ok(ScheduledRound {
+            at_us: microseconds(&self.at)?,
+            duration_us: microseconds(&self.duration)?,
+            family,
+            target,
+        })
+    }
+}
+
+fn target(of: &Spanned<Names>, nodes: usize) -> Result<Target, Mistake> {
+    let names = match of.get_ref() {
+        Names::One(name) if name == LEADER => return Ok(Target::Leaders),
+        Names::One(name) => std::slice::from_ref(name),
+        Names::Many(names) => names,
+    };
+    let node = |name: &String| {
+        let node: Option<NodeId> = name.parse().ok();
+        node.filter(|node| node.index() < nodes).ok_or_else(|| {
+            let why =
+                format!("there is no node `{name}`; there are n1 to n{nodes}, and `{LEADER}`");
+            wrong(of, why)
+        })
+    };
+    let named = names.iter().map(node).collect::<Result<Vec<_>, _>>()?;
+    ensure(!named.is_empty(), of, "a fault is for at least one node")?;
+    Ok(Target::Nodes(named))
+}
+
+fn microseconds(time: &Text) -> Result<u64, Mistake> {
+    let parsed = quantity::duration(time.get_ref());
+    let duration = parsed.map_err(|error| wrong(time, error.to_string()))?;
+    u64::try_from(duration.as_micros()).map_err(|_| wrong(time, "nobody waits so long"))
+}

@@ -1,0 +1,300 @@
+//! The settings of a subject's file, after they were read and checked.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::process::Signal;
+use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound};
+use tribunal_engine::workload::{Entry, System};
+use tribunal_histories::SortedMap;
+
+use super::error::{Mistake, Text, with_line, wrong};
+use super::tables::Tables;
+use super::template::TemplateVars;
+use crate::server::namespaces::NetworkKind;
+use crate::server::network::addresses::Addresses;
+use crate::server::plugins::workload::WorkloadTable;
+use crate::server::process::remote::RemoteHost;
+
+/// A subject that a file describes.
+#[derive(Debug)]
+pub struct Settings {
+    /// Its name for people. If the file gives none, the name of the file.
+    pub name: String,
+    pub path: PathBuf,
+    /// The folder that contains the file.
+    pub(crate) here: PathBuf,
+    /// The number of nodes, unless the user asks for another.
+    pub nodes: usize,
+    /// The network of the nodes, if the machine supports it.
+    pub network: NetworkKind,
+    /// The file's own parameters, and their values.
+    pub parameters: SortedMap<Text, String>,
+    /// The other machines on which nodes live, if they do.
+    pub(crate) remote_hosts: Vec<RemoteHost>,
+    /// The faults that it claims to survive, in addition to those of processes and links.
+    pub survives: Vec<&'static Family>,
+    pub(crate) ports: Vec<String>,
+    /// If no command checks the nodes' health, the port at which a node that serves accepts connections.
+    pub(crate) health_port: Option<usize>,
+    pub(crate) stop_signal: Signal,
+    /// The workloads whose operations the client understands. The first is the default.
+    pub workloads: Vec<&'static Entry>,
+    /// How long faults last, and the calm between them.
+    pub pace: Pace,
+    /// The tables of the file, with everything that needs no other form.
+    pub(crate) tables: Tables,
+    /// The text of the whole file.
+    text: String,
+}
+
+impl Settings {
+    /// Reads a file. An error names the line, what is wrong with it, and what to do.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let text = std::fs::read_to_string(path)
+            .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        Self::parse(path, text)
+    }
+
+    pub(crate) fn parse(path: &Path, text: String) -> Result<Self, String> {
+        let tables: Tables =
+            toml::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?;
+        let settings = Self::of(path, &text, tables);
+        settings.map_err(|mistake| with_line(path, &text, mistake))
+    }
+
+    fn of(path: &Path, text: &str, tables: Tables) -> Result<Self, Mistake> {
+        tables.check()?;
+        let ports = tables.ports()?;
+        let hosts = match &tables.hosts {
+            Some(hosts) => hosts.hosts()?,
+            None => Vec::new(),
+        };
+        let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+
+        Ok(Self {
+            name: tables.name.clone().unwrap_or_else(|| stem.into_owned()),
+            path: path.to_owned(),
+            here: absolute.parent().unwrap_or(Path::new("/")).to_owned(),
+            nodes: tables.nodes.as_ref().map_or_else(
+                || if hosts.is_empty() { 3 } else { hosts.len() },
+                |nodes| *nodes.get_ref(),
+            ),
+            remote_hosts: hosts,
+            network: tables.network()?,
+            parameters: tables.parameters.clone(),
+            survives: tables.survives()?,
+            health_port: tables.health_port(&ports)?,
+            ports,
+            stop_signal: tables.stop_signal()?,
+            workloads: tables.workloads()?,
+            pace: tables.pace()?,
+            tables,
+            text: text.to_owned(),
+        })
+    }
+
+    /// Checks that every placeholder has a meaning in a cluster with this many nodes.
+    pub fn check(&self, nodes: usize) -> Result<(), String> {
+        let hosts = self.remote_hosts.len();
+        if (1..nodes).contains(&hosts) {
+            let path = self.path.display();
+            return Err(format!(
+                "{path} has {hosts} hosts, which is too few for {nodes} nodes"
+            ));
+        }
+        // Each text is filled in once with made-up addresses. This way a wrong placeholder is found now, and not when
+        // its program is started.
+        let numbers = vec![vec![1; self.ports.len()]; nodes];
+        let addresses = Addresses {
+            listen: numbers.clone(),
+            proxy_ports: numbers,
+            hosts: vec![Ipv4Addr::LOCALHOST; nodes],
+        };
+
+        for (owner, text) in self.tables.templates() {
+            let vars = TemplateVars {
+                owner,
+                seed: 0,
+                workload: "",
+                folder: Path::new("/"),
+                settings: self,
+                addresses: &addresses,
+            };
+            let filled = vars.fill(text.get_ref());
+            filled.map_err(|why| with_line(&self.path, &self.text, wrong(text, why)))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the faults that the file wants at given times, for a cluster with this many nodes.
+    pub fn schedule(&self, nodes: usize) -> Result<Vec<ScheduledRound>, String> {
+        let rounds = { self.tables.schedule.iter() }.map(|table| table.round(nodes));
+        let rounds: Result<_, Mistake> = rounds.collect();
+        rounds.map_err(|mistake| with_line(&self.path, &self.text, mistake))
+    }
+
+    /// Sets a parameter to another value.
+    pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
+        if let Some(parameter) = self.parameters.get_mut(name) {
+            value.clone_into(parameter);
+            return Ok(());
+        }
+        let names = self.parameters.keys().map(Text::to_string);
+        let names: Vec<_> = names.collect();
+        let (path, all) = (self.path.display(), names.join(", "));
+        Err(match names.is_empty() {
+            true => format!("{path} has no [parameters], so there is no `{name}` to set"),
+            false => format!("{path} has no parameter `{name}`; it has: {all}"),
+        })
+    }
+
+    /// Returns a workload, if the client supports it.
+    pub fn workload(&self, name: &str) -> Result<&'static Entry, String> {
+        if let Some(known) = self.workloads.iter().find(|known| known.name == name) {
+            return Ok(known);
+        }
+        Entry::find_for(System::Program, name).map_err(|unknown| unknown.to_string())?;
+        let names: Vec<_> = self.workloads.iter().map(|known| known.name).collect();
+        Err(format!(
+            "the client of {} does not say that it serves `{name}`; it serves: {} (client.workloads in {})",
+            self.name,
+            names.join(", "),
+            self.path.display()
+        ))
+    }
+
+    /// Returns the table in the file that defines a workload, unless it is a built-in one.
+    pub(crate) fn own_workload(&self, workload: &Entry) -> Option<&WorkloadTable> {
+        let mut own = self.tables.workload.iter();
+        own.find(|(name, _)| name.get_ref() == workload.name)
+            .map(|(_, table)| table)
+    }
+
+    /// Returns the machines on which nodes live, if they are others: `db1, db2, db3`.
+    pub fn other_machines(&self) -> Option<String> {
+        let names: Vec<&str> = self.remote_hosts.iter().map(|host| &*host.name).collect();
+        (!names.is_empty()).then(|| names.join(", "))
+    }
+
+    /// Returns the powers over nodes on other machines, if they live there.
+    pub(crate) fn remote_powers(&self) -> Option<BTreeSet<Capability>> {
+        let hosts = self.tables.hosts.as_ref()?;
+        let own = [Capability::Own, Capability::Partition];
+        let started = [Capability::Kill, Capability::Pause];
+        // Those that are there already are not ours to kill.
+        let started = started.into_iter().filter(|_| !hosts.attach);
+        Some(own.into_iter().chain(started).collect())
+    }
+
+    /// Returns how long a node may take before it serves.
+    pub(crate) fn health_patience(&self) -> Duration {
+        Duration::from_millis(*self.tables.health.get_ref().timeout_ms.get_ref())
+    }
+
+    /// Returns the longest possible time from the start of the nodes to the first operation, as far as the file decides
+    /// it.
+    pub fn start_limit(&self) -> Duration {
+        let setup = self.tables.setup.as_ref();
+        let setup_ms = setup.map_or(0, |setup| *setup.timeout_ms.get_ref());
+        2 * self.health_patience() + Duration::from_millis(setup_ms)
+    }
+
+    /// Returns how long a client waits for an answer, in microseconds.
+    pub(crate) fn timeout_us(&self) -> u64 {
+        self.tables.client.timeout_ms.get_ref() * 1_000
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GOOD: &str = r#"
+[node]
+command = ["server", "--port", "{listen}", "--peers", "{peers}"]
+
+[health]
+tcp = "client"
+
+[client]
+command = ["{here}/client.py", "{port}"]
+workloads = ["register"]
+"#;
+
+    fn parse(text: &str) -> Result<Settings, String> {
+        let settings = Settings::parse(Path::new("x/a.toml"), text.to_owned())?;
+        settings.check(settings.nodes).map(|()| settings)
+    }
+
+    #[test]
+    fn little_is_needed() {
+        let settings = parse(GOOD).unwrap();
+        assert_eq!((&*settings.name, settings.nodes), ("a", 3));
+        assert_eq!(settings.ports, ["client"]);
+        assert_eq!(settings.timeout_us(), 5_000_000);
+        assert_eq!(settings.workloads[0].name, "register");
+    }
+
+    #[test]
+    fn parameters_are_set_by_name() {
+        let text = format!("{GOOD}[parameters]\nreads = \"old\"\n").replace("{peers}", "{reads}");
+        let mut settings = parse(&text).unwrap();
+        settings.set("reads", "new").unwrap();
+        assert_eq!(settings.parameters["reads"], "new");
+        let message = settings.set("writes", "new").unwrap_err();
+        assert_eq!(message, "x/a.toml has no parameter `writes`; it has: reads");
+    }
+
+    #[test]
+    fn a_node_that_is_named_must_be_among_those_that_there_will_be() {
+        let text = GOOD.replace("{port}", "{port.n5}");
+        let settings = Settings::parse(Path::new("a.toml"), text).unwrap();
+        settings.check(5).unwrap();
+        settings.check(4).unwrap_err();
+    }
+
+    #[test]
+    fn what_is_wrong_is_said_with_its_line_and_what_to_do() {
+        let replaced = [
+            ("tcp = \"client\"", "tcp = \"bus\""),
+            ("tcp = \"client\"", "timeout_ms = 1"),
+            ("tcp = \"client\"", "tcp = \"client\"\ntimeout_ms = 0"),
+            ("{peers}", "{pears}"),
+            ("{port}", "{port.n9}"),
+            ("{here}/client.py", "./client.py"),
+            ("[\"register\"]", "[\"heap\"]"),
+            ("[\"register\"]", "[]"),
+        ];
+        let added = [
+            "[stop]\nsignal = \"USR9\"",
+            "[parameters]\nhost = \"here\"",
+            "[faults]\nsurvives = [\"kill\"]",
+            "[faults]\nlast_ms = [500, 100]",
+        ];
+        let replaced = replaced.map(|(part, other)| GOOD.replace(part, other));
+        let added = added.map(|table| format!("{GOOD}{table}\n"));
+        let before = ["nodes = 17", "network = \"radio\""].map(|line| format!("{line}{GOOD}"));
+        let texts = replaced.into_iter().chain(added).chain(before);
+        let errors: Vec<_> = texts.map(|text| parse(&text).unwrap_err()).collect();
+        insta::assert_snapshot!(errors.join("\n"), @r#"
+        x/a.toml, line 6: there is no port `bus`; node.ports has: client
+        x/a.toml, line 5: [health] wants one of `tcp = "PORT"` and `command = ["PROGRAM", …]`
+        x/a.toml, line 7: nothing is done in 0 ms
+        x/a.toml, line 3: there is no placeholder {pears}: {peers} is meant, perhaps; there are: {node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}; for a brace alone write it twice
+        x/a.toml, line 9: {port.n9} wants a node n9, and there are 3; say `nodes = 9`, or --node-count 9
+        x/a.toml, line 9: `./client.py` depends on where tribunal is started: write `{here}/./client.py`, which is beside this file, or a whole path
+        x/a.toml, line 10: there is no workload `heap`; there are: append, unique-ids, set, counter, lock, fenced-lock, long-fork, kv, kafka, queue, register, txn-list-append, txn-rw-register, bank
+        x/a.toml, line 10: a client serves at least one workload
+        x/a.toml, line 12: there is no signal `USR9` here; there are: TERM, INT, QUIT, HUP, KILL
+        x/a.toml, line 12: a parameter's name is a word of small letters, and {host} stands for something else
+        x/a.toml, line 12: `kill` is none of the faults of which a file says that they are survived: clock, disk, full-disk, wipe
+        x/a.toml, line 12: the shortest time comes first, and then the longest
+        x/a.toml, line 1: nodes is from 1 to 16
+        x/a.toml, line 1: there is no network `radio`; there are: loopback, namespaces
+        "#);
+    }
+}

@@ -1,0 +1,348 @@
+//! The tables of a subject's file, as they are in TOML, and what each of them may contain.
+
+use rustix::process::Signal;
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_engine::nemesis::{FAMILIES, Family, Pace};
+use tribunal_engine::workload::{Entry, System};
+use tribunal_histories::{NodeId, SortedMap};
+
+use super::claims::CLAIMED;
+use super::error::{CommandLine, Mistake, Text, ensure, named, usual, wrong};
+use super::fault_tables::FaultsTable;
+use super::schedule::ScheduleTable;
+use super::template::is_taken;
+use crate::server::logs::format::LogFormat;
+use crate::server::namespaces::NetworkKind;
+use crate::server::network::addresses::NODES_MAX;
+use crate::server::plugins::workload::WorkloadTable;
+use crate::server::process::owner::ProcessOwner;
+use crate::server::process::remote::HostsTable;
+
+/// The file as TOML. `docs/audit-reference.md` explains its keys.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Tables {
+    pub(crate) name: Option<String>,
+    pub(crate) nodes: Option<Spanned<usize>>,
+    network: Option<Text>,
+    pub(crate) hosts: Option<HostsTable>,
+    #[serde(default)]
+    pub(crate) parameters: SortedMap<Text, String>,
+    pub(crate) node: NodeTable,
+    pub(crate) health: Spanned<HealthTable>,
+    #[serde(default)]
+    pub(crate) stop: StopTable,
+    pub(crate) setup: Option<SetupTable>,
+    pub(crate) client: ClientTable,
+    #[serde(default)]
+    pub(crate) faults: FaultsTable,
+    #[serde(default)]
+    pub(crate) logs: SortedMap<LogFormat, Text>,
+    pub(crate) leader: Option<LeaderTable>,
+    /// Additional programs that judge the history, by name.
+    #[serde(default)]
+    pub(crate) checker: SortedMap<String, CheckerTable>,
+    /// Programs that are models, by their names.
+    #[serde(default)]
+    pub(crate) model: SortedMap<String, ModelTable>,
+    #[serde(default)]
+    pub(crate) schedule: Vec<ScheduleTable>,
+    /// Additional workloads that the file defines, by name.
+    #[serde(default)]
+    pub(crate) workload: SortedMap<Text, WorkloadTable>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NodeTable {
+    /// Nothing if nodes run already.
+    #[serde(default = "nothing")]
+    pub(crate) command: CommandLine,
+    #[serde(default)]
+    pub(crate) first: Vec<Text>,
+    #[serde(default)]
+    pub(crate) others: Vec<Text>,
+    #[serde(default)]
+    pub(crate) environment: SortedMap<String, Text>,
+    ports: Option<Vec<Text>>,
+    /// True if each node starts only after the previous ones serve.
+    #[serde(default)]
+    pub(crate) in_order: bool,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct HealthTable {
+    tcp: Option<Text>,
+    pub(crate) command: Option<CommandLine>,
+    #[serde(default = "usual::<30_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StopTable {
+    signal: Option<Text>,
+    pub(crate) timeout_ms: Option<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SetupTable {
+    pub(crate) command: CommandLine,
+    #[serde(default = "usual::<30_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClientTable {
+    pub(crate) command: CommandLine,
+    #[serde(default)]
+    pub(crate) environment: SortedMap<String, Text>,
+    #[serde(default = "usual::<5_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+    workloads: Spanned<Vec<Text>>,
+    /// True if a cut between nodes also separates the clients beside them.
+    pub(crate) cut: Option<bool>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LeaderTable {
+    pub(crate) command: CommandLine,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CheckerTable {
+    pub(crate) command: CommandLine,
+    #[serde(default = "usual::<60_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ModelTable {
+    pub(crate) command: CommandLine,
+    /// How long an answer may take.
+    #[serde(default = "usual::<5_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+fn nothing() -> CommandLine {
+    Spanned::new(0..0, Vec::new())
+}
+
+/// The signals by which a node may be asked to end.
+const SIGNALS: [(&str, Signal); 5] = [
+    ("TERM", Signal::TERM),
+    ("INT", Signal::INT),
+    ("QUIT", Signal::QUIT),
+    ("HUP", Signal::HUP),
+    ("KILL", Signal::KILL),
+];
+
+/// An arbitrary node and client. They show which placeholders a text may have.
+const NODE: Option<ProcessOwner> = Some(ProcessOwner::Node(NodeId(0)));
+const CLIENT: Option<ProcessOwner> = Some(ProcessOwner::Client(NodeId(0)));
+
+fn is_word(name: &str) -> bool {
+    let mut letters = name.bytes();
+    letters.all(|letter| letter.is_ascii_lowercase() || letter == b'_')
+}
+
+impl Tables {
+    /// Returns every command with its owner.
+    fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
+        let health = self.health.get_ref().command.as_ref();
+        let own = { self.faults.own.iter() }
+            .flat_map(|(_, fault)| [&fault.begin].into_iter().chain(&fault.end));
+        let of_nodes = [&self.node.command].into_iter().chain(health).chain(own);
+
+        let setup = self.setup.as_ref().map(|setup| &setup.command);
+        let leader = self.leader.as_ref().map(|leader| &leader.command);
+        let checkers = self.checker.values().map(|checker| &checker.command);
+        let models = self.model.values().map(|model| &model.command);
+        let workloads = { self.workload.values() }.filter_map(|own| own.operations.as_ref());
+        let of_nobody = setup
+            .into_iter()
+            .chain(leader)
+            .chain(checkers)
+            .chain(models)
+            .chain(workloads);
+
+        let of_nodes = of_nodes.map(|command| (NODE, command));
+        let of_nobody = of_nobody.map(|command| (None, command));
+        of_nodes
+            .chain([(CLIENT, &self.client.command)])
+            .chain(of_nobody)
+    }
+
+    /// Returns every text that may have placeholders, with its owner.
+    pub(crate) fn templates(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &Text)> {
+        let node = self.node.first.iter().chain(&self.node.others);
+        let node = node.chain(self.node.environment.values());
+        let node = node.chain(self.logs.values()).map(|text| (NODE, text));
+        let client = self.client.environment.values();
+        let words = self.commands().flat_map(|(owner, command)| {
+            let words = command.get_ref().iter();
+            words.map(move |text| (owner, text))
+        });
+        words.chain(node).chain(client.map(|text| (CLIENT, text)))
+    }
+
+    /// Finds mistakes in values that need no conversion.
+    pub(crate) fn check(&self) -> Result<(), Mistake> {
+        let is_attached = self.hosts.as_ref().is_some_and(|hosts| hosts.attach);
+        for (_, command) in self.commands() {
+            if is_attached && command.span() == self.node.command.span() {
+                continue;
+            }
+            let none = || wrong(command, "a command has at least the name of a program");
+            let program = command.get_ref().first().ok_or_else(none)?;
+            let name = program.get_ref();
+            let why = format!(
+                "`{name}` depends on where tribunal is started: write `{{here}}/{name}`, which is beside this file, or a whole path"
+            );
+            // `redis-server` is looked up in the PATH, and `/usr/bin/redis-server` is found from any folder. `./server`
+            // is not, because each node is started in its own folder.
+            let is_found = !name.contains('/') || name.starts_with(['/', '{']);
+            ensure(is_found, program, why)?;
+        }
+
+        let health = &self.health.get_ref().timeout_ms;
+        let setup = self.setup.as_ref().map(|setup| &setup.timeout_ms);
+        let checkers = self.checker.values().map(|checker| &checker.timeout_ms);
+        let models = self.model.values().map(|model| &model.timeout_ms);
+        let faults = self.faults.own.iter().map(|(_, fault)| &fault.timeout_ms);
+        let all = [health, &self.client.timeout_ms].into_iter().chain(setup);
+        for timeout in all.chain(checkers).chain(models).chain(faults) {
+            ensure(*timeout.get_ref() > 0, timeout, "nothing is done in 0 ms")?;
+        }
+
+        for name in self.parameters.keys() {
+            let why = format!(
+                "a parameter's name is a word of small letters, and {{{name}}} stands for something else"
+            );
+            let is_free = is_word(name.get_ref()) && !is_taken(name.get_ref());
+            ensure(is_free, name, why)?;
+        }
+
+        for (name, fault) in &self.faults.own {
+            fault.register(name)?;
+        }
+
+        for name in self.workload.keys() {
+            let why =
+                format!("`{name}` is a workload that comes along: give this one another name");
+            let is_free = Entry::find_for(System::Program, name.get_ref()).is_err();
+            ensure(is_free, name, why)?;
+        }
+
+        if let Some(nodes) = &self.nodes {
+            let why = format!("nodes is from 1 to {NODES_MAX}");
+            ensure((1..=NODES_MAX).contains(nodes.get_ref()), nodes, why)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn ports(&self) -> Result<Vec<String>, Mistake> {
+        let Some(ports) = &self.node.ports else {
+            return Ok(vec!["client".to_owned()]);
+        };
+        let mut names: Vec<String> = Vec::new();
+        for port in ports {
+            let name = port.get_ref();
+            let why =
+                format!("a port's name is a word of small letters, each once: `{name}` is not");
+            let is_new = !name.is_empty() && is_word(name) && !names.contains(name);
+            ensure(is_new, port, why)?;
+            names.push(name.clone());
+        }
+        Ok(names)
+    }
+
+    pub(crate) fn health_port(&self, ports: &[String]) -> Result<Option<usize>, Mistake> {
+        let health = self.health.get_ref();
+        let why = "[health] wants one of `tcp = \"PORT\"` and `command = [\"PROGRAM\", …]`";
+        let is_one = health.tcp.is_some() != health.command.is_some();
+        ensure(is_one, &self.health, why)?;
+        let numbers: Vec<_> = ports.iter().map(String::as_str).zip(0..).collect();
+        let port = health.tcp.as_ref().map(|port| {
+            let why = format!("there is no port `{port}`; node.ports has");
+            named(port, &numbers, why)
+        });
+        port.transpose()
+    }
+
+    pub(crate) fn network(&self) -> Result<NetworkKind, Mistake> {
+        let kinds =
+            [NetworkKind::Loopback, NetworkKind::Namespaces].map(|kind| (kind.name(), kind));
+        let Some(name) = &self.network else {
+            return Ok(NetworkKind::default());
+        };
+        let why = format!("there is no network `{name}`; there are");
+        named(name, &kinds, why)
+    }
+
+    /// Returns the families of faults that the file claims to survive, of those that need such a claim.
+    pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, Mistake> {
+        let is_claim = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
+        let claims = FAMILIES.iter().filter(is_claim);
+        let claims: Vec<_> = claims.map(|family| (family.name, family)).collect();
+        let claimed = self.faults.survives.iter().map(|name| {
+            let why = format!(
+                "`{name}` is none of the faults of which a file says that they are survived"
+            );
+            named(name, &claims, why)
+        });
+        claimed.collect()
+    }
+
+    pub(crate) fn stop_signal(&self) -> Result<Signal, Mistake> {
+        let Some(given) = &self.stop.signal else {
+            return Ok(Signal::TERM);
+        };
+        let short = given.get_ref().trim_start_matches("SIG").to_owned();
+        let why = format!("there is no signal `{given}` here; there are");
+        named(&Spanned::new(given.span(), short), &SIGNALS, why)
+    }
+
+    pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, Mistake> {
+        let names = &self.client.workloads;
+        let why = "a client serves at least one workload";
+        ensure(!names.get_ref().is_empty(), names, why)?;
+        let checkers: Vec<&str> = self.checker.keys().map(|name| &**name).collect();
+        let workloads = names.get_ref().iter().map(|name| {
+            let own = { self.workload.iter() }.find(|(own, _)| own.get_ref() == name.get_ref());
+            if let Some((name, own)) = own {
+                let models = self.model.keys().map(|name| &**name).collect();
+                return own.entry(name, &checkers, &models);
+            }
+            let workload = Entry::find_for(System::Program, name.get_ref());
+            workload.map_err(|unknown| wrong(name, unknown.to_string()))
+        });
+        workloads.collect()
+    }
+
+    /// Returns how long faults last, and the calm between them.
+    pub(crate) fn pace(&self) -> Result<Pace, Mistake> {
+        Ok(Pace {
+            calm_us: between(&self.faults.calm_ms)?,
+            fault_us: between(&self.faults.last_ms)?,
+        })
+    }
+}
+
+/// Returns the shortest and the longest time, in microseconds.
+fn between(given_ms: &Option<Spanned<[u64; 2]>>) -> Result<(u64, u64), Mistake> {
+    let Some(given_ms) = given_ms else {
+        return Ok((300_000, 1_500_000));
+    };
+    let [shortest, longest] = *given_ms.get_ref();
+    let why = "the shortest time comes first, and then the longest";
+    ensure(shortest <= longest && longest > 0, given_ms, why)?;
+    Ok((shortest * 1_000, longest * 1_000))
+}

@@ -1,0 +1,240 @@
+//! Replaces placeholders such as `{…}` in the texts of a subject's file.
+
+mod suggest;
+
+use std::path::Path;
+
+use tribunal_histories::NodeId;
+
+pub(crate) use self::suggest::is_taken;
+use self::suggest::{ADDRESS, NAMES, NODE, meant, mistake_in_items};
+use super::settings::Settings;
+use crate::server::network::addresses::Addresses;
+use crate::server::process::owner::ProcessOwner;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TemplateVars<'a> {
+    /// The node or client that the text belongs to. `None` for the setup.
+    pub(crate) owner: Option<ProcessOwner>,
+    pub(crate) seed: u64,
+    pub(crate) workload: &'a str,
+    /// The folder of the run, which contains a folder for each node.
+    pub(crate) folder: &'a Path,
+    pub(crate) settings: &'a Settings,
+    pub(crate) addresses: &'a Addresses,
+}
+
+impl TemplateVars<'_> {
+    /// Returns a text with its placeholders filled in.
+    pub(crate) fn fill(&self, text: &str) -> Result<String, String> {
+        let mut filled = String::new();
+        let mut rest = text;
+        while let Some(place) = rest.find(['{', '}']) {
+            filled.push_str(&rest[..place]);
+            rest = &rest[place..];
+            // `{{` stands for a single brace, as in Rust's format strings.
+            if let Some(after) = rest.strip_prefix("{{").or_else(|| rest.strip_prefix("}}")) {
+                filled.push_str(&rest[..1]);
+                rest = after;
+                continue;
+            }
+            let inside = rest.strip_prefix('{');
+            let Some((name, after)) = inside.and_then(|inside| inside.split_once('}')) else {
+                return Err(format!(
+                    "`{text}` has a brace without another; for a brace alone write it twice"
+                ));
+            };
+            filled.push_str(&self.value(name)?);
+            rest = after;
+        }
+        Ok(filled + rest)
+    }
+
+    fn value(&self, name: &str) -> Result<String, String> {
+        let (name, pattern) = name.split_once(" as ").unwrap_or((name, ADDRESS));
+        if let Some(mistake) = mistake_in_items(name, pattern) {
+            return Err(mistake);
+        }
+
+        let parts: Vec<_> = name.split('.').collect();
+        let (first, parts) = (parts[0], &parts[1..]);
+        let (hosts, proxy_ports) = (&self.addresses.hosts, &self.addresses.proxy_ports);
+        let nodes = NodeId::all(hosts.len());
+        let own = self.owner.map(ProcessOwner::place);
+        let is_node = matches!(self.owner, Some(ProcessOwner::Node(_)));
+        // No parameter has one of the names below, because that was checked when the file was read.
+        if let Some(value) = self.settings.parameters.get(name) {
+            return Ok(value.clone());
+        }
+
+        Ok(match (first, parts, own) {
+            ("nodes", [], _) => hosts.len().to_string(),
+            ("seed", [], _) => self.seed.to_string(),
+            ("workload", [], _) => self.workload.to_owned(),
+            ("here", [], _) => self.settings.here.display().to_string(),
+            ("host", [], _) => hosts[own.map_or(0, NodeId::index)].to_string(),
+            ("host", [node], _) if is_node_name(node) => hosts[self.named(name, node)?].to_string(),
+            ("node", [], Some(own)) => own.to_string(),
+            ("index", [], Some(own)) => own.index().to_string(),
+            ("data", [], Some(own)) if is_node => {
+                self.folder.join(own.to_string()).display().to_string()
+            }
+            ("listen", port @ ([] | [_]), Some(own)) if is_node => {
+                self.addresses.listen[own.index()][self.port(name, port)?].to_string()
+            }
+            ("port", [node, port @ ..], _) if is_node_name(node) && port.len() < 2 => {
+                proxy_ports[self.named(name, node)?][self.port(name, port)?].to_string()
+            }
+            ("port", port @ ([] | [_]), Some(own)) => {
+                proxy_ports[own.index()][self.port(name, port)?].to_string()
+            }
+            ("hosts", [], _) => self.list(pattern, None, nodes),
+            ("all", port @ ([] | [_]), _) => {
+                self.list(pattern, Some(self.port(name, port)?), nodes)
+            }
+            ("peers", port @ ([] | [_]), Some(own)) => {
+                let others = nodes.filter(|node| *node != own);
+                self.list(pattern, Some(self.port(name, port)?), others)
+            }
+            _ => return Err(self.unknown(name, first)),
+        })
+    }
+
+    fn unknown(&self, name: &str, first: &str) -> String {
+        if is_taken(first) {
+            let why = match self.owner {
+                Some(ProcessOwner::Node(_)) => "a node's texts take no such part",
+                Some(ProcessOwner::Client(_)) => "a client has no {listen} and no {data}",
+                None => "the setup is no node's: name one, as in {port.n1}",
+            };
+            return format!("{{{name}}} stands for nothing here: {why}");
+        }
+
+        let own = || {
+            self.settings
+                .parameters
+                .keys()
+                .map(|name| &**name.get_ref())
+        };
+        let usual = NAMES.split(", ").map(|name| name.trim_matches(['{', '}']));
+        let meant = meant(first, usual.chain(own()));
+        let meant = meant.map_or(String::new(), |ours| {
+            format!(": {{{ours}}} is meant, perhaps")
+        });
+        let own: String = own().map(|name| format!(", {{{name}}}")).collect();
+        format!(
+            "there is no placeholder {{{name}}}{meant}; there are: {NAMES}{own}; for a brace alone write it twice"
+        )
+    }
+
+    fn named(&self, whole: &str, node: &str) -> Result<usize, String> {
+        let (number, nodes) = (node[1..].parse().unwrap_or(0), self.addresses.hosts.len());
+        if (1..=nodes).contains(&number) {
+            return Ok(number - 1);
+        }
+        Err(format!(
+            "{{{whole}}} wants a node {node}, and there are {nodes}; say `nodes = {number}`, or --node-count {number}"
+        ))
+    }
+
+    /// Returns the position of the named port, or of the first port if none is named.
+    fn port(&self, whole: &str, name: &[&str]) -> Result<usize, String> {
+        let ports = &self.settings.ports;
+        let found = match name {
+            [name, ..] => ports.iter().position(|port| port == name),
+            [] => ports.first().map(|_| 0),
+        };
+        found.ok_or_else(|| match name {
+            [name, ..] => format!(
+                "{{{whole}}} wants a port `{name}`; node.ports has: {}",
+                ports.join(", ")
+            ),
+            [] => format!("{{{whole}}} wants a port, and node.ports has none"),
+        })
+    }
+
+    /// Returns the addresses of nodes, with or without a port, each inserted into a pattern.
+    fn list(
+        &self,
+        pattern: &str,
+        port: Option<usize>,
+        nodes: impl Iterator<Item = NodeId>,
+    ) -> String {
+        let address = |node: NodeId| {
+            let host = &self.addresses.hosts[node.index()];
+            let port = port.map(|port| self.addresses.proxy_ports[node.index()][port]);
+            let port = port.map_or(String::new(), |port| format!(":{port}"));
+            let named = pattern.replace(NODE, &node.to_string());
+            named.replace(ADDRESS, &format!("{host}{port}"))
+        };
+        nodes.map(address).collect::<Vec<_>>().join(",")
+    }
+}
+
+fn is_node_name(name: &str) -> bool {
+    let digits = name.strip_prefix('n').unwrap_or_default();
+    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    const FILE: &str = r#"
+[node]
+command = ["server"]
+ports = ["client", "bus"]
+[health]
+tcp = "client"
+[client]
+command = ["client"]
+workloads = ["set"]
+[parameters]
+reads = "old"
+"#;
+
+    #[test]
+    fn placeholders_stand_for_ports_and_places() {
+        let settings = Settings::parse(Path::new("/here/a.toml"), FILE.to_owned()).unwrap();
+        let addresses = Addresses {
+            listen: vec![vec![1, 2], vec![3, 4], vec![5, 6]],
+            proxy_ports: vec![vec![11, 12], vec![13, 14], vec![15, 16]],
+            hosts: [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last)).to_vec(),
+        };
+        let vars = TemplateVars {
+            owner: Some(ProcessOwner::Node(NodeId(1))),
+            seed: 7,
+            workload: "set",
+            folder: Path::new("/run"),
+            settings: &settings,
+            addresses: &addresses,
+        };
+
+        for (text, filled) in [
+            ("{node} {index} {nodes} {seed} {workload}", "n2 1 3 7 set"),
+            ("{listen} {listen.bus} {port.bus}", "3 4 14"),
+            ("{port.n3} {port.n1.bus}", "15 12"),
+            ("{host}:{host.n1}", "10.0.0.2:10.0.0.1"),
+            ("{peers.bus} {reads}", "10.0.0.1:12,10.0.0.3:16 old"),
+            ("{all}", "10.0.0.1:11,10.0.0.2:13,10.0.0.3:15"),
+            ("{hosts}", "10.0.0.1,10.0.0.2,10.0.0.3"),
+            ("{hosts as a@ADDRESS}", "a@10.0.0.1,a@10.0.0.2,a@10.0.0.3"),
+            (
+                "{peers as NODE=ADDRESS/x}",
+                "n1=10.0.0.1:11/x,n3=10.0.0.3:15/x",
+            ),
+            ("{{\"a\": {here} {data}}}", "{\"a\": /here /run/n2}"),
+        ] {
+            assert_eq!(vars.fill(text).unwrap(), filled);
+        }
+        let wrong = |owner, text| TemplateVars { owner, ..vars }.fill(text).unwrap_err();
+        assert_eq!(
+            wrong(vars.owner, "{port.raft}"),
+            "{port.raft} wants a port `raft`; node.ports has: client, bus"
+        );
+        assert!(wrong(vars.owner, "{").contains("a brace without another"));
+        assert!(wrong(None, "{port}").contains("name one, as in {port.n1}"));
+    }
+}

@@ -1,0 +1,258 @@
+//! The verdict on a run. It depends on what clients saw, what nodes wrote to their logs, and how the run ended.
+//!
+//! A run in virtual time is judged outside its world, where a search has all the time and processors that it needs.
+
+mod cleanup;
+mod success;
+
+use std::io;
+use std::path::PathBuf;
+
+use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
+use tribunal_engine::judge::RunStats;
+use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
+use tribunal_histories::{History, NodeId, SortedMap};
+
+use self::cleanup::tidy;
+use self::success::succeeded;
+use super::config::error::Text;
+use super::config::template::TemplateVars;
+use super::logs::JudgedLogs;
+use super::plan::Plan;
+use super::process::failure::PROCESSES;
+use super::process::owner::ProcessOwner;
+use super::run::EndedRun;
+use crate::ending::judge_availability;
+use crate::moment::moment_of;
+
+/// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
+const JUDGED_AT_THE_END: [&str; 4] = ["kafka", "pn-counter", "set-full", "total-queue"];
+
+/// Judges the run of a seed, and cleans up its folder.
+pub(super) fn judge(
+    plan: &Plan,
+    seed: u64,
+    run: Result<EndedRun, Box<Verdict>>,
+    stop: &dyn Fn() -> bool,
+) -> Outcomes {
+    let mut run = match run {
+        Ok(run) => run,
+        Err(verdict) => return unjudged(plan, seed, *verdict, History::default()),
+    };
+    let history = history_of(std::mem::take(&mut run.events));
+    let folder = plan.directory.join(seed.to_string());
+    let judge = Judge {
+        plan,
+        seed,
+        // Programs that judge have another working directory.
+        folder: folder.canonicalize().unwrap_or(folder),
+        run: &run,
+    };
+    let (verdict, violated, exercised) = judge.verdict(&history, stop);
+
+    tidy(&judge.folder, verdict.answer() != Answer::Valid);
+    Outcomes {
+        violated,
+        exercised,
+        tally: run.traffic,
+        faults: run.faults,
+        simulated_us: run.took_us,
+        ..unjudged(plan, seed, verdict, history)
+    }
+}
+
+/// Returns the outcomes of a run, as far as they follow from its history.
+fn unjudged(plan: &Plan, seed: u64, verdict: Verdict, history: History) -> Outcomes {
+    let probes = plan.workload.probes.iter();
+    let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
+    Outcomes {
+        seed,
+        digest: Default::default(),
+        operations: Operations::of(&history),
+        violated: String::new(),
+        verdict,
+        tally: RunStats::default(),
+        faults: Default::default(),
+        probes: probes.collect(),
+        exercised: Default::default(),
+        simulated_us: 0,
+        history,
+        trace: None,
+    }
+}
+
+/// A run, and the files that it left.
+pub(super) struct Judge<'a> {
+    pub(super) plan: &'a Plan,
+    seed: u64,
+    pub(super) folder: PathBuf,
+    run: &'a EndedRun,
+}
+
+/// How often each property was tested.
+type Exercised = SortedMap<&'static str, u64>;
+
+impl Judge<'_> {
+    /// Returns the verdict on the whole run, the property that it violates, and how often each property was tested.
+    fn verdict(&self, history: &History, stop: &dyn Fn() -> bool) -> (Verdict, String, Exercised) {
+        let EndedRun { ending, fallen, .. } = self.run;
+        let (mut judged, exercised, mut remarks) = self.judged(history, stop);
+        remarks.extend(self.run.damage.clone());
+        let is_seen_at_once = !JUDGED_AT_THE_END.contains(&&*judged.violated);
+        if ending.answer() != Answer::Valid && !is_seen_at_once {
+            judged.parts.retain(|part| part.answer() != Answer::Invalid);
+            judged.violated = String::new();
+        }
+
+        // What clients saw comes first. A node that has ended may have lost acknowledged operations before that.
+        let is_wrong = !judged.violated.is_empty();
+        if let Some(fallen) = fallen {
+            judged.parts.push(fallen.clone());
+            if !is_wrong {
+                judged.violated = PROCESSES.to_owned();
+            }
+        }
+
+        if ending.answer() == Answer::Valid {
+            let success = succeeded(history);
+            if success.answer() == Answer::Valid {
+                remarks.extend_from_slice(&success.sentences[1..]);
+                judged.parts.push(self.answered_at_the_end(history));
+            }
+            // The first part is the example of what went wrong.
+            if success.answer() == Answer::Valid {
+                judged.parts.extend([ending.clone(), success]);
+            } else {
+                // This also explains why a checker knows nothing.
+                judged.parts.insert(0, success);
+                judged.parts.push(ending.clone());
+            }
+            judged.parts.extend(self.run.bypass.clone());
+        } else {
+            let place = if is_wrong { judged.parts.len() } else { 0 };
+            judged.parts.insert(place, ending.clone());
+        }
+
+        judge_availability(self.plan.availability, history, &mut judged);
+        let Judged { parts, violated } = judged;
+        let mut verdict = Verdict::merge("run", parts);
+        if verdict.answer() == Answer::Valid {
+            verdict.sentences.append(&mut remarks);
+        }
+        self.add_circumstances(&mut verdict, is_wrong, &violated);
+        let written = moment_of(&verdict, history).and_then(|us| self.run.log_lengths.excerpt(us));
+        verdict.sentences.extend(written);
+        (verdict, violated, exercised)
+    }
+
+    /// Adds the end of a node and any power failures to a verdict about something else.
+    fn add_circumstances(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
+        if let Some(fallen) = self.run.fallen.as_ref().filter(|_| is_wrong) {
+            let (what, log) = (&fallen.sentences[0], &fallen.sentences[2..]);
+            verdict.sentences.push(format!("Besides, {what}."));
+            verdict.sentences.extend_from_slice(log);
+        }
+
+        // A server that does not start again may have lost more than can be seen.
+        if violated == PROCESSES
+            && let Some(damage) = &self.run.damage
+        {
+            let place = verdict.sentences.len().min(1);
+            verdict
+                .sentences
+                .insert(place, format!("Before that, {damage}."));
+        }
+    }
+
+    /// Judges what clients saw, and the nodes' logs if these can be read. Also returns how often each property was
+    /// tested, and any further remarks.
+    fn judged(
+        &self,
+        history: &History,
+        stop: &dyn Fn() -> bool,
+    ) -> (Judged, Exercised, Vec<String>) {
+        let (logs, unread) = match self.logs() {
+            Ok(logs) => (logs, None),
+            Err(error) => (None, Some(format!("the logs of the nodes: {error}"))),
+        };
+        let monitor = logs.as_ref().map(|logs| &logs.monitor);
+        let model = self.plan.workload.model;
+        let request = CheckRequest {
+            isolation: self.plan.isolation.clone(),
+            limits: self.plan.limits,
+            ..CheckRequest::new(model)
+        };
+        let mut judged = match CheckerEntry::named(model) {
+            Some(_) => Judged::asked(monitor, history, &request, stop),
+            // Only the file's own programs know what is right.
+            None => Judged::of_cluster(monitor),
+        };
+        if let Some(table) = self.plan.settings.tables.model.get(model) {
+            let verdict = self.ask_model(model, table, history, stop);
+            if verdict.answer() == Answer::Invalid && judged.violated.is_empty() {
+                model.clone_into(&mut judged.violated);
+            }
+            judged.parts.push(verdict);
+        }
+        self.ask_checkers(history, &mut judged);
+
+        let unread =
+            unread.map(|why| Verdict::unknown("logs", why, vec!["the nodes' logs".into()]));
+        judged.parts.extend(unread);
+        let Some(logs) = logs else {
+            return (judged, SortedMap::new(), Vec::new());
+        };
+        judged.parts.extend(logs.open);
+        if judged.violated.is_empty() {
+            // What clients saw comes first.
+            judged.parts.rotate_left(1);
+        }
+
+        let exercised = logs.monitor.exercised();
+        let exercised = exercised.map(|exercise| (exercise.property, exercise.count));
+        (judged, exercised.collect(), vec![logs.text])
+    }
+
+    /// Judges the nodes' logs, if their format is known.
+    fn logs(&self) -> io::Result<Option<JudgedLogs>> {
+        let Some((format, folder)) = self.plan.settings.tables.logs.first_key_value() else {
+            return Ok(None);
+        };
+        let folder = |node| self.filled(Some(ProcessOwner::Node(node)), folder);
+        let folders = NodeId::all(self.plan.nodes).map(|node| folder(node).map(PathBuf::from));
+        let folders: Result<Vec<_>, _> = folders.collect();
+        format.judge(&folders.map_err(io::Error::other)?).map(Some)
+    }
+
+    /// Returns a text of the file with its placeholders filled in.
+    pub(super) fn filled(
+        &self,
+        owner: Option<ProcessOwner>,
+        text: &Text,
+    ) -> Result<String, String> {
+        let vars = TemplateVars {
+            owner,
+            seed: self.seed,
+            workload: self.plan.workload.name,
+            folder: &self.folder,
+            settings: &self.plan.settings,
+            addresses: &self.run.addresses,
+        };
+        vars.fill(text.get_ref())
+    }
+
+    /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
+    fn answered_at_the_end(&self, history: &History) -> Verdict {
+        let is_answered = self.run.healed_after.is_some_and(|since| {
+            let mut late = history.operations().filter(|late| late.invoked >= since);
+            // This does not matter for a workload without final reads.
+            since == history.len() || late.any(|late| late.returned.is_some())
+        });
+        if is_answered {
+            let text = "clients were answered after all faults had ended";
+            return holds(LIVENESS, text, 1);
+        }
+        let unknown = vec!["whether the system recovers".to_owned()];
+        Verdict::unknown(LIVENESS, "no read at the end was answered", unknown)
+    }
+}

@@ -1,0 +1,141 @@
+//! Checks that operations succeeded at all. If none did, the run says nothing about the system.
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::judge::holds;
+use tribunal_engine::quantity::grouped;
+use tribunal_histories::{EventRecord, History, Kind, SortedMap};
+
+use crate::output::shown;
+
+/// The name under which a report says that no operation succeeded.
+const SUCCESS: &str = "success";
+
+/// A period without success is reported if it is at least this long, and also a large part of the run.
+const WITHOUT_SUCCESS_NS: u64 = 1_000_000_000;
+const WITHOUT_SUCCESS_PART: u64 = 5;
+
+fn reason(event: &EventRecord) -> String {
+    match event.error.as_name() {
+        Some(name) => shown(name),
+        None if event.error.is_nil() => String::new(),
+        None => shown(&event.error.to_string()),
+    }
+}
+
+/// Returns whether any operation succeeded. The first sentence says so. More sentences follow if few operations
+/// succeeded, or if none did for a long time.
+pub(crate) fn succeeded(history: &History) -> Verdict {
+    let (mut all, mut ok) = (0, 0);
+    // The operations that did not succeed, by their errors.
+    let mut others: SortedMap<String, u64> = SortedMap::new();
+    // The longest period in which operations ended but none succeeded, and the length of the whole run.
+    let (mut without_success_ns, mut whole_ns) = (0, 0);
+    let mut failing_since = None;
+    for (index, event) in (0..history.len()).map(|index| (index, history.record(index))) {
+        let began = history.pair(index).filter(|_| event.kind != Kind::Invoke);
+        let Some(began) = began else {
+            continue;
+        };
+        whole_ns = event.time_ns.unwrap_or_default();
+        all += 1;
+        if event.kind == Kind::Ok {
+            ok += 1;
+            failing_since = None;
+            continue;
+        }
+        *others.entry(reason(&event)).or_default() += 1;
+        let began_ns = history.record(began).time_ns.unwrap_or(whole_ns);
+        let since_ns = *failing_since.get_or_insert(began_ns);
+        without_success_ns = without_success_ns.max(whole_ns.saturating_sub(since_ns));
+    }
+
+    let failures = failures(all, all - ok, &others);
+    if ok == 0 {
+        let why = match all {
+            0 => "no operation ended".to_owned(),
+            _ => format!("no operation succeeded: {failures}"),
+        };
+        return Verdict::unknown(SUCCESS, why, vec!["whatever the system does".to_owned()]);
+    }
+
+    let mut verdict = holds(SUCCESS, &format!("{ok} of {all} operations succeeded"), ok);
+    if 2 * ok < all {
+        let text = format!("most operations failed: {failures}");
+        verdict.sentences.push(text);
+    }
+
+    if without_success_ns >= WITHOUT_SUCCESS_NS.max(whole_ns / WITHOUT_SUCCESS_PART) {
+        let [barren_s, whole_s] =
+            [without_success_ns, whole_ns].map(|time_ns| time_ns as f64 / 1e9);
+        let text = format!("no operation succeeded for {barren_s:.1} of {whole_s:.1} s");
+        verdict.sentences.push(text);
+    }
+    verdict
+}
+
+/// Returns how many operations did not succeed, and the most frequent error: `259 of 259 failed with 'connection
+/// refused'`.
+fn failures(all: u64, failed: u64, reasons: &SortedMap<String, u64>) -> String {
+    let most = reasons.iter().max_by_key(|(_, count)| **count);
+    let reason = match most.filter(|(reason, _)| !reason.is_empty()) {
+        None => String::new(),
+        Some((reason, most)) if *most == failed => format!(" with '{reason}'"),
+        Some((reason, most)) => format!(", {} of them with '{reason}'", grouped(*most)),
+    };
+    format!("{} of {} failed{reason}", grouped(failed), grouped(all))
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::judge::history_of;
+    use tribunal_histories::{Process, Value};
+
+    use super::*;
+
+    /// Returns the verdict on reads that ended in these ways. Each has its own process, and they are a tenth of a
+    /// second apart.
+    fn judged(ends: &[(Kind, &str)]) -> String {
+        let events = (0_u32..).zip(ends).flat_map(|(number, (kind, error))| {
+            [Kind::Invoke, *kind].map(|kind| {
+                let process = Process::Client(number);
+                let mut event = EventRecord::new(process, kind, "read", Value::Nil, Value::Nil);
+                event.time_ns = Some(u64::from(number) * 100_000_000);
+                if kind != Kind::Invoke && !error.is_empty() {
+                    event.error = Value::text(error);
+                }
+                event
+            })
+        });
+        let verdict = succeeded(&history_of(events.collect()));
+        let (answer, sentences) = (verdict.answer().name(), verdict.sentences.join("; "));
+        format!("{answer}: {sentences}")
+    }
+
+    #[test]
+    fn few_successes_and_long_times_without_one_are_told() {
+        let ok = (Kind::Ok, "");
+        let [busy, refused] = ["busy", "refused"].map(|why| (Kind::Fail, why));
+        let mut barren = [ok; 40];
+        barren[5..17].fill(busy);
+        let mut mostly = barren;
+        mostly[5..12].fill(ok);
+        let runs: [&[_]; 7] = [
+            &[],
+            &[refused; 3],
+            &[refused, refused, (Kind::Info, "")],
+            &[ok, busy, ok],
+            &[ok, busy, busy],
+            &barren,
+            &mostly,
+        ];
+        insta::assert_snapshot!(runs.map(judged).join("\n"), @r"
+        unknown: no operation ended; nothing wrong was found, and nothing is proved
+        unknown: no operation succeeded: 3 of 3 failed with 'refused'; nothing wrong was found, and nothing is proved
+        unknown: no operation succeeded: 3 of 3 failed, 2 of them with 'refused'; nothing wrong was found, and nothing is proved
+        valid: 2 of 3 operations succeeded
+        valid: 1 of 3 operations succeeded; most operations failed: 2 of 3 failed with 'busy'
+        valid: 28 of 40 operations succeeded; no operation succeeded for 1.1 of 3.9 s
+        valid: 35 of 40 operations succeeded
+        ");
+    }
+}

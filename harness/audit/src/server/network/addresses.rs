@@ -1,0 +1,94 @@
+//! Finds free ports for nodes, and gives the nodes names.
+
+use std::fs;
+use std::io;
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
+use std::process::Command;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use serde::{Deserialize, Serialize};
+use tribunal_report::progress::note;
+use tribunal_virtual_time::hosts;
+
+use crate::world::is_in_world;
+
+/// The most nodes that a cluster can have.
+pub const NODES_MAX: usize = 16;
+
+/// The number of ports to choose from.
+const PORTS: u32 = 8_000;
+
+/// The next port to try, counted from a place that depends on the process.
+static NEXT_PORT: AtomicU32 = AtomicU32::new(0);
+
+/// Finds this many free ports. None of them is in the range that the system uses for outgoing connections, so a node
+/// that is killed still finds its port free when it restarts.
+pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
+    let text = fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap_or_default();
+    let lowest = text.split_whitespace().next();
+    // Use the ports below the range for outgoing connections. If that range covers nearly all ports, use its upper end,
+    // where a conflict is unlikely.
+    let first = match lowest.map_or(Ok(32_768), str::parse) {
+        Ok(lowest @ 12_000..) => lowest - PORTS as u16,
+        _ => 50_000,
+    };
+
+    // Other processes of this program begin at other ports.
+    let begin = std::process::id().wrapping_mul(97);
+    let next = || begin.wrapping_add(NEXT_PORT.fetch_add(1, Ordering::Relaxed)) % PORTS;
+    let ports = (0..PORTS).map(|_| first + next() as u16);
+    let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
+    let ports: Vec<_> = ports.filter(is_free).take(count).collect();
+    if ports.len() < count {
+        let last = u32::from(first) + PORTS;
+        let why = format!("no {count} ports are free from {first} to {last}");
+        return Err(io::Error::new(io::ErrorKind::AddrInUse, why));
+    }
+    Ok(ports)
+}
+
+/// Makes nodes known to each other by their names, such as `n2`. The names are added to the `/etc/hosts` that our
+/// namespace sees.
+pub(crate) fn name_nodes(folder: &Path) {
+    let known = fs::read_to_string(HOSTS).unwrap_or_default();
+    let names = (1..=NODES_MAX).map(|node| format!("10.0.0.{node} n{node}\n"));
+    let names: String = names.collect();
+    // Another run in the same namespace has already added them.
+    if known.ends_with(&names) {
+        return;
+    }
+
+    let bind = || {
+        let file = folder.join("hosts");
+        fs::write(&file, format!("{known}\n{names}"))?;
+        if is_in_world() {
+            return hosts::replace(Path::new(HOSTS), &file);
+        }
+        let mut mount = Command::new("mount");
+        let ended = mount.arg("--bind").arg(file).arg(HOSTS).output()?;
+        match ended.status.success() {
+            true => Ok(()),
+            false => Err(io::Error::other(
+                String::from_utf8_lossy(&ended.stderr).trim(),
+            )),
+        }
+    };
+    if let Err(error) = bind() {
+        note(&format!("nodes know each other by address only: {error}"));
+    }
+}
+
+/// The file in which names are looked up first.
+const HOSTS: &str = "/etc/hosts";
+
+/// The addresses and ports at which nodes can be reached.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Addresses {
+    /// For each node and port, the port at which the node listens.
+    pub(crate) listen: Vec<Vec<u16>>,
+    /// For each node and port, the port at which others reach the node.
+    pub(crate) proxy_ports: Vec<Vec<u16>>,
+    /// For each node, its address.
+    pub(crate) hosts: Vec<Ipv4Addr>,
+}

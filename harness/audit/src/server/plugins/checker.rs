@@ -1,0 +1,293 @@
+//! Checkers that the user provides: programs that read the clients' history and say what is wrong with it.
+//!
+//! A program of `[checker.sessions]` gets the history on its standard input, as it is in `history.jsonl`. It writes one
+//! answer, and ends:
+//!
+//! ```text
+//! {"valid": false, "why": "client 2 read 5 and then 3", "lines": [7, 12]}
+//! ```
+//!
+//! The answer counts as much as that of the workload's own model: the worst answer becomes the verdict on the run. If a
+//! program does not answer, it has decided nothing, and the verdict is Unknown.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::sync::Arc;
+use std::sync::mpsc::channel;
+use std::time::{Duration, Instant};
+
+use serde::Deserialize;
+use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::{Answer, Counterexample, Judgement};
+use tribunal_engine::judge::{Judged, holds};
+use tribunal_histories::{Format, History, SortedMap, Value};
+
+use crate::output::shown;
+use crate::server::config::tables::CheckerTable;
+use crate::server::judge::Judge;
+use crate::server::process::failure::with_log;
+use crate::server::process::owner::Processes;
+use crate::server::process::program::ProgramStart;
+
+/// How long a program may still run after it has closed its standard output.
+const END_WITHIN: Duration = Duration::from_secs(2);
+
+/// The number of lines before the first event of a history.
+const HEADER_LINES: usize = 1;
+
+/// The most lines that are shown of those that an answer names.
+const LINES_MAX: usize = 10;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct CheckerReply {
+    /// As in Jepsen: true, false, or `"unknown"`.
+    valid: Value,
+    #[serde(default)]
+    why: String,
+    /// The lines of the history that show the error, from 1.
+    #[serde(default)]
+    lines: Vec<usize>,
+}
+
+/// A history, and the text of its file.
+struct WrittenHistory<'a> {
+    history: &'a History,
+    text: Arc<str>,
+}
+
+impl<'a> WrittenHistory<'a> {
+    fn new(history: &'a History) -> io::Result<Self> {
+        let mut text = Vec::new();
+        let mut writer = Format::Jsonl.writer(&mut text).map_err(io::Error::other)?;
+        { history.records() }.try_for_each(|event| writer.write(&event))?;
+        writer.finish()?;
+        let text = String::from_utf8(text).map_err(io::Error::other)?.into();
+        Ok(Self { history, text })
+    }
+}
+
+impl Judge<'_> {
+    /// Asks all checkers of the file, and adds their verdicts.
+    pub(crate) fn ask_checkers(&self, history: &History, judged: &mut Judged) {
+        let checkers = &self.plan.settings.tables.checker;
+        if checkers.is_empty() {
+            return;
+        }
+        let history = WrittenHistory::new(history).expect("memory takes every history");
+        for (name, table) in checkers {
+            let verdict = self.ask_checker(name, table, &history);
+            if verdict.answer() == Answer::Invalid && judged.violated.is_empty() {
+                judged.violated.clone_from(name);
+            }
+            judged.parts.push(verdict);
+        }
+    }
+
+    fn ask_checker(
+        &self,
+        name: &str,
+        table: &CheckerTable,
+        history: &WrittenHistory<'_>,
+    ) -> Verdict {
+        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+        let log = self.folder.join(format!("checker-{name}.log"));
+        let command = { table.command.get_ref().iter() }.map(|text| self.filled(None, text));
+        let answer = command.collect::<Result<_, _>>().and_then(|command| {
+            let start = ProgramStart {
+                command,
+                environment: SortedMap::new(),
+                owner: None,
+                processes: Processes::new(false),
+                folder: self.folder.clone(),
+                log: log.clone(),
+                host: None,
+                remote: None,
+            };
+            ask(&start, &history.text, timeout)
+        });
+        answer
+            .and_then(|answer| verdict(name, &answer, history))
+            .unwrap_or_else(|why| {
+                let sentences = with_log(vec![format!("the checker {name} {why}")], &log);
+                let undecided = vec![format!("what {name} is about")];
+                Verdict::unknown(name, sentences.join("\n"), undecided)
+            })
+    }
+}
+
+/// Runs a checker on a history. Returns everything that it wrote.
+///
+/// # Errors
+///
+/// If it has decided nothing. The error says what it did instead.
+fn ask(start: &ProgramStart, history: &Arc<str>, timeout: Duration) -> Result<String, String> {
+    let (hear, heard) = channel();
+    // After the checker was given up, nobody listens any more.
+    let mut program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
+    if let Some(mut stdin) = program.child.stdin.take() {
+        let history = Arc::clone(history);
+        // A checker may end before it has read everything, because it has seen enough.
+        std::thread::spawn(move || drop(stdin.write_all(history.as_bytes())));
+    }
+
+    let deadline = Instant::now() + timeout;
+    let mut answer = String::new();
+    loop {
+        let left = deadline.saturating_duration_since(Instant::now());
+        match heard.recv_timeout(left) {
+            Ok(Some(line)) => answer += &line,
+            Ok(None) => break,
+            Err(_) => {
+                let timeout_ms = timeout.as_millis();
+                return Err(format!(
+                    "did not end within {timeout_ms} ms (its timeout_ms)"
+                ));
+            }
+        }
+    }
+    match program.ended_within(END_WITHIN) {
+        Some(status) if !status.success() => Err(format!("failed ({status})")),
+        _ => Ok(answer),
+    }
+}
+
+/// Returns the verdict that an answer stands for.
+///
+/// # Errors
+///
+/// If it is not a valid answer.
+fn verdict(name: &str, answer: &str, history: &WrittenHistory<'_>) -> Result<Verdict, String> {
+    let reply: CheckerReply = serde_json::from_str(answer).map_err(|error| {
+        let wrote = match answer.trim() {
+            "" => "nothing".to_owned(),
+            answer => shown(answer),
+        };
+        format!("wrote {wrote}, and has to write one answer such as {{\"valid\": true}}: {error}")
+    })?;
+
+    // A valid answer needs no reason.
+    if let Value::Bool(true) = reply.valid {
+        let operations = history.history.operations().count() as u64;
+        return Ok(holds(name, &format!("{name} holds"), operations));
+    }
+    let why = match &*reply.why {
+        "" => format!("the checker {name} says no more"),
+        why => shown(why),
+    };
+    match &reply.valid {
+        Value::Bool(false) => refuted(name, why, &reply.lines, history),
+        Value::Text(word) if &**word == "unknown" => Ok(Verdict::unknown(
+            name,
+            why,
+            vec![format!("what {name} is about")],
+        )),
+        other => Err(format!(
+            "says that `valid` is {other}, which is true, false or \"unknown\""
+        )),
+    }
+}
+
+/// Returns the verdict that something is wrong, which these lines of the history show.
+fn refuted(
+    name: &str,
+    why: String,
+    lines: &[usize],
+    WrittenHistory { history, text }: &WrittenHistory<'_>,
+) -> Result<Verdict, String> {
+    let first = HEADER_LINES + 1;
+    let last = HEADER_LINES + history.len();
+    if let Some(line) = lines.iter().find(|line| !(first..=last).contains(line)) {
+        return Err(format!(
+            "names line {line}, and the events are in lines {first} to {last}"
+        ));
+    }
+
+    let written: Vec<&str> = text.lines().collect();
+    let named = lines.iter().take(LINES_MAX);
+    let named = named.map(|line| format!("Line {line}: {}", shown(written[line - 1])));
+    let sentences = [why].into_iter().chain(named).collect();
+
+    // An operation is identified by its invocation, even if the answer names the line of its completion.
+    let begun = lines.iter().filter_map(|line| {
+        let event = line - first;
+        let mut both = [Some(event), history.pair(event)].into_iter().flatten();
+        both.find(|event| history.operation(*event).is_some())
+    });
+    let operations: BTreeSet<usize> = begun.collect();
+    let counterexample = Counterexample::Contradiction {
+        key: Value::Nil,
+        operations: operations.into_iter().collect(),
+    };
+    Ok(Verdict::new(
+        name,
+        Judgement::Invalid { counterexample },
+        sentences,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::judge::history_of;
+    use tribunal_histories::{EventRecord, Kind, Process};
+
+    use super::*;
+
+    fn history() -> History {
+        let event =
+            |kind, value| EventRecord::new(Process::Client(0), kind, "read", Value::Nil, value);
+        let events = [
+            event(Kind::Invoke, Value::Nil),
+            event(Kind::Ok, Value::Int(3)),
+        ];
+        history_of(events.into())
+    }
+
+    #[test]
+    fn answers_are_taken_at_their_word_or_refused() {
+        let answers = [
+            r#"{"valid": true}"#,
+            r#"{"valid": false, "why": "a read of 3", "lines": [3]}"#,
+            r#"{"valid": "unknown", "why": "too long"}"#,
+            r#"{"valid": false, "lines": [4]}"#,
+            r#"{"valid": 1}"#,
+            r#"{"ok": true}"#,
+            "",
+        ];
+        let history = history();
+        let history = WrittenHistory::new(&history).unwrap();
+        let told = answers.map(|answer| match verdict("mine", answer, &history) {
+            Ok(verdict) => format!(
+                "{}: {}",
+                verdict.answer().name(),
+                verdict.sentences.join(" / ")
+            ),
+            Err(why) => format!("error: {why}"),
+        });
+        insta::assert_snapshot!(told.join("\n"), @r#"
+        valid: mine holds
+        invalid: a read of 3 / Line 3: {"process":0,"type":"ok","f":"read","value":3}
+        unknown: too long; nothing wrong was found, and nothing is proved
+        error: names line 4, and the events are in lines 2 to 3
+        error: says that `valid` is 1, which is true, false or "unknown"
+        error: wrote {"ok": true}, and has to write one answer such as {"valid": true}: unknown field `ok`, expected one of `valid`, `why`, `lines` at line 1 column 5
+        error: wrote nothing, and has to write one answer such as {"valid": true}: EOF while parsing a value at line 1 column 0
+        "#);
+    }
+
+    #[test]
+    fn the_operations_of_the_lines_are_the_counterexample() {
+        let answer = r#"{"valid": false, "lines": [2, 3]}"#;
+        let history = history();
+        let history = WrittenHistory::new(&history).unwrap();
+        let verdict = verdict("mine", answer, &history).unwrap();
+        let Judgement::Invalid { counterexample } = verdict.judgement else {
+            panic!("it is invalid");
+        };
+        let (key, operations) = (Value::Nil, vec![0]);
+        assert_eq!(
+            counterexample,
+            Counterexample::Contradiction { key, operations }
+        );
+    }
+}

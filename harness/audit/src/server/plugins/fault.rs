@@ -1,0 +1,170 @@
+//! The programs that begin and end users' own faults during a run.
+//!
+//! For example, the nemesis begins `upgrade` at n1 and n3 in second 4, and ends it in second 6. Each node has its own
+//! programs, and only one of them runs at a time:
+//!
+//! | second | n1 | n3 |
+//! |---|---|---|
+//! | 4.0 | `install.sh n1 2.0` starts | `install.sh n3 2.0` starts |
+//! | 5.1 | it ends | |
+//! | 6.0 | `install.sh n1 1.9` starts | `install.sh n3 1.9` waits |
+//! | 6.4 | | `install.sh n3 2.0` ends, and the next one starts |
+//!
+//! A program finds a node that serves. If another fault has killed the node, the program waits until it serves again,
+//! and one that failed because of that is repeated.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::nemesis::OwnFault;
+use tribunal_histories::NodeId;
+
+use crate::server::process::failure::failed_with_log;
+use crate::server::process::program::{Program, ProgramStart};
+
+/// The programs of users' faults in a run.
+#[derive(Default)]
+pub(crate) struct OwnFaults {
+    /// The programs that run, and those that wait for an earlier one at the same node.
+    pub(crate) orders: Vec<Order>,
+    /// The faults that have not ended yet, and their nodes.
+    pub(crate) begun: BTreeSet<(OwnFault, NodeId)>,
+}
+
+/// A program that begins or ends a fault at a node.
+pub(crate) struct Order {
+    pub(crate) node: NodeId,
+    /// `upgrade`, or `the end of upgrade`.
+    pub(crate) what: String,
+    pub(crate) start: ProgramStart,
+    pub(crate) timeout: Duration,
+    /// When the fault began or ended. After `timeout`, its program no longer waits for the node.
+    pub(crate) since: Instant,
+    /// The program and its start time, once it runs.
+    pub(crate) running: Option<(Program, Instant)>,
+    /// Whether the node was down at some time while the program ran.
+    pub(crate) is_disturbed: bool,
+}
+
+impl OwnFaults {
+    /// Starts the programs whose turn it is, and forgets those that have ended. `serves` says whether a node does.
+    ///
+    /// # Errors
+    /// One failed, or did not end in time.
+    pub(crate) fn look_after(
+        &mut self,
+        serves: impl Fn(NodeId) -> bool,
+    ) -> Result<(), Box<Verdict>> {
+        let mut busy = BTreeSet::new();
+        let mut left = Vec::new();
+        for mut order in std::mem::take(&mut self.orders) {
+            let is_over = busy.insert(order.node) && order.go_on(serves(order.node))?;
+            if !is_over {
+                left.push(order);
+            }
+        }
+        self.orders = left;
+        Ok(())
+    }
+}
+
+impl Order {
+    /// Starts the program if it does not run and its node serves. Returns whether it has ended well.
+    fn go_on(&mut self, node_serves: bool) -> Result<bool, Box<Verdict>> {
+        let may_wait = self.since.elapsed() < self.timeout;
+        if self.running.is_none() && !node_serves && may_wait {
+            return Ok(false);
+        }
+        self.is_disturbed |= !node_serves;
+
+        let (what, node) = (&self.what, self.node);
+        let failed = |why: String| {
+            Box::new(failed_with_log(
+                [format!("{what} at {node}: {why}")],
+                &self.start.log,
+            ))
+        };
+        let (program, began) = match &mut self.running {
+            Some(running) => running,
+            None => {
+                let program = self.start.spawn(None).map_err(failed)?;
+                self.running.insert((program, Instant::now()))
+            }
+        };
+
+        let command = self.start.command.join(" ");
+        match program.child.try_wait().ok().flatten() {
+            Some(status) if status.success() => Ok(true),
+            Some(_) if self.is_disturbed && may_wait => {
+                (self.running, self.is_disturbed) = (None, false);
+                Ok(false)
+            }
+            Some(status) => Err(failed(format!("`{command}` ended with {status}"))),
+            None if began.elapsed() >= self.timeout => {
+                let ms = self.timeout.as_millis();
+                let why =
+                    format!("`{command}` did not end within {ms} ms (timeout_ms of the fault)");
+                Err(failed(why))
+            }
+            None => Ok(false),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_histories::SortedMap;
+
+    use super::*;
+    use crate::server::process::owner::Processes;
+    use crate::server::process::program::TICK;
+
+    /// Looks after the programs until this is so.
+    fn until(faults: &mut OwnFaults, serves: bool, is_so: impl Fn(&OwnFaults) -> bool) {
+        while !is_so(faults) {
+            faults.look_after(|_| serves).unwrap();
+            std::thread::sleep(TICK);
+        }
+    }
+
+    #[test]
+    fn programs_wait_for_a_node_that_was_killed() {
+        let folder = tempfile::tempdir().unwrap();
+        let start = ProgramStart {
+            command: ["sh", "-c", "sleep 0.5; test -e serves"]
+                .map(str::to_owned)
+                .to_vec(),
+            environment: SortedMap::new(),
+            owner: None,
+            processes: Processes::new(true),
+            folder: folder.path().to_owned(),
+            log: folder.path().join("log"),
+            host: None,
+            remote: None,
+        };
+        let mut faults = OwnFaults::default();
+        faults.orders.push(Order {
+            node: NodeId::from_index(0),
+            what: "upgrade".to_owned(),
+            start,
+            timeout: Duration::from_secs(60),
+            since: Instant::now(),
+            running: None,
+            is_disturbed: false,
+        });
+
+        faults.look_after(|_| false).unwrap();
+        assert!(faults.orders[0].running.is_none(), "the node is down");
+
+        // The node is killed while the program runs, so that it fails.
+        faults.look_after(|_| true).unwrap();
+        assert!(faults.orders[0].running.is_some());
+        until(&mut faults, false, |faults| {
+            faults.orders[0].running.is_none()
+        });
+
+        std::fs::write(folder.path().join("serves"), "").unwrap();
+        until(&mut faults, true, |faults| faults.orders.is_empty());
+    }
+}

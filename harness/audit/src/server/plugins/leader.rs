@@ -1,0 +1,160 @@
+//! The program in `[leader]`, which says which node leads. It writes a line such as `n2` whenever the leader changes.
+//! Faults are aimed at the node that it has named last.
+//!
+//! It may end with exit code 0 after it has named a node, and then that node counts as the leader forever. If it fails
+//! during a run, perhaps because of a fault, it is started again. A program that has never named a node would be
+//! useless without anybody noticing, so in that case the run does not begin.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tribunal_histories::NodeId;
+
+use crate::output::shown;
+use crate::server::process::program::{Program, ProgramStart, TICK};
+
+/// How long to wait before a failed program is started again.
+const PAUSE: Duration = Duration::from_millis(500);
+
+pub(crate) struct LeaderWatch {
+    pub(crate) start: ProgramStart,
+    nodes: usize,
+    /// `None` if the program has ended.
+    program: Option<Program>,
+    output: Arc<Mutex<ProgramOutput>>,
+    /// When a failed program should be started again.
+    again: Option<Instant>,
+}
+
+/// What the program has written.
+#[derive(Default)]
+struct ProgramOutput {
+    leaders: Vec<NodeId>,
+    has_named: bool,
+    /// The last line that named no node, unless it was empty.
+    strange: Option<String>,
+}
+
+impl LeaderWatch {
+    /// Starts the program. `nodes` is the number of nodes that it may name.
+    pub(crate) fn new(start: ProgramStart, nodes: usize) -> Result<Self, String> {
+        let mut watch = Self {
+            start,
+            nodes,
+            program: None,
+            output: Arc::default(),
+            again: None,
+        };
+        watch.spawn()?;
+        Ok(watch)
+    }
+
+    fn spawn(&mut self) -> Result<(), String> {
+        let (output, nodes) = (Arc::clone(&self.output), self.nodes);
+        let listener = Box::new(move |line: Option<String>| {
+            if let Some(line) = line {
+                lock(&output).take(&line, nodes);
+            }
+        });
+        let mut program = self.start.spawn(Some(listener))?;
+        // The program gets no input.
+        program.child.stdin = None;
+        self.program = Some(program);
+        Ok(())
+    }
+
+    /// Returns the nodes that lead, as far as the program knows.
+    pub(crate) fn leaders(&self) -> Vec<NodeId> {
+        lock(&self.output).leaders.clone()
+    }
+
+    /// Returns whether the program has ever named a node.
+    pub(crate) fn has_named(&self) -> bool {
+        lock(&self.output).has_named
+    }
+
+    /// Starts the program again if it has failed.
+    ///
+    /// # Errors
+    ///
+    /// If it ended before it had ever named a node. The two texts are the reason and what to do.
+    pub(crate) fn look_after(&mut self) -> Result<(), [String; 2]> {
+        if self.again.is_some_and(|again| again <= Instant::now()) {
+            // It has been started before, so this should work.
+            let is_started = self.spawn().is_ok();
+            self.again = (!is_started).then(|| Instant::now() + PAUSE);
+        }
+        let program = self.program.as_mut();
+        let ended = program.and_then(|program| program.child.try_wait().ok().flatten());
+        let Some(status) = ended else {
+            return Ok(());
+        };
+
+        // Its last line may arrive shortly after its end.
+        std::thread::sleep(TICK);
+        self.program = None;
+        if !self.has_named() {
+            return Err(self.nobody_named(&format!("ended ({status})")));
+        }
+        if !status.success() {
+            lock(&self.output).leaders.clear();
+            self.again = Some(Instant::now() + PAUSE);
+        }
+        Ok(())
+    }
+
+    /// Returns the report about a program that has named no node. `did` says what the program did.
+    pub(crate) fn nobody_named(&self, did: &str) -> [String; 2] {
+        let names: Vec<_> = NodeId::all(self.nodes)
+            .map(|node| node.to_string())
+            .collect();
+        let wrote = match &lock(&self.output).strange {
+            Some(line) => format!("; it wrote `{line}`"),
+            None => String::new(),
+        };
+        [
+            format!("the program that says who leads {did} and named no node{wrote}"),
+            format!(
+                "It has to write a line with those that lead, of {}, whenever that changes, and to flush it.",
+                names.join(", ")
+            ),
+        ]
+    }
+}
+
+impl ProgramOutput {
+    fn take(&mut self, line: &str, nodes: usize) {
+        let names = line.split_whitespace().filter_map(|name| name.parse().ok());
+        self.leaders = names.filter(|node: &NodeId| node.index() < nodes).collect();
+        self.has_named |= !self.leaders.is_empty();
+        if self.leaders.is_empty() && !line.trim().is_empty() {
+            self.strange = Some(shown(line));
+        }
+    }
+}
+
+fn lock(output: &Mutex<ProgramOutput>) -> MutexGuard<'_, ProgramOutput> {
+    output.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn leaders_are_named_in_a_line() {
+        let mut output = ProgramOutput::default();
+        for (line, leaders, strange) in [
+            ("n2 n3 nobody\n", vec![NodeId(1), NodeId(2)], None),
+            ("\n", vec![], None),
+            ("n9", vec![], Some("n9")),
+            ("127.0.0.1:7001\n", vec![], Some("127.0.0.1:7001")),
+        ] {
+            output.take(line, 3);
+            assert_eq!(
+                (&output.leaders, output.strange.as_deref()),
+                (&leaders, strange)
+            );
+        }
+    }
+}

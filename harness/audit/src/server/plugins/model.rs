@@ -1,0 +1,216 @@
+//! Models of the user's own: a program that knows what an object does next, searched by our checker.
+//!
+//! A program of `[model.lamp]` reads a state and an operation on a line, and writes the state after it. Null says that
+//! the operation is not possible in this state with its result:
+//!
+//! ```text
+//! {"state":null,"f":"switch","value":"on","result":true}    →  {"state":"on"}
+//! {"state":"on","f":"switch","value":"on","result":true}    →  null
+//! {"state":"on","f":"switch","value":"off"}                 →  {"state":"off"}
+//! ```
+//!
+//! The last operation was never answered, so it has no result. The first state is null. A question is asked once.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::model::{Misfit, Model, Recorded, Semantics, Shape};
+use tribunal_checkers::{CheckRequest, Verdict, check_with};
+use tribunal_histories::{History, SortedMap, Value};
+
+use crate::output::shown;
+use crate::server::config::tables::ModelTable;
+use crate::server::judge::Judge;
+use crate::server::process::failure::with_log;
+use crate::server::process::owner::Processes;
+use crate::server::process::program::{Program, ProgramStart};
+
+/// An operation as the program is asked about it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+struct AskedOperation {
+    f: String,
+    #[serde(skip_serializing_if = "Value::is_nil")]
+    value: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    result: Option<Value>,
+}
+
+#[derive(Serialize)]
+struct Question<'a> {
+    state: &'a Value,
+    #[serde(flatten)]
+    operation: &'a AskedOperation,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NextState {
+    state: Value,
+}
+
+/// A model whose steps a program takes. Clones ask the same program.
+#[derive(Clone)]
+struct ProgramModel(Arc<Mutex<Oracle>>);
+
+/// The program, and what it has answered.
+struct Oracle {
+    program: Program,
+    answers: Receiver<Option<String>>,
+    timeout: Duration,
+    known: BTreeMap<(Value, AskedOperation), Option<Value>>,
+    /// Why it is not asked any more.
+    failure: Option<String>,
+}
+
+impl Oracle {
+    fn start(start: &ProgramStart, timeout: Duration) -> Result<Self, String> {
+        let (hear, answers) = channel();
+        // Nobody listens any more when the history is judged.
+        let program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
+        Ok(Self {
+            program,
+            answers,
+            timeout,
+            known: BTreeMap::new(),
+            failure: None,
+        })
+    }
+
+    /// Returns the state after an operation, if it is possible.
+    fn step(&mut self, state: &Value, operation: &AskedOperation) -> Option<Value> {
+        let question = (state.clone(), operation.clone());
+        if let Some(known) = self.known.get(&question) {
+            return known.clone();
+        }
+        if self.failure.is_some() {
+            return None;
+        }
+        match self.ask(state, operation) {
+            Ok(after) => self.known.entry(question).or_insert(after).clone(),
+            Err(why) => {
+                self.failure = Some(why);
+                None
+            }
+        }
+    }
+
+    fn ask(&mut self, state: &Value, operation: &AskedOperation) -> Result<Option<Value>, String> {
+        let question = serde_json::to_string(&Question { state, operation });
+        let question = question.map_err(|error| error.to_string())?;
+        if let Some(stdin) = &mut self.program.child.stdin {
+            // One that has ended is heard to have.
+            let _ = stdin.write_all(format!("{question}\n").as_bytes());
+        }
+
+        let asked = || format!("when it was asked {}", shown(&question));
+        match self.answers.recv_timeout(self.timeout) {
+            Ok(Some(line)) => {
+                let after: Option<NextState> = serde_json::from_str(&line).map_err(|error| {
+                    let wrote = shown(&line);
+                    format!(
+                        "wrote {wrote} {}, and has to write {{\"state\": …}} or null: {error}",
+                        asked()
+                    )
+                })?;
+                Ok(after.map(|after| after.state))
+            }
+            Ok(None) => Err(format!("ended {}", asked())),
+            Err(_) => {
+                let ms = self.timeout.as_millis();
+                Err(format!("did not answer within {ms} ms {}", asked()))
+            }
+        }
+    }
+}
+
+impl ProgramModel {
+    fn oracle(&self) -> MutexGuard<'_, Oracle> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Model for ProgramModel {
+    const NAME: &'static str = "program";
+    const ABOUT: &'static str = "An object of a file's own.";
+    const OPERATIONS: &'static [Shape] = &[];
+
+    type State = Value;
+    type Op = AskedOperation;
+
+    fn new(_initial: &Value, _semantics: Semantics) -> Result<Self, &'static str> {
+        Err("made with its program")
+    }
+
+    fn operation(&self, recorded: &Recorded<'_>) -> Result<Option<AskedOperation>, Misfit> {
+        Ok(Some(AskedOperation {
+            f: recorded.function.to_owned(),
+            value: recorded.input.clone(),
+            result: recorded.output.clone(),
+        }))
+    }
+
+    fn initial(&self) -> Value {
+        Value::Nil
+    }
+
+    fn step(&self, state: &Value, operation: &AskedOperation) -> Option<Value> {
+        self.oracle().step(state, operation)
+    }
+
+    fn observes_only(&self, _operation: &AskedOperation) -> bool {
+        false
+    }
+}
+
+impl Judge<'_> {
+    /// Judges a history by the model that a program is.
+    pub(crate) fn ask_model(
+        &self,
+        name: &str,
+        table: &ModelTable,
+        history: &History,
+        stop: &dyn Fn() -> bool,
+    ) -> Verdict {
+        let log = self.folder.join(format!("model-{name}.log"));
+        let undecided = |why: String| {
+            let sentences = with_log(vec![format!("the model {name} {why}")], &log);
+            Verdict::unknown(name, sentences.join("\n"), vec!["the history".to_owned()])
+        };
+
+        let command = { table.command.get_ref().iter() }.map(|text| self.filled(None, text));
+        let started = command.collect::<Result<_, _>>().and_then(|command| {
+            let start = ProgramStart {
+                command,
+                environment: SortedMap::new(),
+                owner: None,
+                processes: Processes::new(false),
+                folder: self.folder.clone(),
+                log: log.clone(),
+                host: None,
+                remote: None,
+            };
+            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+            Oracle::start(&start, timeout)
+        });
+        let model = match started {
+            Ok(oracle) => ProgramModel(Arc::new(Mutex::new(oracle))),
+            Err(why) => return undecided(why),
+        };
+
+        // A search goes nowhere when nobody answers.
+        let is_over = || stop() || model.oracle().failure.is_some();
+        let request = CheckRequest {
+            limits: self.plan.limits,
+            ..CheckRequest::new(name)
+        };
+        let verdict = check_with(model.clone(), history, &request, &is_over);
+        if let Some(why) = model.oracle().failure.take() {
+            return undecided(why);
+        }
+        verdict.unwrap_or_else(|error| undecided(format!("does not fit: {error}")))
+    }
+}

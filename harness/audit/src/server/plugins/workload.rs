@@ -1,0 +1,244 @@
+//! Workloads that the user defines. The operations come from a list in the file, or from a program.
+//!
+//! ```toml
+//! [workload.locks]
+//! model = "mutex"
+//! mix = [{ f = "acquire", weight = 3 }, { f = "release" }]
+//! ```
+//!
+//! A program (`operations = ["{here}/ops.py"]`) writes the same on its standard output, a line each. It may write
+//! forever, because reading stops when there are enough for the run.
+//!
+//! ```text
+//! {"f": "acquire", "key": "x"}
+//! {"f": "read", "final": true}
+//! ```
+//!
+//! Each client carries out the `final` operations once, after all faults have ended.
+
+use std::collections::BTreeSet;
+use std::sync::mpsc::channel;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use serde::Deserialize;
+use tribunal_checkers::CheckerEntry;
+use tribunal_engine::generator::{Call, Generator, calls, seq};
+use tribunal_engine::workload::{Entry, Options, System, Workload};
+use tribunal_histories::Value;
+
+use crate::output::shown;
+use crate::server::config::error::{CommandLine, Mistake, Text, wrong};
+use crate::server::process::program::ProgramStart;
+
+/// How long a program may take to list the operations.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The most different names that operations can have.
+const NAMES_MAX: usize = 100;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WorkloadTable {
+    /// The program that lists the operations, if the file does not.
+    pub(crate) operations: Option<CommandLine>,
+    #[serde(default)]
+    mix: Vec<OperationLine>,
+    /// The model by which the history is judged, in addition to the file's own checkers.
+    model: Option<Text>,
+}
+
+/// An operation, as written by a program or in the file.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct OperationLine {
+    f: String,
+    #[serde(default)]
+    key: Value,
+    #[serde(default)]
+    value: Value,
+    /// Its weight relative to the others in a list.
+    #[serde(default = "one")]
+    weight: u32,
+    #[serde(default, rename = "final")]
+    is_final: bool,
+}
+
+fn one() -> u32 {
+    1
+}
+
+impl WorkloadTable {
+    /// Returns the entry for a workload with this name. Its history is judged by its model, or only by these checkers.
+    pub(crate) fn entry(
+        &self,
+        name: &Text,
+        checkers: &[&str],
+        models: &BTreeSet<&str>,
+    ) -> Result<&'static Entry, Mistake> {
+        if self.operations.is_some() != self.mix.is_empty() {
+            let why = "a workload wants one of `operations = [\"PROGRAM\", …]` and `mix = [{ f = \"NAME\" }, …]`";
+            return Err(wrong(name, why));
+        }
+
+        let model = match &self.model {
+            Some(model) if models.contains(&**model.get_ref()) => model.get_ref().clone(),
+            Some(model) if CheckerEntry::named(model.get_ref()).is_none() => {
+                let why = format!(
+                    "there is no model `{model}`; `tribunal list models` has those that come along, and [model.{model}] would be your own"
+                );
+                return Err(wrong(model, why));
+            }
+            Some(model) => model.get_ref().clone(),
+            None if checkers.is_empty() => {
+                let why = "nobody would judge it: give it a model, or the file a [checker.NAME]";
+                return Err(wrong(name, why));
+            }
+            None => checkers.join(", "),
+        };
+        // The file is read once, and everything that runs refers to its workloads until the end, so the entry may leak.
+        Ok(Box::leak(Box::new(Entry {
+            name: name.get_ref().clone().leak(),
+            systems: &[System::Program],
+            model: model.leak(),
+            about: "",
+            probes: &[],
+            evidence: &[],
+            expected: &[],
+            optional: &[],
+            changes_members: false,
+            operations: |_| seq([]),
+            keys: |_| Vec::new(),
+            final_read: "read",
+            settles_us: 0,
+            final_operations: None,
+        })))
+    }
+
+    /// Creates the operations of a run. `start` starts the program that lists them, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// If the program does not list them.
+    pub(crate) fn workload(
+        &self,
+        name: &str,
+        options: &Options,
+        start: impl FnOnce(&CommandLine) -> Result<ProgramStart, String>,
+    ) -> Result<Workload, String> {
+        let Some(command) = &self.operations else {
+            let (last, others) = split(&self.mix)?;
+            return Ok(Workload::of(mixed(others.into()), in_order(last), options));
+        };
+
+        let said = said(&start(command)?, wanted(options))
+            .map_err(|why| format!("the program of [workload.{name}] {why}"))?;
+        let (last, others) = split(&said)?;
+        Ok(Workload::of(in_order(others), in_order(last), options))
+    }
+}
+
+/// Returns how many operations are enough for a run whose pace is random.
+fn wanted(options: &Options) -> usize {
+    let expected = u64::from(options.rate_per_s) * options.time_limit_us / 1_000_000;
+    let enough = usize::try_from(2 * expected + 1_000).unwrap_or(usize::MAX);
+    enough.min(options.operations)
+}
+
+/// Returns the first lines of a program, up to `wanted`.
+fn said(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationLine>, String> {
+    let (hear, heard) = channel();
+    // After there are enough operations, nobody listens.
+    let _program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
+
+    let deadline = Instant::now() + PATIENCE;
+    let mut said = Vec::new();
+    while said.len() < wanted {
+        let left = deadline.saturating_duration_since(Instant::now());
+        let Ok(line) = heard.recv_timeout(left) else {
+            let (seconds, count) = (PATIENCE.as_secs(), said.len());
+            return Err(format!(
+                "wrote {count} of {wanted} operations within {seconds} s, and did not end"
+            ));
+        };
+        let Some(line) = line else {
+            break;
+        };
+        let operation = serde_json::from_str(&line).map_err(|error| {
+            let line = shown(&line);
+            format!(
+                "wrote a line that is no operation such as {{\"f\": \"read\"}}: {line}: {error}"
+            )
+        });
+        said.push(operation?);
+    }
+    match said.is_empty() {
+        true => Err("ended without an operation".to_owned()),
+        false => Ok(said),
+    }
+}
+
+/// An operation and its weight.
+type Weighted = (Call, u32);
+
+/// Splits operations into the ordinary ones and the final ones.
+fn split(lines: &[OperationLine]) -> Result<(Vec<Weighted>, Vec<Weighted>), String> {
+    let mut parts = (Vec::new(), Vec::new());
+    for line in lines {
+        let call = Call::new(known(&line.f)?, line.key.clone(), line.value.clone());
+        let part = if line.is_final {
+            &mut parts.0
+        } else {
+            &mut parts.1
+        };
+        part.push((call, line.weight));
+    }
+    Ok(parts)
+}
+
+/// Returns the name of an operation with a static lifetime. There are only a few names, so they may leak.
+fn known(name: &str) -> Result<&'static str, String> {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = names.get(name) {
+        return Ok(known);
+    }
+    if names.len() >= NAMES_MAX {
+        return Err(format!(
+            "operations have more than {NAMES_MAX} names, the last `{}`: what differs belongs into key and value",
+            shown(name)
+        ));
+    }
+    let kept: &'static str = name.to_owned().leak();
+    names.insert(kept);
+    Ok(kept)
+}
+
+/// Returns these operations one after another.
+fn in_order(operations: Vec<Weighted>) -> Box<dyn Generator> {
+    let (count, mut next) = (operations.len(), 0);
+    let one_more = move |_: &mut _| {
+        next += 1;
+        operations[next - 1].0.clone()
+    };
+    calls(one_more).limit(count)
+}
+
+/// Draws from these operations forever, according to their weights.
+fn mixed(operations: Arc<[Weighted]>) -> Box<dyn Generator> {
+    let total: u64 = { operations.iter() }
+        .map(|(_, weight)| u64::from(*weight))
+        .sum();
+    if total == 0 {
+        return seq([]);
+    }
+    calls(move |draw| {
+        let mut left = draw.below(total);
+        let drawn = operations.iter().find(|(_, weight)| {
+            let is_drawn = left < u64::from(*weight);
+            left = left.saturating_sub(u64::from(*weight));
+            is_drawn
+        });
+        drawn.expect("what is drawn is below the sum").0.clone()
+    })
+}

@@ -1,0 +1,260 @@
+//! Nodes on other machines: what is done to a node is done by a shell there, behind a prefix such as `ssh db1 --`.
+//!
+//! The shell reads what to do from its standard input, so that nothing has to be quoted for `ssh`, which hands on a text,
+//! or for `docker exec -i`, which hands on words. For n1, whose command is `redis-server --port 7001`, it reads this,
+//! with a few words more:
+//!
+//! ```text
+//! cd RUN/n1
+//! exec 3<&0
+//! setsid redis-server --port 7001 </dev/null 3<&- &
+//! node=$!
+//! setsid sh -c "cat <&3; kill -9 -$node" &
+//! wait $node
+//! ```
+//!
+//! `cat` ends when nobody is left who could write to that standard input: the audit was over, or killed, or the
+//! connection broke. So nothing goes on there without us.
+
+use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{fs, io, io::Write};
+
+use rustix::process::Signal;
+use serde::Deserialize;
+use tribunal_histories::SortedMap;
+
+use crate::server::config::error::{CommandLine, Mistake, Text, ensure, wrong};
+
+/// The time in which a machine does what it is told, if that takes no time itself.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The place of a machine's name in the prefix.
+const HOST: &str = "{host}";
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct HostsTable {
+    /// n1 lives on the first, n2 on the second.
+    pub(crate) names: CommandLine,
+    /// Where others reach them, if their names do not say it.
+    #[serde(default)]
+    addresses: Vec<Text>,
+    /// The prefix of a command.
+    run: CommandLine,
+    /// True if nodes run already, and are neither started nor ended.
+    #[serde(default)]
+    pub(crate) attach: bool,
+}
+
+impl HostsTable {
+    /// Returns the machines, the first for n1.
+    pub(crate) fn hosts(&self) -> Result<Vec<RemoteHost>, Mistake> {
+        let names = self.names.get_ref();
+        ensure(!names.is_empty(), &self.names, "there is no machine")?;
+        let is_named = |word: &Text| word.get_ref().contains(HOST);
+        let why = "the prefix has to say on which machine: `run = [\"ssh\", \"{host}\", \"--\"]`";
+        ensure(self.run.get_ref().iter().any(is_named), &self.run, why)?;
+
+        let hosts = names.iter().enumerate().map(|(place, name)| {
+            let address = match self.addresses.get(place) {
+                Some(given) => given.get_ref().parse().map_err(|error| {
+                    wrong(
+                        given,
+                        format!("`{given}` is no address such as 10.0.0.1: {error}"),
+                    )
+                })?,
+                None => looked_up(name.get_ref()).ok_or_else(|| {
+                    let why = format!("`{name}` has no IPv4 address here: write it in `addresses`");
+                    wrong(name, why)
+                })?,
+            };
+            let prefix = self.run.get_ref().iter();
+            let prefix = prefix.map(|word| word.get_ref().replace(HOST, name.get_ref()));
+            Ok(RemoteHost {
+                name: name.get_ref().clone(),
+                address,
+                prefix: prefix.collect(),
+            })
+        });
+        hosts.collect()
+    }
+}
+
+fn looked_up(name: &str) -> Option<Ipv4Addr> {
+    let mut found = (name, 0).to_socket_addrs().ok()?;
+    found.find_map(|address| match address {
+        SocketAddr::V4(address) => Some(*address.ip()),
+        SocketAddr::V6(_) => None,
+    })
+}
+
+/// A machine on which a node lives.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RemoteHost {
+    pub(crate) name: String,
+    pub(crate) address: Ipv4Addr,
+    prefix: Vec<String>,
+}
+
+impl RemoteHost {
+    /// Returns a command that starts a shell there.
+    pub(crate) fn shell(&self) -> Command {
+        let mut command = Command::new(&self.prefix[0]);
+        command
+            .args(&self.prefix[1..])
+            .arg("sh")
+            .stdin(Stdio::piped());
+        command
+    }
+
+    /// Has a shell do something there, and returns what it wrote.
+    ///
+    /// # Errors
+    /// It did not end well, or not in time.
+    pub(crate) fn run(&self, script: &str) -> Result<String, String> {
+        let failed = |why: &dyn std::fmt::Display| format!("{}: {why}", self.name);
+        let mut shell = self.shell();
+        shell.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = shell.spawn().map_err(|error| failed(&error))?;
+        // A shell that has ended cannot be told anything, and says why.
+        let _ = tell(&mut child, script);
+        child.stdin = None;
+
+        let deadline = Instant::now() + PATIENCE;
+        while child.try_wait().is_ok_and(|ended| ended.is_none()) {
+            if Instant::now() >= deadline {
+                let _ = child.kill();
+                let _ = child.wait();
+                return Err(failed(&"no answer within 10 s"));
+            }
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        let output = child.wait_with_output().map_err(|error| failed(&error))?;
+        match output.status.success() {
+            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+            false => Err(failed(&String::from_utf8_lossy(&output.stderr).trim())),
+        }
+    }
+
+    /// Sends a signal to a program there, and to what it has started. `pid` is the file with its number.
+    pub(crate) fn signal(&self, pid: &Path, signal: Signal) -> Result<(), String> {
+        let (pid, number) = (word(pid), signal.as_raw());
+        // One that has ended meanwhile needs no signal.
+        self.run(&format!(
+            "kill -{number} \"-$(cat {pid})\" 2>/dev/null; true"
+        ))
+        .map(drop)
+    }
+}
+
+/// Writes a script to a shell, which begins when it has read all of it.
+pub(crate) fn tell(child: &mut Child, script: &str) -> io::Result<()> {
+    let stdin = child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
+    stdin.write_all(format!("{{\n{script}\n}}\n").as_bytes())
+}
+
+/// Returns the script that runs a program in a folder, and ends it when nobody can write to the shell any more.
+pub(crate) fn script(
+    command: &[String],
+    environment: &SortedMap<String, String>,
+    folder: &Path,
+    pid: &Path,
+) -> String {
+    let variables = environment.iter();
+    let variables =
+        variables.map(|(name, value)| format!("export {name}={}\n", shell_words::quote(value)));
+    let variables: String = variables.collect();
+    let (command, folder, pid) = (shell_words::join(command), word(folder), word(pid));
+    format!(
+        "{variables}mkdir -p {folder} && cd {folder} || exit 1
+# What was killed a moment ago may not have gone yet.
+while [ -f {pid} ] && kill -0 \"-$(cat {pid})\" 2>/dev/null; do sleep 0.05; done
+exec 3<&0
+setsid {command} </dev/null 3<&- &
+program=$!
+echo $program >{pid}
+setsid sh -c \"cat <&3 >/dev/null; kill -9 -$program\" >/dev/null 2>&1 &
+wait $program
+exit $?"
+    )
+}
+
+fn word(path: &Path) -> String {
+    shell_words::quote(&path.display().to_string()).into_owned()
+}
+
+/// Brings a node's folder here, unless its machine has the same files.
+pub(crate) fn fetch(host: &RemoteHost, folder: &Path) -> Result<(), String> {
+    let mark = folder.with_extension("here");
+    fs::write(&mark, "").map_err(|error| error.to_string())?;
+    let (own, shared) = (word(folder), word(&mark));
+    let mut shell = host.shell();
+    let spawned = shell.stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
+    let mut there = spawned.map_err(|error| format!("{}: {error}", host.name))?;
+    // Nothing is left there when it has been read.
+    let script = format!("[ -e {shared} ] || {{ tar -cf - -C {own} . && rm -rf {own}; }}");
+    let _ = tell(&mut there, &script);
+    there.stdin = None;
+
+    let mut unpack = Command::new("tar");
+    unpack
+        .args(["-xf", "-", "-C"])
+        .arg(folder)
+        .stderr(Stdio::null());
+    let archive = there.stdout.take().map_or_else(Stdio::null, Stdio::from);
+    let unpacked = fs::create_dir_all(folder).and_then(|()| unpack.stdin(archive).status());
+    let _ = there.wait();
+    let _ = fs::remove_file(mark);
+    unpacked.map(drop).map_err(|error| format!("tar: {error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a host that is this machine.
+    fn host() -> RemoteHost {
+        RemoteHost {
+            name: "here".to_owned(),
+            address: Ipv4Addr::LOCALHOST,
+            prefix: vec!["env".to_owned()],
+        }
+    }
+
+    #[test]
+    fn a_program_ends_with_whoever_started_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let (data, pid) = (folder.path().join("n1"), folder.path().join("n1.pid"));
+        let command = ["sh", "-c", "echo \"$WORD\" >said; exec sleep 60"].map(str::to_owned);
+        let environment = SortedMap::from([("WORD".to_owned(), "it's me".to_owned())]);
+        let mut shell = host().shell().spawn().unwrap();
+        tell(&mut shell, &script(&command, &environment, &data, &pid)).unwrap();
+        let said = data.join("said");
+        while !said.exists() || fs::read_to_string(&said).unwrap().is_empty() {
+            std::thread::yield_now();
+        }
+        assert_eq!(fs::read_to_string(said).unwrap(), "it's me\n");
+
+        let running = format!("kill -0 $(cat {})", word(&pid));
+        host().run(&running).unwrap();
+        // As when this program is killed.
+        shell.stdin = None;
+        let began = Instant::now();
+        while host().run(&running).is_ok() {
+            assert!(began.elapsed() < PATIENCE, "it goes on");
+        }
+        shell.wait().unwrap();
+    }
+
+    #[test]
+    fn a_failure_is_told_with_the_machines_name() {
+        assert_eq!(host().run("echo one; echo two").unwrap(), "one\ntwo\n");
+        assert_eq!(
+            host().run("echo gone >&2; exit 3").unwrap_err(),
+            "here: gone"
+        );
+    }
+}
