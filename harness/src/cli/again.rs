@@ -1,86 +1,179 @@
-//! The command of this process with other seeds. It is short, because it contains only what the user typed.
+//! The command line of this process with other seeds, for `reproduce` lines.
+//!
+//! `simulate --bugs RD1 --seeds 0..9 -v` with `--seed 4` becomes `tribunal simulate --bugs RD1 --seed 4`. It contains
+//! only what the user typed, so it stays short.
 
+use clap::{Arg, Command};
 use tribunal_engine::command::{program, quoted};
 
-/// Flags with a value that select the runs or describe how the answer is shown.
-const LEFT_OUT: [&str; 14] = [
-    "--seed",
-    "--seeds",
-    "--test-count",
-    "--budget",
-    "--jobs",
-    "--out",
-    "--message-format",
-    "--expect",
-    "--fail-on",
-    "--shrink",
-    "--shrink-budget",
-    "--check-determinism",
-    "--color",
-    "--accept-untested",
+use super::aliases::names;
+
+/// The flags that select the runs or say how they are reported, by their current names.
+const LEFT_OUT: [&str; 18] = [
+    "accept-untested",
+    "budget",
+    "check-determinism",
+    "color",
+    "expect",
+    "fail-on",
+    "guided-seed",
+    "jobs",
+    "junit",
+    "message-format",
+    "out-dir",
+    "quiet",
+    "seed",
+    "seeds",
+    "shrink",
+    "shrink-budget",
+    "test-count",
+    "verbose",
 ];
 
-/// Flags without a value that describe how the answer is shown.
-const BARE: [&str; 4] = ["-v", "--verbose", "-q", "--quiet"];
-
-/// Returns the command of this process with these seeds, such as `--seed 4`. They may come with other flags, which replace
-/// those of the command.
+/// Returns the command line of this process with these seeds, such as `--seed 4`. Other flags in `seeds` replace those
+/// that the user typed, under any of their names.
 pub(super) fn with_seeds(seeds: &str) -> String {
     let arguments = std::env::args_os().skip(1);
-    command(
-        arguments.map(|argument| argument.to_string_lossy().into_owned()),
-        seeds,
-    )
+    let arguments = arguments.map(|argument| argument.to_string_lossy().into_owned());
+    rewrite(super::command(), arguments, seeds)
 }
 
-fn command(arguments: impl Iterator<Item = String>, seeds: &str) -> String {
+fn rewrite(mut root: Command, arguments: impl Iterator<Item = String>, seeds: &str) -> String {
+    root.build();
+    let mut command = &root;
     let mut parts = vec![program().to_owned()];
+    let mut is_guided = false;
     let mut arguments = arguments.peekable();
     while let Some(argument) = arguments.next_if(|argument| argument != "--") {
-        let name = argument.split('=').next().unwrap_or_default();
-        let is_replaced = seeds
-            .split(' ')
-            .any(|word| word.starts_with("--") && word == name);
-        if is_replaced || LEFT_OUT.contains(&name) {
-            if name == argument {
-                arguments.next();
-            }
-        } else if !BARE.contains(&&*argument) {
+        if !argument.starts_with('-') {
+            // `audit etcd` is short for `audit file etcd`.
+            let subcommand = command.find_subcommand(&argument);
+            command = subcommand
+                .or(command.find_subcommand("file"))
+                .unwrap_or(command);
             parts.push(quoted(&argument));
+            continue;
+        }
+
+        for (flag, words) in flags_in(command, &argument, &mut arguments) {
+            let is_named = |name: &str| flag.is_some_and(|flag| names(flag).any(|own| own == name));
+            let replaced = seeds.split(' ').filter_map(|word| word.strip_prefix("--"));
+            if is_named("aimed") || is_named("guided-seed") {
+                is_guided = true;
+            } else if !replaced.chain(LEFT_OUT).any(is_named) {
+                parts.extend(words.iter().map(|word| quoted(word)));
+            }
         }
     }
-    parts.push(seeds.to_owned());
-    // After two dashes comes the command of the audited program.
+
+    let mut seeds: Vec<_> = seeds.split(' ').collect();
+    is_guided |= seeds.contains(&"--aimed");
+    seeds.retain(|word| *word != "--aimed");
+    for word in seeds {
+        parts.push(match word {
+            "--seed" if is_guided => "--guided-seed".to_owned(),
+            word => word.to_owned(),
+        });
+    }
+
+    // The command of an audited program follows the two dashes.
     parts.extend(arguments.map(|argument| quoted(&argument)));
     parts.join(" ")
+}
+
+/// Returns the flags in an argument, each with the words that spell it: `-qj4` has `-q` and `-j4`. A value that is a
+/// separate argument is taken from `rest`.
+fn flags_in<'a>(
+    command: &'a Command,
+    argument: &str,
+    rest: &mut impl Iterator<Item = String>,
+) -> Vec<(Option<&'a Arg>, Vec<String>)> {
+    let takes_value =
+        |flag: Option<&Arg>| flag.is_some_and(|flag| flag.get_action().takes_values());
+    if let Some(long) = argument.strip_prefix("--") {
+        let name = long.split('=').next().unwrap_or_default();
+        let mut known = command.get_arguments();
+        let flag = known.find(|flag| names(flag).any(|own| own == name));
+        let mut words = vec![argument.to_owned()];
+        if name == long && takes_value(flag) {
+            words.extend(rest.next());
+        }
+        return vec![(flag, words)];
+    }
+
+    let mut flags = Vec::new();
+    let mut letters = argument[1..].chars();
+    while let Some(letter) = letters.next() {
+        let mut known = command.get_arguments();
+        let flag = known.find(|flag| flag.get_short() == Some(letter));
+        if !takes_value(flag) {
+            flags.push((flag, vec![format!("-{letter}")]));
+            continue;
+        }
+
+        let mut words = vec![format!("-{letter}{}", letters.as_str())];
+        if letters.as_str().is_empty() {
+            words.extend(rest.next());
+        }
+        flags.push((flag, words));
+        break;
+    }
+    flags
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn again(typed: &str, seeds: &str) -> String {
+        let arguments = typed.split(' ').map(str::to_owned);
+        rewrite(crate::cli::command(), arguments, seeds)
+    }
+
     #[test]
-    fn a_command_is_repeated_with_other_seeds() {
-        let again = |typed: &str| {
-            let arguments = typed.split(' ').map(str::to_owned);
-            command(arguments, "--seed 4")
-        };
+    fn flags_about_seeds_and_output_are_left_out() {
         assert_eq!(
-            again("simulate --bugs RD1 --seeds 0..9 -v --properties=off"),
+            again(
+                "simulate --bugs RD1 --seeds 0..9 -qj4 --out x --properties=off",
+                "--seed 4"
+            ),
             "tribunal simulate --bugs RD1 --properties=off --seed 4"
         );
-        let drawn = "simulate raft --workload any --nodes=3 --budget 5s";
-        let drawn = command(
-            drawn.split(' ').map(str::to_owned),
-            "--workload kv --nodes 3 --seed 4",
+        assert_eq!(
+            again(
+                "audit maelstrom -w echo --seeds=0..2 -- ./echo -v",
+                "--seed 4"
+            ),
+            "tribunal audit maelstrom -w echo --seed 4 -- ./echo -v"
         );
         assert_eq!(
-            drawn,
-            "tribunal simulate raft --workload kv --nodes 3 --seed 4"
+            again("--color never audit etcd --out-dir x -v", "--seed 4"),
+            "tribunal audit etcd --seed 4"
         );
+    }
+
+    #[test]
+    fn a_flag_is_replaced_under_any_of_its_names() {
         assert_eq!(
-            again("audit maelstrom --workload echo --seeds=0..2 -- ./echo -v"),
-            "tribunal audit maelstrom --workload echo --seed 4 -- ./echo -v"
+            again(
+                "simulate raft -w any --nemesis kill --clients=2 -j 2",
+                "--workload kv --faults none --concurrency 3 --seed 4"
+            ),
+            "tribunal simulate raft --workload kv --faults none --concurrency 3 --seed 4"
+        );
+    }
+
+    #[test]
+    fn a_guided_run_stays_guided() {
+        for typed in ["simulate --aimed --seed 9", "simulate --guided-seed 9"] {
+            assert_eq!(
+                again(typed, "--seed 9"),
+                "tribunal simulate --guided-seed 9"
+            );
+        }
+        assert_eq!(
+            again("simulate", "--nodes 3 --aimed --seed 9"),
+            "tribunal simulate --nodes 3 --guided-seed 9"
         );
     }
 }

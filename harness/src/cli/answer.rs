@@ -1,5 +1,6 @@
-//! Flags about a sweep's answer: what is expected, how it is shown, and where it is stored.
+//! Flags about the verdict: which one is expected, how it is printed, and where it is stored.
 
+use std::ops::Deref;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -8,64 +9,53 @@ use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::investigation::Effort;
-use tribunal_engine::quantity;
+use tribunal_report::exit::Exit;
 use tribunal_report::terminal::{print, show};
 
-use super::{Exit, named};
+use super::help::OUTPUT;
+use super::values::{named, seconds};
 
-/// Flags for the answer.
-#[derive(Debug, clap::Args)]
-#[command(next_help_heading = "The answer")]
-pub(crate) struct AnswerArgs {
-    /// Exit with 0 if and only if this is the answer. `invalid` stops at the first failure, to test that a known bug is
-    /// found
-    #[arg(long, value_name = "ANSWER", env = "TRIBUNAL_EXPECT", value_parser = named(ANSWERS))]
+/// The default of `--out-dir`.
+pub(crate) const OUT_DIR: &str = "target/tribunal";
+
+// The flags of every command that reaches a verdict. A doc comment would replace that command's description.
+#[derive(Clone, Debug, clap::Args)]
+#[command(next_help_heading = OUTPUT)]
+pub(crate) struct ReportArgs {
+    /// Exit with 0 only for this verdict. Use `invalid` to test that a known bug is found
+    #[arg(long, value_name = "VERDICT", env = "TRIBUNAL_EXPECT", value_parser = named(VERDICTS))]
     pub(crate) expect: Option<Answer>,
 
-    /// The mildest answer for which the exit code is not 0
-    #[arg(long, value_name = "ANSWER", default_value = "unknown")]
+    /// Fail on this verdict or a worse one
+    #[arg(long, value_name = "VERDICT", default_value = "unknown")]
     #[arg(env = "TRIBUNAL_FAIL_ON", value_parser = named(FAIL_ON))]
     fail_on: Answer,
 
-    /// Answer VALID even if the runs did not test these, separated by commas: nodes, operations, faults, leaders
-    #[arg(
-        long,
-        value_name = "WHAT",
-        value_delimiter = ',',
-        env = "TRIBUNAL_ACCEPT_UNTESTED"
-    )]
-    pub(super) accept_untested: Vec<Topic>,
+    /// Write a JUnit XML report to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) junit: Option<PathBuf>,
 
-    /// Whether to shrink the traces of failures: by removing steps, or also by searching for shorter ones
-    #[arg(long, value_name = "WHETHER", default_value = "on")]
-    #[arg(env = "TRIBUNAL_SHRINK")]
-    pub(super) shrink: Effort,
-
-    /// Stop shrinking a failure after this time [default: 20s; 60s for real programs in virtual time]
-    #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = quantity::duration)]
-    shrink_budget: Option<Duration>,
-
-    /// The directory in which each run gets its own directory
-    #[arg(long, value_name = "DIR", default_value = "target/tribunal")]
-    #[arg(env = "TRIBUNAL_OUT")]
-    pub(super) out: PathBuf,
-
-    /// Text for people, or a line of JSON for each event
+    /// Print text or JSON Lines
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     #[arg(env = "TRIBUNAL_MESSAGE_FORMAT")]
-    pub(super) message_format: MessageFormat,
+    pub(crate) message_format: MessageFormat,
 
-    /// Print only the answer, on one line, and no progress
+    /// Create the folder of each run in this directory
+    #[arg(long = "out-dir", alias = "out", value_name = "DIR")]
+    #[arg(default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
+    pub(crate) out: PathBuf,
+
+    /// Print only the line with the verdict
     #[arg(short, long)]
-    pub(super) quiet: bool,
+    pub(crate) quiet: bool,
 
-    /// Print where each flag's value comes from, and the answer of each run
+    /// Also print details and statistics
     #[arg(short, long, conflicts_with = "quiet")]
-    pub(super) verbose: bool,
+    pub(crate) verbose: bool,
 }
 
-/// The names of the answers in flags.
-pub(super) const ANSWERS: [(&str, Answer); 3] = [
+/// The names of the verdicts in flags.
+pub(super) const VERDICTS: [(&str, Answer); 3] = [
     ("valid", Answer::Valid),
     ("invalid", Answer::Invalid),
     ("unknown", Answer::Unknown),
@@ -73,17 +63,28 @@ pub(super) const ANSWERS: [(&str, Answer); 3] = [
 
 const FAIL_ON: [(&str, Answer); 2] = [("invalid", Answer::Invalid), ("unknown", Answer::Unknown)];
 
-/// The way an answer is written.
+impl ReportArgs {
+    /// Applies `--expect` and `--fail-on` to an exit code. Errors and interruptions are not verdicts, so they keep their
+    /// codes.
+    pub(crate) fn exit_code(&self, exit: Exit) -> Exit {
+        match (exit, self.expect) {
+            (_, Some(expected)) if exit == expected.into() => Exit::Valid,
+            (Exit::Valid | Exit::Invalid | Exit::Unknown, Some(_)) => Exit::Invalid,
+            (Exit::Unknown, None) if self.fail_on == Answer::Invalid => Exit::Valid,
+            _ => exit,
+        }
+    }
+}
+
+/// The format of standard output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum MessageFormat {
-    /// For people.
     Human,
-    /// For programs.
     Json,
 }
 
 impl MessageFormat {
-    /// Prints an answer, either as text or as a line of JSON with the same content.
+    /// Prints a result, either as text or as a line of JSON with the same content.
     pub(super) fn print(self, text: &str, json: &serde_json::Value) {
         match self {
             Self::Human => show(text),
@@ -92,29 +93,49 @@ impl MessageFormat {
     }
 }
 
-/// How long steps are removed from a trace, and how long runs of real programs are reduced, which take seconds each.
+// `ReportArgs`, and the flags that only commands with many seeds have.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = OUTPUT)]
+pub(crate) struct AnswerArgs {
+    #[command(flatten)]
+    pub(crate) report: ReportArgs,
+
+    /// Pass even if the runs did not exercise these (comma-separated): nodes, operations, faults, leaders
+    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
+    #[arg(env = "TRIBUNAL_ACCEPT_UNTESTED")]
+    pub(super) accept_untested: Vec<Topic>,
+
+    /// How to shrink a failure: by removing steps, or also by searching for a shorter run
+    #[arg(long, value_name = "MODE", default_value = "on")]
+    #[arg(env = "TRIBUNAL_SHRINK")]
+    pub(super) shrink: Effort,
+
+    /// Stop shrinking a failure after this time [default: 20s; 60s for real programs in virtual time]
+    #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
+    shrink_budget: Option<Duration>,
+}
+
+impl Deref for AnswerArgs {
+    type Target = ReportArgs;
+
+    fn deref(&self) -> &ReportArgs {
+        &self.report
+    }
+}
+
+/// The default budget for removing steps from a trace.
 const SHRINK_STEPS: Duration = Duration::from_secs(20);
+/// The default budget for shrinking a run of real programs, where every attempt takes seconds.
 const SHRINK_RUNS: Duration = Duration::from_secs(60);
 
 impl AnswerArgs {
     /// Returns the time at which shrinking a failure must end.
     pub(super) fn shrink_deadline(&self, has_steps: bool) -> Deadline {
-        let usual = if has_steps { SHRINK_STEPS } else { SHRINK_RUNS };
-        Deadline::in_time(self.shrink_budget.unwrap_or(usual))
+        let default = if has_steps { SHRINK_STEPS } else { SHRINK_RUNS };
+        Deadline::in_time(self.shrink_budget.unwrap_or(default))
     }
 
     pub(super) fn exit(&self, conclusion: &Conclusion) -> Exit {
-        let exit = Exit::from(conclusion);
-        match (exit, self.expect) {
-            // An error of the tool or of its run is no answer that could have been expected.
-            (Exit::Valid | Exit::Invalid | Exit::Unknown, Some(expected)) => {
-                match conclusion.answer == expected {
-                    true => Exit::Valid,
-                    false => Exit::Invalid,
-                }
-            }
-            (Exit::Unknown, None) if self.fail_on == Answer::Invalid => Exit::Valid,
-            _ => exit,
-        }
+        self.exit_code(conclusion.into())
     }
 }

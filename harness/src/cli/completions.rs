@@ -6,14 +6,33 @@ use clap::Command;
 use clap_complete::Shell;
 use tribunal_report::terminal;
 
+use super::help::{Help, WithHelp, for_man_pages};
 use super::{Exit, Failure};
 
-/// Print the completions for a shell
+const HELP: Help = Help {
+    examples: &[
+        (
+            "tribunal completions bash > /usr/share/bash-completion/completions/tribunal",
+            "",
+        ),
+        ("tribunal completions zsh > ~/.zfunc/_tribunal", ""),
+    ],
+    common: &[],
+    notes: "",
+};
+
+const MANUAL_HELP: Help = Help {
+    examples: &[(
+        "tribunal manual /usr/local/share/man/man1",
+        "then run `man tribunal-simulate`",
+    )],
+    common: &[],
+    notes: "",
+};
+
+/// Print shell completions
 #[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal completions bash > /usr/share/bash-completion/completions/tribunal
-  tribunal completions zsh > ~/.zfunc/_tribunal")]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
     /// The shell
     shell: Shell,
@@ -21,9 +40,7 @@ pub(crate) struct Args {
 
 /// Write man pages for the program and each command
 #[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal manual /usr/local/share/man/man1     then: man tribunal, man tribunal-simulate")]
+#[command(with_help = MANUAL_HELP)]
 pub(crate) struct ManualArgs {
     /// The directory for the pages
     directory: PathBuf,
@@ -39,7 +56,7 @@ pub(crate) fn run(args: &Args, mut program: Command) -> anyhow::Result<Exit> {
 pub(crate) fn manual(args: &ManualArgs, program: Command) -> anyhow::Result<Exit> {
     let folder = &args.directory;
     std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(program, folder))
+        .and_then(|()| clap_mangen::generate_to(for_man_pages(program), folder))
         .map_err(Failure::cannot("write to", folder))?;
     Ok(Exit::Valid)
 }

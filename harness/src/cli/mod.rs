@@ -1,8 +1,9 @@
 //! The command line: parses the arguments, calls the library, shows the result, and returns an exit code.
 //!
-//! The answer goes to standard output, and the progress to standard error. Each subcommand has its own file.
+//! The verdict goes to standard output, and progress to standard error. Each subcommand has its own file.
 
 mod again;
+mod aliases;
 mod answer;
 mod artefacts;
 mod audit;
@@ -16,6 +17,7 @@ mod convert;
 mod doctor;
 pub(crate) mod explore;
 mod generate;
+mod help;
 mod histories;
 mod interrupt;
 mod judged;
@@ -60,20 +62,23 @@ pub(crate) use session::SweepCommand;
 pub use tribunal_report::exit;
 use values::{OnOff, named};
 
-/// Tests whether a distributed system keeps its promises: simulate, check, replay, shrink.
+/// Find consistency bugs in distributed systems, and reduce them to small counterexamples
 #[derive(Debug, Parser)]
-#[command(name = "tribunal", version, after_help = EXIT_CODES)]
+#[command(name = "tribunal", version)]
 struct Cli {
-    /// Whether to print colours. NO_COLOR and CLICOLOR_FORCE are respected
+    /// When to use colours. Respects NO_COLOR and CLICOLOR_FORCE
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto", value_parser = named(COLORS))]
+    #[arg(hide_short_help = true)]
     color: ColorChoice,
 
-    /// Use the defaults of this profile in the configuration file
+    /// Take defaults from this profile of the configuration file
     #[arg(long, global = true, value_name = "NAME", env = "TRIBUNAL_PROFILE")]
+    #[arg(hide_short_help = true)]
     profile: Option<String>,
 
     /// The configuration file [default: tribunal.toml, if it exists]
     #[arg(long, global = true, value_name = "FILE", env = "TRIBUNAL_CONFIG")]
+    #[arg(hide_short_help = true)]
     config: Option<PathBuf>,
 
     #[command(subcommand)]
@@ -99,10 +104,10 @@ enum CliCommand {
     Doctor(doctor::Args),
     Completions(completions::Args),
     Manual(completions::ManualArgs),
-    /// A node of a live cluster. Only the harness starts it
+    /// Run a node of a live cluster (internal)
     #[command(hide = true)]
     Node(NodeArgs),
-    /// Tests what an audit needs in its own namespaces. Only the harness starts it
+    /// Test whether an audit can use namespaces (internal)
     #[command(name = TRIAL, hide = true)]
     TryNamespaces {
         network: NetworkKind,
@@ -116,6 +121,11 @@ const COLORS: [(&str, ColorChoice); 3] = [
     ("always", ColorChoice::Always),
     ("never", ColorChoice::Never),
 ];
+
+/// Returns the definition of all commands and flags.
+fn command() -> clap::Command {
+    help::with_overview(Cli::command())
+}
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
@@ -140,8 +150,8 @@ fn run() -> anyhow::Result<Exit> {
         CliCommand::Campaign(args) => campaign::run(args),
         CliCommand::Serve(args) => serve::run(args),
         CliCommand::Clean(args) => clean::run(args),
-        CliCommand::Completions(args) => completions::run(args, Cli::command()),
-        CliCommand::Manual(args) => completions::manual(args, Cli::command()),
+        CliCommand::Completions(args) => completions::run(args, command()),
+        CliCommand::Manual(args) => completions::manual(args, command()),
         CliCommand::List(args) => list::run(args),
         CliCommand::Doctor(args) => doctor::run(args),
         CliCommand::Node(args) => node(args),
@@ -155,7 +165,7 @@ fn run() -> anyhow::Result<Exit> {
 
 /// Runs as a node of a live cluster until standard input is closed.
 fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
-    let unknown = || Failure::usage(format!("there is no protocol `{}`", args.protocol));
+    let unknown = || Failure::usage(format!("unknown protocol `{}`", args.protocol));
     let protocol = Protocol::named(&args.protocol).ok_or_else(unknown)?;
     let protocol = runner(protocol).stepped().map_err(Failure::usage)?;
     let ended = node_process::run(protocol, args);
@@ -163,29 +173,33 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
     Ok(Exit::Valid)
 }
 
-/// Parses the arguments. If they name a profile with other defaults, they are parsed again with these.
+/// Parses the arguments. If a profile changes any defaults, they are parsed again with those.
 fn parse() -> anyhow::Result<(Cli, Resolved)> {
     let arguments = audit::with_kind(std::env::args_os());
-    let mut matches = Cli::command().try_get_matches_from(&arguments)?;
+    let definition = || aliases::with_old_variables(command());
+    let mut parser = definition();
+    let mut matches = parser.try_get_matches_from_mut(&arguments)?;
     let cli = Cli::from_arg_matches(&matches)?;
+
     let profile = profile::load(cli.config.as_deref(), cli.profile.as_deref())?;
     if !profile.is_empty() {
-        let command = profile.defaults_of(Cli::command())?;
-        matches = command.try_get_matches_from(&arguments)?;
+        parser = profile.defaults_of(definition())?;
+        matches = parser.try_get_matches_from_mut(&arguments)?;
     }
 
     let cli = Cli::from_arg_matches(&matches)?;
-    Ok((cli, Resolved::of(&matches, &profile)))
+    Ok((cli, Resolved::of(&parser, &matches, &profile)))
 }
 
-/// Reports what went wrong. Returns how the tool ends.
+/// Prints an error, and returns its exit code.
 fn failed(error: &anyhow::Error) -> Exit {
     if let Some(arguments) = error.downcast_ref::<clap::Error>() {
-        // If standard error is closed, nobody misses the message.
+        // There is nowhere to report that standard error is closed.
         let _ = arguments.print();
-        return match arguments.use_stderr() {
-            true => Exit::Usage,
-            false => Exit::Valid,
+        return if arguments.use_stderr() {
+            Exit::Usage
+        } else {
+            Exit::Valid
         };
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_audit::live;
 use tribunal_engine::nemesis::Selection;
-use tribunal_engine::quantity;
+use tribunal_engine::quantity::counted;
 use tribunal_engine::spelling;
 use tribunal_engine::workload::{self, TransactionShape};
 use tribunal_histories::SortedSet;
@@ -15,63 +15,70 @@ use tribunal_report::progress::note;
 use tribunal_simulator::plan::{Driver, Plan, Schedule};
 use tribunal_simulator::runner::runner;
 
-use super::{Failure, OnOff, Resolved};
+use super::help::WORKLOAD;
+use super::values::seconds;
+use super::{Failure, OnOff, Resolved, seed};
 
 /// The runtime that drives a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Runtime {
-    /// The madsim runtime, in which nodes run the same host loop as real processes
+    /// Nodes run under madsim, with the same host loop as real processes
     Madsim,
-    /// A simple loop with the same steps, several times faster
+    /// A plain event loop that takes the same steps, several times faster
     Plain,
-    /// Real processes on this machine, which are really killed, paused and cut off
+    /// Real processes on this machine, which are killed, paused and partitioned
     Live,
 }
 
-/// The flags that, with a seed, determine a run.
+// The flags that, with a seed, determine a run.
 #[derive(Clone, Debug, clap::Args)]
-#[command(next_help_heading = "What runs")]
+#[command(next_help_heading = WORKLOAD)]
 pub(crate) struct PlanArgs {
-    /// The protocol: see `tribunal list protocols`; `--protocol NAME` is the same
+    /// The protocol (see `tribunal list protocols`) [default: raft]
     #[arg(value_name = "PROTOCOL", conflicts_with = "protocol")]
     which: Option<String>,
 
-    /// The protocol, in profiles and the environment
+    /// The protocol, as a flag that profiles and the environment can set
     #[arg(long, value_name = "NAME", default_value = "raft")]
-    #[arg(env = "TRIBUNAL_PROTOCOL", hide_short_help = true)]
+    #[arg(env = "TRIBUNAL_PROTOCOL")]
     protocol: String,
 
-    /// The number of nodes
+    /// Number of nodes
     #[arg(long, value_name = "N", default_value = "5", env = "TRIBUNAL_NODES", value_parser = clap::value_parser!(u8).range(1..=15))]
     nodes: u8,
 
-    /// The workload, or several, separated by commas: see `tribunal list workloads`. With `any`, each seed runs with the
-    /// protocol's first workload, and further runs draw a workload, a number of nodes and an option [default: `any`, but
-    /// the protocol's first with `--seed S` or `--seeds A..B`]
-    #[arg(long, value_name = "NAMES", env = "TRIBUNAL_WORKLOAD")]
+    /// Workloads, comma-separated (see `tribunal list workloads`), or `any`
+    ///
+    /// With `any`, each seed runs the protocol's first workload, and further runs pick a workload, a cluster size and a
+    /// protocol option at random. The default is `any`, or the first workload with `--seed S` or `--seeds A..B`.
+    #[arg(short, long, value_name = "NAMES", env = "TRIBUNAL_WORKLOAD")]
     #[arg(value_delimiter = ',')]
     workload: Vec<String>,
 
-    /// The faults: families of faults, separated by commas, or all, swarm, none: see `tribunal list nemeses`
-    #[arg(long, value_name = "NAMES", default_value = "swarm")]
-    #[arg(env = "TRIBUNAL_NEMESIS")]
-    nemesis: Selection,
+    /// Faults to inject, comma-separated (see `tribunal list faults`), or all, swarm, none
+    #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "swarm")]
+    #[arg(env = "TRIBUNAL_FAULTS")]
+    faults: Selection,
 
-    /// After the faults, let a minority of the nodes stay down: the others must answer
+    /// Leave a minority of the nodes down after the faults end. The others must still make progress
     #[arg(long, env = "TRIBUNAL_STAY_DOWN")]
     #[arg(value_parser = clap::builder::BoolishValueParser::new())]
     stay_down: bool,
 
-    /// Whether to add 24 guided runs to each seed. They vary earlier runs that reached something rare, and aim faults
-    /// at it [default: on with `--workload any`]
-    #[arg(long, value_name = "WHETHER", env = "TRIBUNAL_LEARN")]
-    learn: Option<OnOff>,
+    /// Add 24 guided runs to each seed. They vary earlier runs that reached a rare state, and aim faults at that state
+    /// [default: on with `--workload any`]
+    #[arg(long, alias = "learn", value_name = "MODE", env = "TRIBUNAL_GUIDED")]
+    guided: Option<OnOff>,
 
-    /// Read seeds as those of guided runs, which also name the steps at which faults are aimed: to see such a run again
-    #[arg(long, hide_short_help = true)]
+    /// Reproduce a guided run from its seed
+    #[arg(long, value_name = "S", value_parser = seed, conflicts_with = "seed")]
+    pub(crate) guided_seed: Option<u64>,
+
+    /// `--aimed --seed S` is the old spelling of `--guided-seed S`
+    #[arg(long, hide = true)]
     aimed: bool,
 
-    /// How the next event is chosen: swarm, latency, random, pct: see `tribunal list schedules`
+    /// How to choose the next event: swarm, latency, random or pct (see `tribunal list schedules`)
     #[arg(long, value_name = "NAME", default_value = "swarm")]
     #[arg(env = "TRIBUNAL_SCHEDULE")]
     schedule: Schedule,
@@ -80,51 +87,53 @@ pub(crate) struct PlanArgs {
     #[arg(long, value_name = "NAME", default_value = DEFAULT_RUNTIME, env = "TRIBUNAL_RUNTIME")]
     pub(crate) runtime: Runtime,
 
-    /// How long operations and faults last, with `--runtime live`
-    #[arg(long, value_name = "TIME", default_value = "10s", env = "TRIBUNAL_LIVE_TIME", value_parser = quantity::duration)]
-    pub(crate) live_time: Duration,
+    /// Length of one run with `--runtime live`
+    #[arg(long, alias = "live-time", value_name = "TIME", default_value = "10s")]
+    #[arg(env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
+    pub(crate) time_limit: Duration,
 
-    /// Planted bugs to turn on, separated by commas: see `tribunal list bugs`
-    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    /// Planted bugs to turn on, comma-separated (see `tribunal list bugs`)
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     bugs: Vec<String>,
 
-    /// Set a field of the protocol's configuration, as in the header of a trace: pre_vote=false
+    /// Set a field of the protocol's configuration, such as pre_vote=false
     #[arg(long, value_name = "FIELD=VALUE", value_parser = field)]
     set: Vec<(String, String)>,
 
-    /// Whether to judge the cluster's properties. Without them, only the clients' history is judged
-    #[arg(long, value_name = "WHETHER", default_value = "on")]
-    #[arg(env = "TRIBUNAL_PROPERTIES")]
+    /// Check all of the protocol's properties, or none and only the clients' history
+    #[arg(long, value_name = "all|none", default_value = "all")]
+    #[arg(env = "TRIBUNAL_PROPERTIES", value_parser = all_or_none)]
     properties: OnOff,
 
-    /// Answer UNKNOWN if a probe was never hit or a property never tested
+    /// Make the verdict unknown if a probe was never hit or a property was never exercised
     #[arg(long, env = "TRIBUNAL_REQUIRE_COVERAGE")]
     #[arg(value_parser = clap::builder::BoolishValueParser::new())]
     require_coverage: bool,
 
-    /// The most operations of a run, without final reads (no limit with `--runtime live`)
+    /// Maximum operations per run, not counting final reads (no limit with `--runtime live`)
     #[arg(long, value_name = "N", default_value = "150", env = "TRIBUNAL_OPS")]
     ops: usize,
 
-    /// The number of clients
-    #[arg(long, value_name = "N", default_value = "5", env = "TRIBUNAL_CONCURRENCY", value_parser = at_least_one)]
-    concurrency: usize,
+    /// Number of clients
+    #[arg(long, alias = "concurrency", value_name = "N", default_value = "5")]
+    #[arg(env = "TRIBUNAL_CLIENTS", value_parser = at_least_one)]
+    clients: usize,
 
-    /// The number of objects, for workloads with several
+    /// Number of keys, for workloads that have several
     #[arg(long, value_name = "N", default_value = "3", env = "TRIBUNAL_KEYS")]
     keys: u32,
 
     #[command(flatten)]
     transactions: TransactionShape,
 
-    /// The number of operations per second, of all clients together
+    /// Operations per second, over all clients
     #[arg(long, value_name = "N", default_value = "100", env = "TRIBUNAL_RATE")]
     rate: u32,
 
-    /// End a run after this many events, and answer UNKNOWN. The cluster must still answer after all faults have ended
-    #[arg(long, value_name = "N", default_value = "300000")]
-    #[arg(env = "TRIBUNAL_EVENTS_MAX")]
-    events_max: u64,
+    /// Stop a run after this many events. Its verdict is unknown
+    #[arg(long, alias = "events-max", value_name = "N", default_value = "300000")]
+    #[arg(env = "TRIBUNAL_MAX_EVENTS")]
+    max_events: u64,
 }
 
 /// A build without madsim uses the plain loop, which takes the same steps, and says so.
@@ -133,7 +142,7 @@ const DEFAULT_RUNTIME: &str = if cfg!(madsim) { "madsim" } else { "plain" };
 pub(crate) fn field(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("a field is set as NAME=VALUE, for instance pre_vote=false".to_owned()),
+        _ => Err("expected FIELD=VALUE, such as pre_vote=false".to_owned()),
     }
 }
 
@@ -149,9 +158,17 @@ pub(crate) fn planted_bugs(protocol: &Protocol, ids: &[String]) -> Result<Bugs, 
     protocol.bugs_named(ids).map_err(Failure::usage)
 }
 
+fn all_or_none(text: &str) -> Result<OnOff, &'static str> {
+    match text {
+        "all" | "on" => Ok(OnOff::On),
+        "none" | "off" => Ok(OnOff::Off),
+        _ => Err("expected `all` or `none`; only `tribunal explore` can check single properties"),
+    }
+}
+
 fn at_least_one(text: &str) -> Result<usize, String> {
     match text.parse() {
-        Ok(0) => Err("at least one is needed".to_owned()),
+        Ok(0) => Err("must be at least 1".to_owned()),
         Ok(count) => Ok(count),
         Err(error) => Err(format!("{error}")),
     }
@@ -169,7 +186,7 @@ impl PlanArgs {
         let bugs = planted_bugs(protocol, &self.bugs)?;
         let mut options = workload::Options {
             operations: self.ops,
-            concurrency: self.concurrency,
+            concurrency: self.clients,
             keys: self.keys,
             rate_per_s: self.rate,
             transactions: self.transactions,
@@ -178,7 +195,7 @@ impl PlanArgs {
         let length = self.transactions.max_txn_length;
         if length as usize > transaction::STEPS_MAX {
             return Err(Failure::usage(format!(
-                "--max-txn-length {length}: our own protocols execute transactions of up to {} steps",
+                "--max-txn-length {length} is too large; the built-in protocols support at most {}",
                 transaction::STEPS_MAX
             )));
         }
@@ -186,7 +203,7 @@ impl PlanArgs {
         if self.is_live() {
             options.operations = usize::MAX;
             options.processes = usize::MAX;
-            options.time_limit_us = u64::try_from(self.live_time.as_micros()).unwrap_or(u64::MAX);
+            options.time_limit_us = u64::try_from(self.time_limit.as_micros()).unwrap_or(u64::MAX);
         }
 
         let runner = runner(protocol);
@@ -197,19 +214,20 @@ impl PlanArgs {
                 bugs,
                 set: self.set.clone(),
                 options,
-                nemesis: self.nemesis.clone(),
+                nemesis: self.faults.clone(),
                 stay_down: self.stay_down,
-                is_guided: self.aimed,
+                is_guided: self.aimed || self.guided_seed.is_some(),
                 schedule: self.schedule,
                 driver: driver(self.runtime)?,
                 properties: self.properties == OnOff::On,
-                events_max: self.events_max,
+                events_max: self.max_events,
                 requires_coverage: self.require_coverage,
                 ..Plan::usual(protocol, entry)
             };
-            let checked = match self.is_live() {
-                true => live::plan::check(&plan),
-                false => runner.check(&plan),
+            let checked = if self.is_live() {
+                live::plan::check(&plan)
+            } else {
+                runner.check(&plan)
             };
             checked.map_err(Failure::usage)?;
             Ok(plan)
@@ -225,17 +243,17 @@ impl PlanArgs {
 /// The workload that stands for all.
 pub(super) const ANY: &str = "any";
 
-/// The sizes of clusters from which seeds draw. A single node has nobody who reminds it of what it forgot to do, and in a
-/// cluster of two or four, half are no majority.
+/// The cluster sizes that seeds choose from. A single node has no peers whose messages hide a missed action, and even
+/// sizes catch quorums of exactly half.
 const SIZES: [usize; 5] = [1, 2, 3, 4, 5];
 
-/// The flags that keep runs from reaching some probes.
-const PINS: [&str; 11] = [
+/// The flags that can make probes unreachable.
+const NARROWING_FLAGS: [&str; 11] = [
     "bugs",
-    "concurrency",
-    "events-max",
+    "clients",
+    "faults",
     "keys",
-    "nemesis",
+    "max-events",
     "nodes",
     "ops",
     "rate",
@@ -245,8 +263,8 @@ const PINS: [&str; 11] = [
 ];
 
 impl PlanArgs {
-    /// Returns the plans from which seeds draw besides the first one. There are none if the user names a workload or, as
-    /// always, seeds: these name the runs that they have always named.
+    /// Returns the plans from which seeds draw besides the first one. There are none if the user names a workload or
+    /// seeds, because a seed must keep naming the same run.
     pub(crate) fn drawn(
         &self,
         plans: &[Plan],
@@ -263,9 +281,10 @@ impl PlanArgs {
         }
 
         let nodes = [usize::from(self.nodes)];
-        let sizes = match resolved.is_default("nodes") {
-            true => &SIZES[..],
-            false => &nodes,
+        let sizes = if resolved.is_default("nodes") {
+            &SIZES[..]
+        } else {
+            &nodes
         };
         let drawn = plans
             .iter()
@@ -275,15 +294,16 @@ impl PlanArgs {
 
         // The guide needs the steps of nodes, which a system that only runs as a whole does not show.
         let has_steps = runner(plans[0].protocol).protocol().is_some();
-        if !has_steps || !self.learn.map_or(draws, |learn| learn == OnOff::On) {
+        if !has_steps || !self.guided.map_or(draws, |guided| guided == OnOff::On) {
             return drawn;
         }
 
-        // Of other protocols than ours, it is not known that the seeds can reach every probe.
-        let is_ours = PROTOCOLS
+        // Only the built-in protocols are known to reach every probe.
+        let is_built_in = PROTOCOLS
             .iter()
-            .any(|ours| ours.name == plans[0].protocol.name);
-        let reaches_all = draws && is_ours && PINS.iter().all(|flag| resolved.is_default(flag));
+            .any(|built_in| built_in.name == plans[0].protocol.name);
+        let reaches_all =
+            draws && is_built_in && NARROWING_FLAGS.iter().all(|flag| resolved.is_default(flag));
         let guided = plans.iter().chain(&drawn).map(|plan| Plan {
             reaches_all,
             ..plan.guided()
@@ -296,7 +316,9 @@ fn driver(runtime: Runtime) -> Result<Driver, Failure> {
     match runtime {
         Runtime::Plain => {
             if cfg!(not(madsim)) {
-                note("this build runs on the plain loop: it was compiled without `--cfg madsim`");
+                note(
+                    "note: using the plain runtime, because this binary was built without `--cfg madsim`",
+                );
             }
             Ok(Driver::Plain)
         }
@@ -304,23 +326,22 @@ fn driver(runtime: Runtime) -> Result<Driver, Failure> {
         Runtime::Live => Ok(Driver::Plain),
         Runtime::Madsim if cfg!(madsim) => Ok(Driver::Madsim),
         Runtime::Madsim => Err(Failure::unavailable(
-            "this build does not have the madsim runtime: it was compiled without `--cfg madsim`.\n\
-             Build inside the repository, whose .cargo/config.toml sets it, or with \
-             RUSTFLAGS=\"--cfg madsim\"; or use `--runtime plain`, which takes the same steps",
+            "this binary was built without the madsim runtime; use `--runtime plain`, which takes the same steps, \
+             or rebuild with RUSTFLAGS=\"--cfg madsim\"",
         )),
     }
 }
 
-/// Returns what runs, in words.
+/// Describes the runs in one line.
 pub(crate) fn described(plans: &[Plan], runtime: Runtime) -> String {
     let plan = &plans[0];
     let workloads = plans.iter().filter(|plan| !plan.is_drawn);
     let workloads: Vec<_> = workloads.map(|plan| plan.workload.name).collect();
     let drawn = described_drawn(plans);
     format!(
-        "{}, {} nodes, workload {}, nemesis {}, schedule {}, runtime {}{drawn}",
+        "{}, {}, workload {}, faults {}, schedule {}, runtime {}{drawn}",
         plan.protocol.name,
-        plan.nodes,
+        counted(plan.nodes as u64, "node"),
         workloads.join(","),
         plan.nemesis,
         plan.schedule.name,
@@ -331,7 +352,7 @@ pub(crate) fn described(plans: &[Plan], runtime: Runtime) -> String {
     )
 }
 
-/// Returns what seeds draw, in words: `; and each seed again with one of kv, lock, on 1 to 5 nodes`.
+/// Describes the additional runs: `; plus guided runs of kv, lock on 1 to 5 nodes`.
 fn described_drawn(plans: &[Plan]) -> String {
     let drawn = || plans.iter().filter(|plan| plan.is_drawn);
     if drawn().next().is_none() {
@@ -341,19 +362,21 @@ fn described_drawn(plans: &[Plan]) -> String {
     let workloads = listed(drawn().map(|plan| plan.workload.name.to_owned()).collect());
     let sizes = drawn().map(|plan| plan.nodes);
     let sizes = match (sizes.clone().min(), sizes.max()) {
-        (Some(least), Some(most)) if least < most => format!("{least} to {most}"),
-        (least, _) => least.unwrap_or_default().to_string(),
+        (Some(least), Some(most)) if least < most => format!("{least} to {most} nodes"),
+        (least, _) => counted(least.unwrap_or_default() as u64, "node"),
     };
 
     let set = drawn().flat_map(|plan| &plan.set);
     let set = listed(set.map(|(name, value)| format!("{name}={value}")).collect());
-    let set = match set.is_empty() {
-        true => String::new(),
-        false => format!(", some with {set}"),
+    let set = if set.is_empty() {
+        String::new()
+    } else {
+        format!(", some with {set}")
     };
-    let further = match drawn().any(|plan| plan.is_guided) {
-        true => "guided runs with",
-        false => "each seed again with one of",
+    let further = if drawn().any(|plan| plan.is_guided) {
+        "guided runs of"
+    } else {
+        "a second run per seed of one of"
     };
-    format!("; and {further} {workloads}, on {sizes} nodes{set}")
+    format!("; plus {further} {workloads} on {sizes}{set}")
 }

@@ -50,7 +50,7 @@ log files must hold what its disks hold. Real processes cannot lose writes out o
 exchange a disk, or begin with disks that hold something: such traces are refused with exit code 64.")]
 pub(crate) struct Args {
     /// A trace; a scenario, by id, name or file; or the directory of a run in virtual time
-    #[arg(required_unless_present = "seed", conflicts_with = "seed")]
+    #[arg(required_unless_present_any = ["seed", "guided_seed"], conflicts_with_all = ["seed", "guided_seed"])]
     trace: Option<PathBuf>,
 
     /// The seed of a simulated run, with the flags of `tribunal simulate`
@@ -77,7 +77,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if let Some(folder) = args.trace.as_deref().filter(|path| path.is_dir()) {
         return world(folder);
     }
-    let (trace, recorded) = match (&args.trace, args.seed) {
+    let (trace, recorded) = match (&args.trace, args.seed.or(args.plan.guided_seed)) {
         (Some(path), _) => (read_trace(path)?, None),
         (None, Some(seed)) => {
             let (trace, verdict) = recorded(&args.plan, seed)?;
@@ -137,8 +137,7 @@ pub(crate) fn draw(
 /// If the steps should also be taken outside `Cluster`, returns the backend for that. Only a flag on the command line
 /// can ask for it, because the environment and profiles choose runtimes for runs of seeds.
 fn performer(args: &Args, resolved: &Resolved) -> Option<(&'static str, ReplayBackend)> {
-    let asked = resolved.0.get("runtime");
-    if asked.is_none_or(|asked| asked.origin != "command line") {
+    if !resolved.is_typed("runtime") {
         return None;
     }
     match args.plan.runtime {

@@ -4,25 +4,30 @@ use std::ops::Range;
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::{quantity, sweep};
+use tribunal_engine::sweep;
 
-use super::{AnswerArgs, Failure};
+use super::Failure;
+use super::answer::ReportArgs;
+use super::help::LIMITS;
+use super::values::seconds;
 
-/// The seeds of a sweep.
+// The seeds of a sweep.
 #[derive(Clone, Debug, clap::Args)]
-#[command(next_help_heading = "How much")]
+#[command(next_help_heading = LIMITS)]
 pub(crate) struct SeedArgs {
-    /// A single seed, decimal or hexadecimal
+    /// Run one seed (decimal, or hexadecimal with 0x)
     #[arg(long, value_name = "S", value_parser = seed)]
     pub(crate) seed: Option<u64>,
 
-    /// The seeds A, A+1, … B-1; without B, as many as the budget allows [default: enough for about 200 runs; for programs in
-    /// virtual time 0..20, or as many of these as fit into 30 seconds; in real time 0..1]
+    /// Run a range of seeds: 0..100 (end excluded), 100..+50, or 0.. with --budget
+    ///
+    /// By default, a simulation makes about 200 runs. Real programs run seeds 0..20 for at most 30 seconds in virtual
+    /// time, and seed 0 in real time.
     #[arg(long, value_name = "A..B", env = "TRIBUNAL_SEEDS", value_parser = seeds, conflicts_with = "seed")]
     seeds: Option<Range<u64>>,
 
-    /// Begin no new run after this time
-    #[arg(long, value_name = "TIME", env = "TRIBUNAL_BUDGET", value_parser = quantity::duration)]
+    /// Start no new run after this much wall time
+    #[arg(long, value_name = "TIME", env = "TRIBUNAL_BUDGET", value_parser = seconds)]
     pub(crate) budget: Option<Duration>,
 }
 
@@ -41,34 +46,34 @@ impl SeedArgs {
                 .is_some_and(|seeds| seeds.end < u64::MAX)
     }
 
-    /// Returns the seeds to run. If the user names none, these are the first `usual` seeds.
-    pub(crate) fn range(&self, usual: u64) -> Result<Range<u64>, Failure> {
+    /// Returns the seeds to run. If the user names none, these are the first `default_count` seeds.
+    pub(crate) fn range(&self, default_count: u64) -> Result<Range<u64>, Failure> {
         match (self.seed, &self.seeds) {
             (Some(seed), _) => Ok(seed..seed.saturating_add(1)),
-            (None, None) => Ok(0..usual),
+            (None, None) => Ok(0..default_count),
             (None, Some(seeds)) if seeds.end == u64::MAX && self.budget.is_none() => {
-                let why = "`--seeds A..` goes on until the budget ends: add `--budget 10m`";
+                let why = "`--seeds A..` has no end; add a time limit such as `--budget 10m`";
                 Err(Failure::usage(why))
             }
             (None, Some(seeds)) => Ok(seeds.clone()),
         }
     }
 
-    /// Returns the options for a sweep of these seeds, or of the first `usual` seeds if the user names none. Runs are
-    /// made one at a time. A canary stops as soon as it has found the expected answer.
+    /// Returns the options for a sweep of these seeds, or of the first `default_count` seeds if the user names none. Runs are
+    /// made one at a time. `--expect invalid` stops at the first failure.
     pub(crate) fn sweep(
         &self,
-        usual: u64,
+        default_count: u64,
         run_limit: Duration,
-        answer: &AnswerArgs,
+        report: &ReportArgs,
     ) -> Result<sweep::Options, Failure> {
         Ok(sweep::Options {
-            seeds: self.range(usual)?,
+            seeds: self.range(default_count)?,
             jobs: 1,
             run_limit,
             budget: self.budget,
             twice_every: 0,
-            until: answer.expect.filter(|answer| *answer == Answer::Invalid),
+            until: report.expect.filter(|verdict| *verdict == Answer::Invalid),
             until_violated: None,
         })
     }
@@ -80,7 +85,7 @@ pub(crate) fn seed(text: &str) -> Result<u64, String> {
         Some(digits) => u64::from_str_radix(digits, 16),
         None => text.parse(),
     };
-    parsed.map_err(|error| format!("a seed is a number, or 0x and hexadecimal digits: {error}"))
+    parsed.map_err(|_| "expected a 64-bit number such as 7 or 0x5f3a".to_owned())
 }
 
 /// Parses a range of seeds: `0..200`, or `50..+200` for 200 seeds from 50 on. `0..` ends with [`u64::MAX`], so it
@@ -88,7 +93,7 @@ pub(crate) fn seed(text: &str) -> Result<u64, String> {
 pub(crate) fn seeds(text: &str) -> Result<Range<u64>, String> {
     let (start, end) = text
         .split_once("..")
-        .ok_or("a range of seeds is written A..B, without B; A.. goes on until the budget ends")?;
+        .ok_or("expected a range such as 0..100 (end excluded); for one seed use `--seed`")?;
     let start = seed(start)?;
     let end = match end.strip_prefix('+') {
         Some(count) => start.saturating_add(seed(count)?),
@@ -96,7 +101,9 @@ pub(crate) fn seeds(text: &str) -> Result<Range<u64>, String> {
         None => seed(end)?,
     };
     if end < start {
-        return Err("the range ends before it begins; A..+N has N seeds".into());
+        return Err(
+            "the end of the range is less than its start; for N seeds from A, write A..+N".into(),
+        );
     }
     Ok(start..end)
 }

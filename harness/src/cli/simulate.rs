@@ -3,25 +3,46 @@
 use std::time::Duration;
 
 use tribunal_audit::live::plan::LivePlan;
-use tribunal_engine::{quantity, sweep};
+use tribunal_engine::sweep;
+use tribunal_report::progress::note;
 
+use super::help::{Help, WithHelp};
 use super::plan::{PlanArgs, described};
 use super::session::RUNS;
-use super::{AnswerArgs, EXIT_CODES, Exit, Resolved, SeedArgs, SweepCommand, jobs};
+use super::values::seconds;
+use super::{AnswerArgs, Exit, Resolved, SeedArgs, SweepCommand, jobs};
 
-const EXAMPLES: &str = "\
-Examples:
-  tribunal simulate                                     225 runs of Raft under a swarm of faults
-  tribunal simulate --workload kv,append --seeds 0..2000
-  tribunal simulate --seed 0x5f3a                       one run
-  tribunal simulate --seeds 0.. --budget 10m            everything that Raft can do, for ten minutes
-  tribunal simulate --bugs RD1 --expect invalid         a canary: this bug must be found
-  tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s
-                                                        real processes, killed and restarted for a minute";
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal simulate", "225 runs of Raft under random faults"),
+        (
+            "tribunal simulate zab -w kv --seeds 0..2000",
+            "another protocol, more seeds",
+        ),
+        ("tribunal simulate --seed 0x5f3a", "one run"),
+        (
+            "tribunal simulate --seeds 0.. --budget 10m",
+            "as many runs as fit in ten minutes",
+        ),
+        (
+            "tribunal simulate --bugs RD1 --expect invalid",
+            "test that a planted bug is found",
+        ),
+        (
+            "tribunal simulate --runtime live --faults kill",
+            "real processes, killed and restarted",
+        ),
+    ],
+    common: &[
+        "nodes", "workload", "faults", "bugs", "seed", "seeds", "budget", "jobs", "expect",
+        "quiet", "verbose",
+    ],
+    notes: "",
+};
 
-/// Run a workload against a simulated cluster, with faults and many seeds
+/// Simulate a built-in protocol under faults, with many seeds
 #[derive(Debug, clap::Args)]
-#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), next_help_heading = "How much")]
+#[command(with_help = HELP, mut_arg("guided_seed", |arg| arg.conflicts_with("seeds")))]
 pub(crate) struct Args {
     #[command(flatten)]
     pub(crate) plan: PlanArgs,
@@ -29,15 +50,16 @@ pub(crate) struct Args {
     #[command(flatten)]
     seeds: SeedArgs,
 
-    /// Stop a run after this time, and answer UNKNOWN
-    #[arg(long, value_name = "TIME", default_value = "60s", env = "TRIBUNAL_RUN_LIMIT", value_parser = quantity::duration)]
-    run_limit: Duration,
+    /// Stop a run that is stuck for this long. Its verdict is unknown
+    #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "60s")]
+    #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
+    run_timeout: Duration,
 
-    /// The number of parallel runs [default: one per core]
-    #[arg(long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
+    /// Number of parallel runs [default: one per core]
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
 
-    /// Run every N-th seed twice, alternately on the same and on the other runtime, and compare the runs; 0 for none
+    /// Run every Nth seed twice and compare the runs, alternating between the same and the other runtime (0: never)
     #[arg(long, value_name = "N", default_value = "20")]
     #[arg(env = "TRIBUNAL_CHECK_DETERMINISM")]
     check_determinism: u64,
@@ -51,30 +73,35 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let workloads: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
     let name = format!("{}-{}", plans[0].protocol.name, workloads.join("-"));
     let is_live = args.plan.is_live();
-    // Runs of real processes take long, so the default is a single run.
-    let (usual, jobs_usual, longer) = match is_live {
-        true => (1, Some(1), args.plan.live_time),
-        false => (200, None, Duration::ZERO),
+    if !is_live && resolved.is_typed("time-limit") {
+        note(
+            "note: --time-limit only applies to `--runtime live`; the length of a simulated run is set by --ops",
+        );
+    }
+
+    let mut seeds = args.seeds.clone();
+    seeds.seed = args.plan.guided_seed.or(seeds.seed);
+    plans.extend(args.plan.drawn(&plans, seeds.names_seeds(), resolved));
+
+    // Runs of real processes are slow, so the default is a single one. Guided runs are short, so more of them fit.
+    let (default_runs, default_jobs, run_time) = if is_live {
+        (1, Some(1), args.plan.time_limit)
+    } else if plans.iter().any(|plan| plan.is_drawn && plan.is_guided) {
+        (225, None, Duration::ZERO)
+    } else {
+        (200, None, Duration::ZERO)
     };
-    let names_seeds = args.seeds.names_seeds();
-    plans.extend(args.plan.drawn(&plans, names_seeds, resolved));
-    // Guided runs are short, so more of them take the same time.
-    let usual = match plans.iter().any(|plan| plan.is_drawn && plan.is_guided) {
-        true => 225,
-        false => usual,
-    };
-    let usual = usual / sweep::runs_per_seed(&plans) as u64;
+    let default_seeds = default_runs / sweep::runs_per_seed(&plans) as u64;
     let options = sweep::Options {
-        jobs: jobs(args.jobs.or(jobs_usual)),
+        jobs: jobs(args.jobs.or(default_jobs)),
         twice_every: args.check_determinism,
-        ..args
-            .seeds
-            .sweep(usual, args.run_limit + longer, &args.answer)?
+        ..seeds.sweep(default_seeds, args.run_timeout + run_time, &args.answer)?
     };
+
     let what = described(&plans, args.plan.runtime);
     let session = SweepCommand::begin(&args.answer, name, resolved)?;
     if !is_live {
-        return session.run(&plans, what, &args.seeds, &options);
+        return session.run(&plans, what, &seeds, &options);
     }
 
     let directory = session.directory().join(RUNS);
@@ -83,5 +110,5 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         directory: directory.clone(),
     });
     let live: Vec<_> = live.collect();
-    session.run(&live, what, &args.seeds, &options)
+    session.run(&live, what, &seeds, &options)
 }
