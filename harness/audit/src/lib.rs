@@ -18,10 +18,16 @@ mod moment;
 mod output;
 mod pinned;
 mod protobuf;
+mod quiescence;
 pub mod relay;
 #[doc(hidden)]
 pub mod server;
+mod time;
 #[doc(hidden)]
 pub mod world;
 
-pub use ending::{AVAILABILITY, Availability};
+#[doc(hidden)]
+pub use ending::AVAILABILITY;
+pub use ending::Availability;
+#[doc(hidden)]
+pub use time::Time;

@@ -46,7 +46,7 @@ use anstream::ColorChoice;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use tribunal_audit::live::node_process;
 use tribunal_audit::live::node_process::NodeArgs;
-use tribunal_audit::server::{NetworkKind, TRIAL, try_namespaces};
+use tribunal_audit::server::{NetworkKind, TRIAL};
 use tribunal_protocols::registry::Protocol;
 pub(crate) use tribunal_report::paragraph::wrapped;
 use tribunal_simulator::runner::runner;
@@ -155,10 +155,7 @@ fn run() -> anyhow::Result<Exit> {
         CliCommand::List(args) => list::run(args),
         CliCommand::Doctor(args) => doctor::run(args),
         CliCommand::Node(args) => node(args),
-        CliCommand::TryNamespaces { network } => {
-            try_namespaces(*network).map_err(Failure::unavailable)?;
-            Ok(Exit::Valid)
-        }
+        CliCommand::TryNamespaces { network } => Ok(world::try_namespaces(*network)),
         CliCommand::World(args) => world::run(args),
     }
 }

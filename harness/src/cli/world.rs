@@ -1,20 +1,23 @@
-//! `tribunal world`: the process of a world in virtual time. Audits and `tribunal doctor` start it.
+//! The hidden commands `tribunal world` and `tribunal try-namespaces`, which audits and `tribunal doctor` start as
+//! child processes. On failure they print only the reason, because the parent puts it into its own message.
 
 use std::io::{Write, stderr};
 use std::path::PathBuf;
 
-use tribunal_audit::world::{run_here, try_here};
+use tribunal_audit::server::{self, NetworkKind, TRIAL, serve_disk};
+use tribunal_audit::world::{probe_disks_here, probe_here, run_here};
+use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
 
 use super::Exit;
 
-/// A world in virtual time. Only the harness starts it
+/// Run one world in virtual time (internal)
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The directory of its recipe [default: a small world that shows whether virtual time works here]
+    /// The directory that contains world.json [default: a probe of whether virtual time works here]
     folder: Option<PathBuf>,
 
-    /// Give the small world a disk
+    /// Probe disks too
     #[arg(long)]
     disk: bool,
 
@@ -29,10 +32,29 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
     let outcome = match &args.folder {
-        Some(folder) => run_here(folder, args.trace.as_deref())?,
-        None => try_here(args.disk)?,
+        Some(folder) => run_here(folder, args.trace.as_deref(), serve_disk),
+        None if args.disk => probe_disks_here([TRIAL, "loopback"], serve_disk),
+        None => probe_here(),
+    };
+    let outcome = match outcome {
+        Ok(outcome) => outcome,
+        Err(failure) => {
+            note(&failure.message);
+            return Ok(failure.exit);
+        }
     };
     stderr().write_all(&outcome.stderr)?;
     print(&serde_json::to_string(&outcome)?);
     Ok(Exit::Valid)
+}
+
+/// Checks that this process may set up the network or the disks of an audit in its current namespaces.
+pub(crate) fn try_namespaces(network: NetworkKind) -> Exit {
+    match server::try_namespaces(network) {
+        Ok(()) => Exit::Valid,
+        Err(why) => {
+            note(&why);
+            Exit::Unavailable
+        }
+    }
 }

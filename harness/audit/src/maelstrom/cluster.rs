@@ -30,12 +30,12 @@ use super::message::{Endpoint, MessageKey};
 use super::network::VirtualNetwork;
 use super::plan::Plan;
 use super::process::{START, wait_for};
+use super::real_time::WatchedNode;
 use super::setup::WorldSetup;
 use super::step::Step;
 use super::violation::NodeProblem;
-use super::wall_clock::WatchedNode;
 use super::world::MaelstromWorld;
-use crate::world::is_in_world;
+use crate::Time;
 
 /// In real time, if nodes have not all started after this long, they probably wait for one another.
 const STUCK_NS: u64 = 2_000_000_000;
@@ -72,9 +72,9 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) fn new(plan: &Plan, setup: WorldSetup) -> Self {
-        let is_virtual = setup.is_virtual;
-        if !is_virtual && is_in_world() {
-            // If this run is in a world, the world may listen.
+        let is_stepped = setup.is_stepped();
+        if setup.time == Time::Virtual {
+            // From here on, the world records messages if it was asked to.
             let _ = hosts::begin();
         }
         Self {
@@ -86,8 +86,8 @@ impl Cluster {
             },
             watched: vec![WatchedNode::default(); setup.config.nodes],
             // The steps are always kept, because a program that is not deterministic may fail only once.
-            world: MaelstromWorld::new(setup, is_virtual),
-            start: (!is_virtual).then(Instant::now),
+            world: MaelstromWorld::new(setup, is_stepped),
+            start: (!is_stepped).then(Instant::now),
             now_ns: 0,
             agenda: BTreeMap::new(),
             scheduled: 0,

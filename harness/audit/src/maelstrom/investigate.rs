@@ -20,7 +20,7 @@ use super::script::{SUBJECT, replay};
 use super::shrink::shrink;
 use super::violation::PROTOCOL;
 use super::{Faults, narrative};
-use crate::command::{of_audit, other_level};
+use crate::command::other_level;
 use crate::world::JudgedApart;
 
 impl Experiment for Plan {
@@ -35,7 +35,7 @@ impl Experiment for Plan {
     }
 
     fn pace(&self) -> Pace {
-        match self.world.is_virtual {
+        match self.world.is_stepped() {
             true => Pace::Simulated,
             false => Pace::RealTime,
         }
@@ -61,7 +61,7 @@ impl Experiment for Plan {
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
         let tried = self.kept().tried.take_if(|tried| tried.seed == seed);
         let outcomes = tried.unwrap_or_else(|| run_from(self, self.setup(seed), stop).0);
-        if outcomes.verdict.answer() == Answer::Invalid && self.world.is_virtual {
+        if outcomes.verdict.answer() == Answer::Invalid && self.world.is_stepped() {
             let failures = &mut self.kept().failures;
             let known = failures.get(&outcomes.violated);
             if known.is_none_or(|known| known.seed > seed) {
@@ -72,7 +72,7 @@ impl Experiment for Plan {
     }
 
     fn second(&self, seed: u64, every: u64) -> Option<DeterminismCheck<Self>> {
-        let is_twice = every > 0 && seed.is_multiple_of(every) && self.world.is_virtual;
+        let is_twice = every > 0 && seed.is_multiple_of(every) && self.world.is_stepped();
         is_twice.then(|| DeterminismCheck {
             experiment: self.clone(),
             on_other_runtime: false,
@@ -151,7 +151,7 @@ impl Experiment for Plan {
     }
 
     fn command(&self, seed: u64) -> String {
-        of_audit(self, seed)
+        self.command_line(seed)
     }
 }
 

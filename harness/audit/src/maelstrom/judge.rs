@@ -138,7 +138,7 @@ pub(super) fn judge(world: &MaelstromWorld, stop: &dyn Fn() -> bool) -> (History
     let events = world.run_log.events().to_vec();
     let (history, mut judged) = judge_events(&world.setup, events, violation(world), stop);
     let is_complete = world.end.is_none() && !world.has_given_up;
-    let timer = world.timer().filter(|_| world.setup.is_virtual);
+    let timer = world.timer().filter(|_| world.setup.is_stepped());
     if let Some(timer) = timer.filter(|_| !world.is_violated())
         && !(judged.answer() == Answer::Valid && is_complete)
     {

@@ -39,6 +39,15 @@ impl Endpoint {
         (number.to_string() == digits).then_some(Self::Client(number))
     }
 
+    /// Returns the name for reports. A client has its number in the history: `c1` on the wire is `client 0`.
+    pub(super) fn label(self) -> String {
+        match self.process() {
+            Some(process) => format!("client {process}"),
+            None if self == HARNESS => "tribunal".to_owned(),
+            None => self.to_string(),
+        }
+    }
+
     /// Returns the client that belongs to a process of the history.
     pub(super) fn of_process(process: u32) -> Self {
         Self::Client(process + 1)
@@ -53,6 +62,7 @@ impl Endpoint {
     }
 }
 
+/// Writes the name that is used on the wire and in traces.
 impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -133,22 +143,17 @@ impl Message {
         BodyHeader::of(&self.body)
     }
 
+    /// Returns the message as one line, `n1→n2 #3 {"type":…}`, with these names for its ends.
+    pub(super) fn text(&self, name: fn(Endpoint) -> String) -> String {
+        let (from, to) = (name(self.from), name(self.to));
+        format!("{from}→{to} #{} {}", self.ordinal, self.body)
+    }
+
     /// Returns the line that a node reads.
     pub(super) fn line(&self) -> String {
         format!(
             "{{\"id\":{},\"src\":\"{}\",\"dest\":\"{}\",\"body\":{}}}\n",
             self.id, self.from, self.to, self.body
-        )
-    }
-}
-
-/// Writes the message as it is named in traces: `n1→n2 #3 {"type":…}`.
-impl fmt::Display for Message {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{}→{} #{} {}",
-            self.from, self.to, self.ordinal, self.body
         )
     }
 }

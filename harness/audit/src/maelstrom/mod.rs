@@ -4,9 +4,9 @@
 //! | file | what is there |
 //! |---|---|
 //! | `message`, `members`, `exact`, `error_code`, `service` | the protocol: messages, names, values, errors, and the services that nodes may use |
-//! | `process`, `quiescence` | a node's process, and the check whether it is at rest |
+//! | `process` | a node's process |
 //! | `world`, `step` | all nodes and the messages between them, and the steps that change them |
-//! | `cluster`, `network`, `wall_clock` | when each step is taken |
+//! | `cluster`, `network`, `real_time` | when each step is taken |
 //! | `violation` | violations of the protocol, and how they are reported |
 //! | `codec`, `topology` | the clients' requests, and the meaning of the answers |
 //! | `setup`, `plan`, `trial`, `run` | the plan of runs, a trial run, and a single run |
@@ -15,6 +15,7 @@
 
 mod cluster;
 pub mod codec;
+mod command;
 mod error_code;
 mod exact;
 mod investigate;
@@ -25,7 +26,7 @@ mod narrative;
 mod network;
 mod plan;
 mod process;
-mod quiescence;
+mod real_time;
 mod run;
 mod script;
 mod service;
@@ -36,13 +37,11 @@ mod step;
 mod topology;
 mod trial;
 mod violation;
-mod wall_clock;
 mod world;
 
 pub use members::Members;
 pub use network::{Distribution, Latency};
 pub use plan::{Faults, Plan};
-pub use quiescence::{ProgramActivity, QuiescenceProbe};
 pub use script::{SUBJECT, ScriptError, replay, table};
 pub use setup::{Config, Edition, WorldSetup};
 pub use shrink::shrink;

@@ -106,7 +106,7 @@ impl Plan {
                 let around_us = (every_us / 2, every_us * 3 / 2);
                 selection.nemesis(&powers, Pace::even(around_us), seed)
             }
-            None if self.world.is_virtual => {
+            None if self.world.is_stepped() => {
                 selection.nemesis(&powers, Pace::even(VIRTUAL_FAULT_US), seed)
             }
             None => selection.nemesis_in_real_time(&powers, self.fault_time(), seed),
@@ -139,7 +139,7 @@ impl Plan {
         Demands {
             families,
             clients_stay: true,
-            faults_min: if self.world.is_virtual { 3 } else { 1 },
+            faults_min: if self.world.is_stepped() { 3 } else { 1 },
             longer_faults: "raise --time-limit or --nemesis-interval",
             known_leaders: is_for_leaders.then_some(nobody_tells),
             ..Demands::of_simulation(self.world.codec.workload())

@@ -18,8 +18,8 @@ use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::quiescence::{ProgramActivity, QuiescenceProbe};
 use super::violation::NodeProblem;
+use crate::quiescence::{ProgramActivity, QuiescenceProbe};
 
 /// How long a starting process may take at least. Maelstrom gives it the same time to answer `init`.
 pub(super) const START: Duration = Duration::from_secs(10);

@@ -26,7 +26,7 @@ pub(super) fn run_from(
     setup: WorldSetup,
     stop: &dyn Fn() -> bool,
 ) -> (Outcomes, MaelstromWorld) {
-    let _pinned = setup.is_virtual.then(Pinned::to_one_processor);
+    let _pinned = setup.is_stepped().then(Pinned::to_one_processor);
     let (mut cluster, driven) = run_workload(plan, setup, stop);
     let outcomes = outcomes(plan, &mut cluster, driven, stop);
     tidy(&cluster.world.setup.folder);
@@ -63,7 +63,7 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
         &driven,
         plan.options.concurrency,
     );
-    if plan.world.is_virtual {
+    if plan.world.is_stepped() {
         // The program may still do something by itself.
         let processes = cluster.world.processes();
         processes.for_each(NodeProcess::find_polling);
@@ -121,7 +121,7 @@ fn outcomes(
     let world = &mut cluster.world;
     let (mut history, mut judged) = judge(world, stop);
     let is_new = || !plan.kept().failures.contains_key(&judged.violated);
-    if plan.world.is_virtual && judged.answer() == Answer::Invalid && is_new() {
+    if plan.world.is_stepped() && judged.answer() == Answer::Invalid && is_new() {
         // What is missing may be what an idle thread does later.
         world
             .processes()

@@ -103,7 +103,7 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
     let (mut first_difference, mut sent) = (None, SortedMap::new());
     for (number, step) in (1..).zip(&steps) {
         if let Some(why) = differs(&world, step) {
-            first_difference = Some(format!("step {number}, `{step}`: {why}"));
+            first_difference = Some(format!("step {number}, `{}`: {why}", step.label()));
             break;
         }
         world.take(step);

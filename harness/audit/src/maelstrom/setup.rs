@@ -9,6 +9,7 @@ use tribunal_checkers::transactions::level::RequiredLevels;
 use super::codec::WorkloadCodec;
 use super::members::Members;
 use super::topology::Topology;
+use crate::Time;
 
 /// An edition of the harness's part of the protocol: how it reads answers, and what its services may do. A trace is
 /// replayed by the rules under which it was recorded.
@@ -74,8 +75,7 @@ pub struct WorldSetup {
     pub patience: Duration,
     /// The folder for the nodes' own folders and their standard error.
     pub(crate) folder: PathBuf,
-    /// True if a step ends only when its node is at rest.
-    pub is_virtual: bool,
+    pub time: Time,
     /// True if the run ends as soon as it is clear that virtual time does not work for these programs.
     pub(super) is_trial: bool,
 }
@@ -90,8 +90,13 @@ impl WorldSetup {
             // Problems are then reported within a second.
             patience: Duration::from_millis(800),
             folder,
-            is_virtual: true,
+            time: Time::Stepped,
             is_trial: false,
         }
+    }
+
+    /// Returns whether each step waits until its node is idle.
+    pub(crate) fn is_stepped(&self) -> bool {
+        self.time == Time::Stepped
     }
 }

@@ -30,26 +30,35 @@ pub(super) enum Step {
     Note(String),
 }
 
+/// Writes the name of the step in a trace.
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Start(node) => write!(f, "start {node}"),
-            Self::Kill(node) => write!(f, "kill {node}"),
-            Self::Invoke { process, call } => {
-                let client = Endpoint::of_process(*process);
-                let arguments = serde_json::json!([call.key, call.value]);
-                write!(f, "invoke {client} {} {arguments}", call.function)
-            }
-            Self::GiveUp { process } => write!(f, "give up {}", Endpoint::of_process(*process)),
-            Self::Deliver(message) => write!(f, "deliver {message}"),
-            Self::Duplicate(message) => write!(f, "deliver one copy of {message}"),
-            Self::Lose(message) => write!(f, "lose {message}"),
-            Self::Note(text) => write!(f, "note {text}"),
-        }
+        f.write_str(&self.text(|endpoint| endpoint.to_string()))
     }
 }
 
 impl Step {
+    /// Returns the text for reports, in which clients have their numbers in the history.
+    pub(super) fn label(&self) -> String {
+        self.text(Endpoint::label)
+    }
+
+    fn text(&self, name: fn(Endpoint) -> String) -> String {
+        let client = |process: &u32| name(Endpoint::of_process(*process));
+        match self {
+            Self::Start(node) => format!("start {node}"),
+            Self::Kill(node) => format!("kill {node}"),
+            Self::Invoke { process, call } => {
+                let arguments = serde_json::json!([call.key, call.value]);
+                format!("invoke {} {} {arguments}", client(process), call.function)
+            }
+            Self::GiveUp { process } => format!("give up {}", client(process)),
+            Self::Deliver(message) => format!("deliver {}", message.text(name)),
+            Self::Duplicate(message) => format!("deliver one copy of {}", message.text(name)),
+            Self::Lose(message) => format!("lose {}", message.text(name)),
+            Self::Note(text) => format!("note {text}"),
+        }
+    }
     /// Returns the step with this name.
     pub(super) fn parse(name: &str, members: Members) -> Option<Self> {
         let endpoint = |text: &str| Endpoint::named(text, members);
@@ -106,6 +115,20 @@ impl Step {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn labels_number_clients_as_the_history_does() {
+        let members = Members {
+            count: 3,
+            from_zero: true,
+        };
+        let label = |name| Step::parse(name, members).unwrap().label();
+        assert_eq!(label("give up c1"), "give up client 0");
+        assert_eq!(
+            label(r#"deliver c3→n0 #1 {"echo":"c3"}"#),
+            r#"deliver client 2→n0 #1 {"echo":"c3"}"#
+        );
+    }
 
     #[test]
     fn a_step_is_found_by_its_name() {

@@ -4,6 +4,7 @@ use super::cluster::Cluster;
 use super::plan::Plan;
 use super::run::run_from;
 use super::setup::WorldSetup;
+use crate::Time;
 
 impl Plan {
     /// Makes the run of a seed in virtual time until it is clear whether that works for the program. If it does not,
@@ -28,6 +29,8 @@ impl Plan {
     pub fn try_to_start(&self) -> Result<(), String> {
         let setup = WorldSetup {
             folder: self.world.folder.join("start"),
+            // This runs outside any world.
+            time: Time::Real,
             ..self.world.clone()
         };
         let folder = setup.folder.clone();

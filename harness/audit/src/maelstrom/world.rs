@@ -22,7 +22,8 @@ use super::message::{Endpoint, Message, MessageKey, gist};
 use super::service::Services;
 use super::setup::WorldSetup;
 use super::step::Step;
-use crate::world::{host_of_node, is_in_world};
+use crate::Time;
+use crate::world::host_of_node;
 use clients::Client;
 use nodes::Program;
 
@@ -57,8 +58,6 @@ pub(super) struct MaelstromWorld {
     pub(super) tally: RunStats,
     /// True if an operation was not answered in time.
     pub(super) has_given_up: bool,
-    /// True if this process is in a world, which may listen.
-    is_overheard: bool,
 }
 
 impl MaelstromWorld {
@@ -90,7 +89,7 @@ impl MaelstromWorld {
             sent: Vec::new(),
             tally: RunStats::default(),
             has_given_up: false,
-            is_overheard: is_in_world(),
+
             setup,
         }
     }
@@ -192,8 +191,8 @@ impl MaelstromWorld {
 
     /// Records a message between nodes for the world that this process is in, if there is one.
     fn record_for_listeners(&self, message: &Message) {
-        if let (true, Endpoint::Node(from), Endpoint::Node(to)) =
-            (self.is_overheard, message.from, message.to)
+        if let (Time::Virtual, Endpoint::Node(from), Endpoint::Node(to)) =
+            (self.setup.time, message.from, message.to)
         {
             let [from, to] = [from, to].map(|node| host_of_node(node.id));
             // If this fails, nobody listens.

@@ -67,9 +67,7 @@ impl Experiment for Plan {
     }
 
     fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
-        let clients = (node.index()..self.options.concurrency).step_by(self.nodes);
-        let clients = clients.map(|thread| format!("client-{}.log", thread + 1));
-        let logs: Vec<_> = [format!("{node}.log")].into_iter().chain(clients).collect();
+        let logs = self.logs_of(seed, node);
         let folder = self.directory.join(seed.to_string());
         (node.to_string(), logs_in(&folder, &logs))
     }
@@ -107,7 +105,7 @@ impl Experiment for Plan {
     }
 
     fn command(&self, seed: u64) -> String {
-        crate::command::of_file_audit(self, seed)
+        self.command_line(seed)
     }
 }
 

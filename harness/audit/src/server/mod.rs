@@ -18,6 +18,7 @@
 )]
 
 mod cluster;
+mod command;
 mod config;
 mod disk;
 mod earlier_faults;
@@ -35,13 +36,16 @@ pub use cluster::codec::operations;
 pub use config::built_in as shipped;
 pub use config::claims::{claimed, needs_disks};
 pub use config::settings::Settings;
-pub use disk::{has_disks, serve_disk};
+pub use disk::serve_disk;
 pub use earlier_faults::EarlierFaults;
 pub use experiment::TIME_WAS_REAL;
 pub use namespaces::{
-    NetworkKind, TRIAL, enter, entered_because, has_namespaces, inside, try_namespaces,
+    TRIAL, enter, entered_because, has_disks, has_namespaces, inside, try_namespaces,
 };
-pub use network::addresses::NODES_MAX;
+pub use network::NetworkKind;
 pub use plan::Plan;
 pub use process::clock::has_clocks;
 pub use process::failure::PROCESSES;
+
+/// The maximum number of nodes in a cluster.
+pub const NODES_MAX: usize = 16;

@@ -8,28 +8,12 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use clap::ValueEnum;
+use tribunal_virtual_time::hosts::NOWHERE;
 
-use super::disk;
+use super::disk::{self, DiskBackend};
+use super::network::NetworkKind;
 use super::process::netns::NetworkHost;
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
-pub enum NetworkKind {
-    /// All nodes on this machine's loopback address, with a relay in front of each of their ports: TCP is cut and
-    /// delayed.
-    #[default]
-    Loopback,
-    /// Each node in a network namespace with an address of its own: packets are lost, delayed, duplicated and cut.
-    Namespaces,
-}
-
-impl NetworkKind {
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Loopback => "loopback",
-            Self::Namespaces => "namespaces",
-        }
-    }
-}
+use crate::world::is_in_world;
 
 /// The variable that says that this process is in its own namespaces, and for which network.
 const INSIDE: &str = "TRIBUNAL_IN_NAMESPACES";
@@ -59,7 +43,7 @@ fn unshare(network: NetworkKind, users: &[&str]) -> Command {
 }
 
 /// Checks that we can open a device of this machine. The error says why not.
-pub(super) fn has_device(path: &str) -> Result<(), String> {
+fn has_device(path: &str) -> Result<(), String> {
     let opened = File::options().read(true).write(true).open(path);
     let failed = |error| format!("{path} cannot be opened: {error}");
     opened.map(drop).map_err(failed)
@@ -75,6 +59,16 @@ pub fn has_namespaces(network: NetworkKind) -> Result<(), String> {
         has_device("/dev/net/tun")?;
     }
     users(network).map(drop)
+}
+
+/// Checks that this machine supports disk faults in real time. The error says why not.
+pub fn has_disks() -> Result<(), String> {
+    has_device("/dev/fuse")?;
+    match inside() {
+        Some(_) => disk::probe(DiskBackend::Local),
+        // Disks are mounted in the audit's own namespaces.
+        None => has_namespaces(NetworkKind::Loopback),
+    }
 }
 
 /// Returns the most users that such namespaces can have here. The error says why there can be none.
@@ -100,7 +94,7 @@ fn try_users(network: NetworkKind, users: &[&str]) -> Result<(), String> {
     }
     let why = String::from_utf8_lossy(&tried.stderr);
     let why = why.lines().next().unwrap_or("unshare fails");
-    Err(why.trim_start_matches("error: ").to_owned())
+    Err(why.to_owned())
 }
 
 /// The hidden command by which this program tries what it may do in its current namespaces.
@@ -109,7 +103,8 @@ pub const TRIAL: &str = "try-namespaces";
 /// Does what an audit in its own namespaces begins with.
 pub fn try_namespaces(network: NetworkKind) -> Result<(), String> {
     let tried = match network {
-        NetworkKind::Loopback => return disk::try_out(),
+        NetworkKind::Loopback if is_in_world() => return disk::probe(DiskBackend::World(NOWHERE)),
+        NetworkKind::Loopback => return disk::probe(DiskBackend::Local),
         NetworkKind::Namespaces => NetworkHost::new(Ipv4Addr::new(10, 0, 0, 1)),
     };
     let refused = |error| format!("a network device of a namespace's own is refused: {error}");

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,14 +14,16 @@ use tribunal_engine::nemesis::{
     Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };
 use tribunal_engine::workload;
+use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 
+use super::cluster::client::client_of_log;
 use super::cluster::{Cluster, FirstCluster};
 use super::config::settings::Settings;
 use super::earlier_faults::EarlierFaults;
-use super::namespaces::NetworkKind;
-use crate::Availability;
+use super::network::NetworkKind;
 use crate::live::capabilities;
+use crate::{Availability, Time};
 
 /// If the first run takes longer than this to begin, the user is told what it waits for.
 const SLOW_START: Duration = Duration::from_secs(5);
@@ -31,12 +34,17 @@ const CUT_US: (u64, u64) = (5_000_000, 7_000_000);
 /// How long servers need to elect a leader, in microseconds.
 const ELECTION_US: u64 = 5_000_000;
 
+/// How many client logs a report names for one node.
+const CLIENT_LOGS_MAX: usize = 2;
+
 /// Everything that determines a run, apart from its seed.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub settings: Arc<Settings>,
     pub workload: &'static workload::Entry,
     pub nodes: usize,
+    /// Real or virtual time. A plan in virtual time is run only inside a world.
+    pub time: Time,
     pub network: NetworkKind,
     /// True if packets are written to a file. That is possible only if nodes have their own addresses.
     pub captures: bool,
@@ -102,6 +110,25 @@ impl Plan {
                 end_us,
             },
         }
+    }
+
+    /// Returns the names of the log files of a node and of its latest clients, in the folder of a seed.
+    pub(crate) fn logs_of(&self, seed: u64, node: NodeId) -> Vec<String> {
+        let files = fs::read_dir(self.directory.join(seed.to_string()));
+        let mut clients: Vec<(usize, String)> = Vec::new();
+        for file in files.into_iter().flatten().flatten() {
+            let name = file.file_name().to_string_lossy().into_owned();
+            if let Some(process) = client_of_log(&name)
+                && process % self.options.concurrency % self.nodes == node.index()
+            {
+                clients.push((process, name));
+            }
+        }
+
+        clients.sort_unstable();
+        let latest = clients.split_off(clients.len().saturating_sub(CLIENT_LOGS_MAX));
+        let latest = latest.into_iter().map(|(_, name)| name);
+        [format!("{node}.log")].into_iter().chain(latest).collect()
     }
 
     /// Starts the nodes and clients of the first run, which has this seed. This shows whether there is anything to

@@ -100,10 +100,8 @@ fn started(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Result<Cluster, S
 impl EndedRun {
     fn new(cluster: Cluster, driven: Driven) -> Self {
         let ports = &cluster.plan.settings.ports;
-        let bypass = cluster.network.bypass.get().map(|bypass| {
-            let why = bypass.explanation(&cluster.network.addresses.listen, ports);
-            Verdict::unknown("cuts", why, vec!["partitions".to_owned()])
-        });
+        let bypass = cluster.network.bypass(ports);
+        let bypass = bypass.map(|why| Verdict::unknown("cuts", why, vec!["partitions".to_owned()]));
 
         Self {
             healed_after: driven.healed_after,

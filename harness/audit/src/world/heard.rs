@@ -17,8 +17,8 @@ use tribunal_engine::story::{Story, StoryStep};
 use tribunal_histories::{EventRecord, History, Kind, Process, Value};
 use tribunal_virtual_time::hosts::Message;
 
+use super::describe::describe;
 use super::places::node_on;
-use super::wording::wording;
 use crate::moment::last_answer_us;
 
 /// Describes a run up to its wrong answer. `names` are the names of the nodes.
@@ -114,7 +114,7 @@ impl StoryWriter {
             return;
         };
         let (from, to) = (from.index(), to.index());
-        let Some(words) = wording(message) else {
+        let Some(words) = describe(message) else {
             return;
         };
         let names = &self.story.lines;

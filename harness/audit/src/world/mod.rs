@@ -7,6 +7,7 @@
 //! replay` uses it.
 
 mod attempts;
+mod describe;
 mod heard;
 mod inner;
 mod inputs;
@@ -18,7 +19,6 @@ mod replay;
 mod script;
 mod shrink;
 mod trial;
-mod wording;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -40,7 +40,7 @@ pub use places::{host_of_clients, host_of_node, node_on};
 use processes::live;
 pub use processes::{can_run_worlds, worlds_have_disks};
 use recipe::Recipe;
-pub use recipe::{ARGUMENTS, run_here, try_here};
+pub use recipe::{ARGUMENTS, probe_disks_here, probe_here, run_here};
 pub use replay::replay;
 use replay::{messages, replay_command};
 use script::Script;

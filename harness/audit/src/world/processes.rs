@@ -68,7 +68,7 @@ pub(super) fn run_world(
     let printed = wait_for_end(command, folder, stop, || pinned.unpin())?;
     serde_json::from_slice(&printed).map_err(|_| {
         let said = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
-        match said.trim().trim_start_matches("error: ") {
+        match said.trim() {
             "" => "the world ended without a result".to_owned(),
             said => said.to_owned(),
         }
@@ -160,7 +160,7 @@ fn try_world(arguments: &[&str]) -> Result<(), String> {
     let said = String::from_utf8_lossy(&tried.stderr);
     match tried.status.success() {
         true => Ok(()),
-        false => Err(said.trim().trim_start_matches("error: ").to_owned()),
+        false => Err(said.trim().to_owned()),
     }
 }
 

@@ -14,12 +14,11 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::{Ending, Outcome, World};
+use tribunal_virtual_time::{Ending, Outcome, ServeDisk, World};
 
 use super::inner::INSIDE;
 use super::inputs;
 use super::script::{GIVEN, Script};
-use crate::server::{NetworkKind, TRIAL, serve_disk};
 
 /// The name of the recipe's file in the folder of a world.
 const FILE: &str = "world.json";
@@ -154,7 +153,7 @@ impl Recipe {
         variables.chain(inputs::changed(&self.files)).collect()
     }
 
-    fn world(&self, results: &Path) -> World {
+    fn world(&self, results: &Path, serve_disk: ServeDisk) -> World {
         let mut environment = environment();
         environment.retain(|name, _| self.environment.contains_key(name));
         environment.insert(INSIDE.to_owned(), self.run.clone());
@@ -175,31 +174,37 @@ impl Recipe {
     }
 }
 
-/// Runs a small world in this process, to find out whether this machine supports worlds, or worlds with disks.
-pub fn try_here(with_disk: bool) -> Result<Outcome, Failure> {
-    let world = match with_disk {
-        false => World::new("true"),
-        true => World::new(std::env::current_exe().map_err(Failure::unavailable)?)
-            .args([TRIAL, NetworkKind::Loopback.name()])
-            .environment([(INSIDE, "0:0")])
-            .disks(serve_disk),
-    };
+/// Runs a trivial world in this process, to find out whether this machine supports virtual time.
+pub fn probe_here() -> Result<Outcome, Failure> {
+    probe(World::new("true"))
+}
+
+/// Runs this program with these arguments in a world that has disks, to find out whether this machine supports them.
+pub fn probe_disks_here(arguments: [&str; 2], serve_disk: ServeDisk) -> Result<Outcome, Failure> {
+    let program = std::env::current_exe().map_err(Failure::unavailable)?;
+    let world = World::new(program).args(arguments);
+    probe(world.environment([(INSIDE, "0:0")]).disks(serve_disk))
+}
+
+fn probe(world: World) -> Result<Outcome, Failure> {
     let outcome = world.run().map_err(Failure::unavailable)?;
     match outcome.ending {
         Ending::Exited { code: 0, signal: 0 } => Ok(outcome),
-        _ => {
-            let said = String::from_utf8_lossy(&outcome.stderr);
-            let why = said.trim().trim_start_matches("error: ");
-            Err(Failure::unavailable(why))
-        }
+        _ => Err(Failure::unavailable(
+            String::from_utf8_lossy(&outcome.stderr).trim(),
+        )),
     }
 }
 
 /// Runs in this process the world whose recipe is in a folder. The world's results are put next to the recipe.
-pub fn run_here(folder: &Path, trace: Option<&Path>) -> Result<Outcome, Failure> {
+pub fn run_here(
+    folder: &Path,
+    trace: Option<&Path>,
+    serve_disk: ServeDisk,
+) -> Result<Outcome, Failure> {
     let recipe = Recipe::read(folder)?;
     let results = folder.parent().unwrap_or(folder);
-    let world = recipe.world(results);
+    let world = recipe.world(results, serve_disk);
     let world = { trace.into_iter() }.fold(world, |world, trace| world.trace(trace));
     world.run().map_err(Failure::unavailable)
 }

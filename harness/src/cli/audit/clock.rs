@@ -4,6 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use tribunal_audit::Time;
 use tribunal_audit::world::can_run_worlds;
 
 /// See the [module](self).
@@ -29,6 +30,14 @@ impl Clock {
     /// Returns real time, because the user asked for it.
     pub(super) fn real_as_asked() -> Self {
         Self::Real("as asked".to_owned())
+    }
+
+    pub(super) fn time(&self) -> Time {
+        match self {
+            Self::Steps => Time::Stepped,
+            Self::Virtual => Time::Virtual,
+            Self::Real(_) => Time::Real,
+        }
     }
 
     pub(super) fn is_real(&self) -> bool {

@@ -412,8 +412,7 @@ impl Args {
                     None => Err(enter(network, why).to_string()),
                 }),
                 (_, None) => worlds_have_disks(),
-                (_, Some(_)) if is_in_world() => has_disks(),
-                // A process that judges the results of a world mounts nothing.
+                // The process that started the world has checked already.
                 (_, Some(_)) => Ok(()),
             };
             if let Err(why) = mounted {
@@ -423,6 +422,7 @@ impl Args {
         }
 
         if claimed.contains(&Capability::Clock)
+            && clock.is_real()
             && let Err(why) = has_clocks()
         {
             missing(why, "wrong clocks")?;
@@ -472,6 +472,7 @@ impl Args {
                 settings: settings.clone(),
                 workload,
                 nodes: *nodes,
+                time: clock.time(),
                 network,
                 captures: self.pcap,
                 options: self.load.options(true, *nodes, self.rate, time_limit),

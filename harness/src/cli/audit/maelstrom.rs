@@ -319,7 +319,7 @@ impl Args {
                     .map(ToString::to_string),
             };
             let mut world = WorldSetup::new(config, codec, directory.to_owned());
-            world.is_virtual = has_steps;
+            world.time = clock.time();
             world.patience = self.node_patience;
             let plan = Plan {
                 world,

@@ -81,9 +81,9 @@ impl MaelstromWorld {
         let folder = self.setup.folder.join(node.to_string());
         let draw = Draw::keyed(self.setup.seed, Domain::Choice, node.index() as u64, 0).next_u64();
         let stderr = self.stderr_path(node);
-        let (command, is_virtual) = (&self.setup.config.command, self.setup.is_virtual);
+        let (command, is_stepped) = (&self.setup.config.command, self.setup.is_stepped());
         // Every language can read a number of 31 bits.
-        let started = NodeProcess::start(command, draw >> 33, &folder, &stderr, is_virtual);
+        let started = NodeProcess::start(command, draw >> 33, &folder, &stderr, is_stepped);
         let program = &mut self.programs[node.index()];
         program.progress = Progress::Starting;
         match started {
@@ -142,13 +142,13 @@ impl MaelstromWorld {
             };
             // In virtual time, a node at rest writes nothing until it gets a message. If it did write something, its
             // own clock must have been the reason.
-            if self.setup.is_virtual && process.read() {
+            if self.setup.is_stepped() && process.read() {
                 let why = "uses a timer (it wrote when nobody had said anything to it)";
                 program.timer.get_or_insert_with(|| why.to_owned());
             }
             process.write(&line);
             program.last_given = Some(line);
-            if self.setup.is_virtual {
+            if self.setup.is_stepped() {
                 let patience = match program.progress {
                     Progress::Starting => START.max(self.setup.patience),
                     _ => self.setup.patience,
@@ -223,7 +223,7 @@ impl MaelstromWorld {
                 self.blame(node, problem);
             }
         }
-        if !self.setup.is_virtual {
+        if !self.setup.is_stepped() {
             self.give_next(node);
         }
     }

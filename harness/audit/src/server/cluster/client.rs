@@ -5,15 +5,28 @@ use std::time::{Duration, Instant};
 use rustix::io::ioctl_fionread;
 use tribunal_engine::generator::Invocation;
 
-use crate::maelstrom::{ProgramActivity, QuiescenceProbe};
+use crate::quiescence::{ProgramActivity, QuiescenceProbe};
 use crate::server::process::program::{Program, TICK};
 
 /// If a client reads nothing for this long, it is not starting up. It is not listening.
 const START_MAX: Duration = Duration::from_secs(30);
 
+/// Returns the name of a client's log, without its extension. `process` is the client's number in the history.
+pub(crate) fn client_name(process: usize) -> String {
+    format!("client-{process}")
+}
+
+/// Returns the number of the client that a log file belongs to.
+pub(crate) fn client_of_log(file_name: &str) -> Option<usize> {
+    let number = file_name.strip_prefix("client-")?.strip_suffix(".log")?;
+    number.parse().ok()
+}
+
 /// The client of a thread, and the operation that it was sent and has not answered.
 #[derive(Default)]
 pub(crate) struct ClientThread {
+    /// The client's number in the history.
+    pub(crate) process: usize,
     /// The client's process. `None` if none was started yet, or if it has ended.
     pub(crate) program: Option<Program>,
     pub(crate) began: Option<Instant>,

@@ -11,15 +11,13 @@ use tribunal_engine::nemesis::{DiskLoss, Fault, OwnFault};
 use tribunal_engine::system::{Damage, Kill, Pause, RunOwnFault, SetClock};
 use tribunal_histories::{NodeId, SortedMap};
 use tribunal_protocols::draw::{Domain, Draw};
-use tribunal_virtual_time::hosts;
 
 use super::Cluster;
 use crate::server::disk::{DiskOrder, MountedDisk, clear};
 use crate::server::plugins::fault::Order;
-use crate::server::process::clock::{self, ClockState};
+use crate::server::process::clock::ClockState;
 use crate::server::process::owner::ProcessOwner;
 use crate::server::process::program::TICK;
-use crate::world::is_in_world;
 
 /// The only file in a node's folder after the node has lost its disk.
 const REPLACED: &str = "replaced";
@@ -78,11 +76,7 @@ impl Damage for Cluster {
     fn slow(&mut self, nodes: &BTreeSet<NodeId>, delay_us: u64) {
         self.change_disks(|node, disk| {
             let delay = Duration::from_micros(u64::from(nodes.contains(&node)) * delay_us);
-            match is_in_world() {
-                // In a world, the world has to delay the syncs.
-                true => hosts::slow_disk(ProcessOwner::Node(node).host(), delay),
-                false => disk.order(&DiskOrder::Slow(delay)),
-            }
+            disk.set_sync_delay(delay)
         });
     }
 
@@ -115,18 +109,7 @@ impl Cluster {
 
     /// Sets the clock of a node, in each of its processes. Returns whether the node has any.
     fn set_clock(&self, node: NodeId, clock: ClockState) -> bool {
-        if is_in_world() {
-            let host = ProcessOwner::Node(node).host();
-            // Convert the clock so that it begins at this moment.
-            let clock = clock.now();
-            let set = hosts::set_clock(host, clock.ahead_ns(), clock.rate_ppm);
-            return set.is_ok() && self.nodes[node.index()].is_up();
-        }
-        let is_paused = self.nodes[node.index()].is_paused;
-        let processes = self.processes.of(node).into_iter();
-        // A process that has ended in the meantime needs no clock.
-        let set = processes.filter(|process| clock::set(*process, clock, is_paused).is_ok());
-        set.count() > 0
+        self.clock_backend.set(&self.nodes[node.index()], clock)
     }
 
     fn change_clocks(
@@ -150,14 +133,9 @@ impl Cluster {
 
     /// Sets wrong clocks in the processes that nodes have started in the meantime.
     pub(crate) fn keep_clocks_wrong(&self) {
-        if is_in_world() {
-            // In a world, hosts have clocks, and processes have none of their own.
-            return;
-        }
         for (node, clock) in &self.damages.clocks {
-            if self.nodes[node.index()].is_up() {
-                self.set_clock(*node, *clock);
-            }
+            self.clock_backend
+                .refresh(&self.nodes[node.index()], *clock);
         }
     }
 }

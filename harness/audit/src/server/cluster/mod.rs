@@ -1,6 +1,6 @@
 //! A running subject that a file describes: its nodes, the network between them, and its clients.
 
-mod client;
+pub(super) mod client;
 pub(super) mod codec;
 mod damages;
 mod faults;
@@ -10,7 +10,8 @@ mod supervision;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::fs;
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -28,19 +29,20 @@ use self::damages::Damages;
 use super::config::claims::needs_disks;
 use super::config::error::Text;
 use super::config::template::TemplateVars;
-use super::disk::MountedDisk;
+use super::disk::{DiskBackend, MountedDisk};
 use super::logs::excerpt::LogLengths;
-use super::network::Network;
+use super::network::{Network, NetworkKind, NetworkSetup};
 use super::plan::Plan;
+use super::plugins;
 use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
+use super::process::clock::ClockBackend;
 use super::process::failure::{failed, failed_with_log};
 use super::process::node::{HealthCheck, ServerNode, accepts};
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::program::ProgramStart;
 use super::process::remote;
-use crate::relay::Relay;
-use crate::world::is_in_world;
+use crate::Time;
 
 pub(super) struct Cluster {
     pub(super) plan: Plan,
@@ -49,6 +51,7 @@ pub(super) struct Cluster {
     folder: PathBuf,
     pub(super) processes: Processes,
     pub(super) network: Network,
+    clock_backend: ClockBackend,
     pub(super) nodes: Vec<ServerNode>,
     /// True once clients have begun. If a node ends by itself after that, the run has failed.
     has_begun: bool,
@@ -98,6 +101,28 @@ impl fmt::Debug for FirstCluster {
     }
 }
 
+/// Starts the kind of network that a plan asks for.
+fn start_network(
+    plan: &Plan,
+    seed: u64,
+    folder: &Path,
+    processes: &Processes,
+) -> io::Result<Network> {
+    let setup = NetworkSetup {
+        nodes: plan.nodes,
+        ports: plan.settings.ports.len(),
+        seed,
+        folder,
+        processes,
+    };
+    match (&*plan.settings.remote_hosts, plan.time, plan.network) {
+        (hosts @ [_, ..], ..) => Network::remote(&setup, hosts),
+        ([], Time::Virtual, kind) => Network::in_world(&setup, kind),
+        ([], _, NetworkKind::Loopback) => Network::proxied(&setup),
+        ([], _, NetworkKind::Namespaces) => Network::switched(&setup, plan.captures),
+    }
+}
+
 impl Cluster {
     /// Returns the cluster for a seed. Apart from the network, nothing runs yet.
     pub(super) fn new(plan: &Plan, seed: u64) -> Result<Self, String> {
@@ -112,19 +137,22 @@ impl Cluster {
         };
 
         let folder = empty().map_err(|error| format!("{}: {error}", folder.display()))?;
-        let processes = Processes::new(plan.settings.tables.client.cut.unwrap_or(true));
-        let (relay, ports) = (Relay::new(seed), plan.settings.ports.len());
-        let network = match &*plan.settings.remote_hosts {
-            [] => Network::start(
-                plan.network,
-                (plan.nodes, ports),
-                relay,
-                (&folder, plan.captures),
-                &processes,
+        let is_client_cut = plan.settings.tables.client.cut.unwrap_or(true);
+        let (processes, clock_backend, disk_backend): (_, _, fn(NodeId) -> _) = match plan.time {
+            Time::Virtual => (
+                Processes::in_world(is_client_cut),
+                ClockBackend::World,
+                |node| DiskBackend::World(ProcessOwner::Node(node).host()),
             ),
-            hosts => Network::of_hosts(hosts[..plan.nodes].to_vec(), ports, relay),
+            Time::Real | Time::Stepped => {
+                (Processes::new(is_client_cut), ClockBackend::Vdso, |_| {
+                    DiskBackend::Local
+                })
+            }
         };
-        let network = network.map_err(|error| format!("cannot make the network: {error}"))?;
+        let network = start_network(plan, seed, &folder, &processes)
+            .map_err(|error| format!("cannot set up the network: {error}"))?;
+
         let (hear, heard) = channel();
         let mut cluster = Self {
             plan: plan.clone(),
@@ -132,6 +160,7 @@ impl Cluster {
             folder,
             processes,
             network,
+            clock_backend,
             nodes: Vec::new(),
             has_begun: false,
             ended: None,
@@ -156,7 +185,7 @@ impl Cluster {
 
         for node in NodeId::all(plan.nodes) {
             if needs_disks(&plan.claimed) {
-                let disk = MountedDisk::mount(&cluster.data(node));
+                let disk = MountedDisk::mount(&cluster.data(node), disk_backend(node));
                 let disk = disk.map_err(|error| format!("cannot make the disks: {error}"))?;
                 cluster.damages.disks.push(disk);
             }
@@ -292,8 +321,8 @@ impl Cluster {
     /// Begins the run.
     pub(super) fn begin(&mut self) {
         self.has_begun = true;
-        if is_in_world() {
-            // If this run is in a world, the world may listen.
+        if self.plan.time == Time::Virtual {
+            // From here on, the world records messages if it was asked to.
             let _ = hosts::begin();
         }
         self.start = Instant::now();
@@ -310,7 +339,7 @@ impl Cluster {
         let Some(table) = self.plan.settings.own_workload(entry) else {
             return Ok(entry.workload(options));
         };
-        table.workload(entry.name, options, |command| {
+        plugins::workload::build(entry.name, table, options, |command| {
             self.program(None, command.get_ref(), &SortedMap::new(), "operations")
         })
     }

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Write;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -19,15 +20,15 @@ use tribunal_engine::system::{
 use tribunal_histories::{Kind, NodeId, SortedMap, Value};
 
 use super::Cluster;
-use super::client::ClientLine;
+use super::client::{ClientLine, client_name};
 use super::codec::{self, is_read};
+use crate::Time;
 use crate::output::shown;
 use crate::server::plugins::leader::LeaderWatch;
 use crate::server::process::failure::failed_with_log;
 use crate::server::process::node::ServerNode;
 use crate::server::process::owner::ProcessOwner;
 use crate::server::process::program::TICK;
-use crate::world::is_in_world;
 
 /// How many clients may end without an answer before the run is given up, if no client has ever answered.
 const BARREN_MAX: usize = 5;
@@ -36,8 +37,11 @@ const BARREN_MAX: usize = 5;
 const CRASH: &str = "crash";
 
 impl Cluster {
-    /// Starts a new client on a thread, which replaces the old one.
-    fn start_client(&mut self, thread: usize) {
+    /// Starts the program of a client, which replaces the one on its thread. `process` is the client's number in the
+    /// history.
+    fn start_client(&mut self, process: usize) {
+        let thread = process % self.clients.len();
+        self.clients[thread].process = process;
         let beside = self.beside(thread);
         let settings = Arc::clone(&self.plan.settings);
         let table = &settings.tables.client;
@@ -45,7 +49,7 @@ impl Cluster {
             beside.map(ProcessOwner::Client),
             table.command.get_ref(),
             &table.environment,
-            &client_log(thread),
+            &client_name(process),
         );
         let (began, hear) = (Some(Instant::now()), self.hear.clone());
         // After the run is over, nobody listens.
@@ -54,6 +58,19 @@ impl Cluster {
         let program = self.needed(started);
         let client = &mut self.clients[thread];
         (client.program, client.began, client.has_answered) = (program, began, false);
+    }
+
+    /// Restarts the program on a thread whose operation has just ended with `kind`. After an unknown outcome, the
+    /// history continues with a new client.
+    fn restart_client(&mut self, thread: usize, kind: Kind) {
+        let is_new = kind == Kind::Info && self.has_begun;
+        let step = if is_new { self.clients.len() } else { 0 };
+        self.start_client(self.clients[thread].process + step);
+    }
+
+    /// Returns the log of the client on a thread.
+    fn client_log(&self, thread: usize) -> PathBuf {
+        self.log(&client_name(self.clients[thread].process))
     }
 
     /// Handles a line from a client. Returns the operation that it ended, if any.
@@ -75,7 +92,7 @@ impl Cluster {
                 *barren += 1;
                 if *barren >= BARREN_MAX.min(self.clients.len()) {
                     let what = format!("clients end before they have answered anything ({status})");
-                    let log = self.log(&client_log(thread));
+                    let log = self.client_log(thread);
                     self.trouble = Some(failed_with_log([what], &log));
                 }
             }
@@ -91,8 +108,7 @@ impl Cluster {
                 client.has_answered = true;
                 self.barren = None;
                 if kind == Kind::Info {
-                    // Its process has ended, so a new client is started.
-                    self.start_client(thread);
+                    self.restart_client(thread, kind);
                 }
                 Some(self.complete(thread, kind, value))
             }
@@ -108,7 +124,7 @@ impl Cluster {
                 ];
                 // What it wrote to its log may arrive shortly after the line.
                 std::thread::sleep(TICK);
-                let log = self.log(&client_log(thread));
+                let log = self.client_log(thread);
                 self.trouble = Some(failed_with_log(sentences, &log));
                 None
             }
@@ -121,7 +137,7 @@ impl Cluster {
         if codec::is_own(self.plan.workload) {
             // Any operation of this workload may change something, so the clients are only started. In a world, that
             // takes no time.
-            if !is_in_world() {
+            if self.plan.time != Time::Virtual {
                 (0..self.clients.len()).for_each(|thread| self.start_client(thread));
                 let clients = self.clients.iter_mut();
                 clients.for_each(|client| client.wait_until_ready(stop));
@@ -170,20 +186,20 @@ impl Cluster {
         }
     }
 
-    /// Ends the operation in flight on a thread, which was never answered for this reason. If it is a read, it had no
-    /// effect.
-    fn unanswered(&mut self, thread: usize, why: &str) -> Completion {
+    /// Returns the outcome of the operation on a thread if it gets no reply. A read has no effect, so it just fails.
+    fn unanswered_kind(&self, thread: usize) -> Kind {
         let operation = self.clients[thread].in_flight.as_ref();
-        let kind = match operation.is_some_and(|operation| is_read(&operation.call)) {
-            true => Kind::Fail,
-            false => Kind::Info,
-        };
-        self.complete(thread, kind, Value::text(why))
+        if operation.is_some_and(|operation| is_read(&operation.call)) {
+            Kind::Fail
+        } else {
+            Kind::Info
+        }
     }
-}
 
-fn client_log(thread: usize) -> String {
-    format!("client-{}", thread + 1)
+    /// Ends the operation on a thread that got no reply, for this reason.
+    fn unanswered(&mut self, thread: usize, why: &str) -> Completion {
+        self.complete(thread, self.unanswered_kind(thread), Value::text(why))
+    }
 }
 
 impl SystemUnderTest for Cluster {
@@ -208,7 +224,13 @@ impl SystemUnderTest for Cluster {
     fn call(&mut self, invocation: &Invocation) {
         let (thread, call) = (invocation.thread, &invocation.call);
         if self.clients[thread].program.is_none() {
-            self.start_client(thread);
+            // The clients of the warm-up are not in the history, and share the logs of the first ones that are.
+            let process = if self.has_begun {
+                invocation.process as usize
+            } else {
+                thread
+            };
+            self.start_client(process);
         }
         self.note_begun();
         let client = &mut self.clients[thread];
@@ -231,7 +253,7 @@ impl SystemUnderTest for Cluster {
 
     fn give_up(&mut self, thread: usize) -> Completion {
         // The old client may still answer, and must be ignored.
-        self.start_client(thread);
+        self.restart_client(thread, self.unanswered_kind(thread));
         self.unanswered(thread, "no answer in time")
     }
 

@@ -75,7 +75,7 @@ impl Cluster {
     pub(crate) fn look_after_nodes(&mut self) {
         self.ticks += 1;
         self.look_after_own_faults();
-        if let Some(why) = self.network.uncut.take() {
+        if let Some(why) = self.network.take_error() {
             let why = format!("a link cannot be cut or healed: {why}");
             self.trouble.get_or_insert_with(|| failed(why));
         }

@@ -13,9 +13,9 @@ use tribunal_histories::SortedMap;
 use super::error::{Mistake, Text, with_line, wrong};
 use super::tables::Tables;
 use super::template::TemplateVars;
-use crate::server::namespaces::NetworkKind;
+use super::workload::WorkloadTable;
+use crate::server::network::NetworkKind;
 use crate::server::network::addresses::Addresses;
-use crate::server::plugins::workload::WorkloadTable;
 use crate::server::process::remote::RemoteHost;
 
 /// A subject that a file describes.

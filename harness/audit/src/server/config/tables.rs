@@ -10,14 +10,14 @@ use tribunal_histories::{NodeId, SortedMap};
 use super::claims::CLAIMED;
 use super::error::{CommandLine, Mistake, Text, ensure, named, usual, wrong};
 use super::fault_tables::FaultsTable;
+use super::hosts::HostsTable;
 use super::schedule::ScheduleTable;
 use super::template::is_taken;
+use super::workload::WorkloadTable;
+use crate::server::NODES_MAX;
 use crate::server::logs::format::LogFormat;
-use crate::server::namespaces::NetworkKind;
-use crate::server::network::addresses::NODES_MAX;
-use crate::server::plugins::workload::WorkloadTable;
+use crate::server::network::NetworkKind;
 use crate::server::process::owner::ProcessOwner;
-use crate::server::process::remote::HostsTable;
 
 /// The file as TOML. `docs/audit-reference.md` explains its keys.
 #[derive(Debug, Deserialize)]

@@ -16,37 +16,40 @@ use std::fs::{self, File};
 use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use fuser::{BackgroundSession, Config, MountOption, Session, SessionACL};
-use tribunal_virtual_time::hosts;
+use tribunal_virtual_time::hosts::{self, Host};
 
 pub(super) use self::orders::{DiskOrder, DiskReport};
 use tribunal_engine::nemesis::DiskLoss;
 
 use self::volume::Volume;
-use super::namespaces::{NetworkKind, has_device, has_namespaces, inside};
-use crate::world::is_in_world;
 
-/// See the [module](self). The disk is unmounted when this is dropped.
-pub(super) struct MountedDisk {
-    folder: PathBuf,
-    /// `None` in a world, where a process outside serves the disk.
-    session: Option<BackgroundSession>,
+/// The process that serves a disk.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum DiskBackend {
+    /// Real time: threads of this process.
+    Local,
+    /// Virtual time: the process that started the world. The disk belongs to this host.
+    World(Host),
 }
 
-/// Checks that this machine allows such disks. The error says why not. They are mounted in the audit's own namespaces.
-pub fn has_disks() -> Result<(), String> {
-    has_device("/dev/fuse")?;
-    match inside() {
-        None if !is_in_world() => has_namespaces(NetworkKind::Loopback),
-        _ => try_out(),
-    }
+/// A mounted disk. It is unmounted when this is dropped.
+pub(super) struct MountedDisk {
+    folder: PathBuf,
+    mount: Mount,
+}
+
+enum Mount {
+    Local { _session: BackgroundSession },
+    World(Host),
 }
 
 /// Mounts a disk to find out whether that is allowed.
-pub(super) fn try_out() -> Result<(), String> {
+pub(super) fn probe(backend: DiskBackend) -> Result<(), String> {
     let mounted = tempfile::tempdir().and_then(|folder| {
-        let disk = MountedDisk::mount(folder.path())?;
+        let disk = MountedDisk::mount(folder.path(), backend)?;
         fs::write(folder.path().join("file"), "")?;
         drop(disk);
         Ok(())
@@ -56,15 +59,17 @@ pub(super) fn try_out() -> Result<(), String> {
 
 impl MountedDisk {
     /// Replaces a folder by a disk with the same content.
-    pub(super) fn mount(folder: &Path) -> io::Result<Self> {
+    pub(super) fn mount(folder: &Path, backend: DiskBackend) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
-        let session = match is_in_world() {
-            true => hosts::mount(folder).map(|()| None),
-            false => Self::serve_here(folder).map(Some),
+        let mount = match backend {
+            DiskBackend::Local => Mount::Local {
+                _session: Self::serve_here(folder)?,
+            },
+            DiskBackend::World(host) => hosts::mount(folder).map(|()| Mount::World(host))?,
         };
         Ok(Self {
             folder: folder.to_owned(),
-            session: session?,
+            mount,
         })
     }
 
@@ -86,6 +91,15 @@ impl MountedDisk {
         order.tell(&self.folder)
     }
 
+    /// Makes each sync take this much longer.
+    pub(super) fn set_sync_delay(&self, delay: Duration) -> io::Result<()> {
+        match self.mount {
+            Mount::Local { .. } => self.order(&DiskOrder::Slow(delay)),
+            // The delay must pass in virtual time, which the disk's server cannot see.
+            Mount::World(host) => hosts::slow_disk(host, delay),
+        }
+    }
+
     /// Asks the disk for the effects of what was done to it.
     pub(super) fn report(&self) -> io::Result<DiskReport> {
         DiskReport::of(&self.folder)
@@ -104,7 +118,7 @@ impl MountedDisk {
 
 impl Drop for MountedDisk {
     fn drop(&mut self) {
-        if self.session.is_none() {
+        if let Mount::World(_) = self.mount {
             // If this fails, the mount still ends with the world.
             let _ = hosts::unmount(&self.folder);
         }
@@ -147,7 +161,7 @@ mod tests {
     #[expect(clippy::print_stderr, reason = "a skipped test must say so")]
     fn mounted() -> Option<(MountedDisk, TempDir)> {
         let place = tempfile::tempdir().unwrap();
-        match MountedDisk::mount(place.path()) {
+        match MountedDisk::mount(place.path(), DiskBackend::Local) {
             Ok(disk) => Some((disk, place)),
             Err(error) => {
                 eprintln!("skipped, for there are no disks here: {error}");

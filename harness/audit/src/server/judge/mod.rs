@@ -7,6 +7,7 @@ mod success;
 
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
 use tribunal_engine::judge::RunStats;
@@ -15,12 +16,14 @@ use tribunal_histories::{History, NodeId, SortedMap};
 
 use self::cleanup::tidy;
 use self::success::succeeded;
-use super::config::error::Text;
+use super::config::error::{CommandLine, Text};
 use super::config::template::TemplateVars;
 use super::logs::JudgedLogs;
 use super::plan::Plan;
-use super::process::failure::PROCESSES;
-use super::process::owner::ProcessOwner;
+use super::plugins::{checker, model};
+use super::process::failure::{PROCESSES, failed};
+use super::process::owner::{ProcessOwner, Processes};
+use super::process::program::ProgramStart;
 use super::run::EndedRun;
 use crate::ending::judge_availability;
 use crate::moment::moment_of;
@@ -82,10 +85,10 @@ fn unjudged(plan: &Plan, seed: u64, verdict: Verdict, history: History) -> Outco
 }
 
 /// A run, and the files that it left.
-pub(super) struct Judge<'a> {
-    pub(super) plan: &'a Plan,
+struct Judge<'a> {
+    plan: &'a Plan,
     seed: u64,
-    pub(super) folder: PathBuf,
+    folder: PathBuf,
     run: &'a EndedRun,
 }
 
@@ -187,14 +190,7 @@ impl Judge<'_> {
             // Only the file's own programs know what is right.
             None => Judged::of_cluster(monitor),
         };
-        if let Some(table) = self.plan.settings.tables.model.get(model) {
-            let verdict = self.ask_model(model, table, history, stop);
-            if verdict.answer() == Answer::Invalid && judged.violated.is_empty() {
-                model.clone_into(&mut judged.violated);
-            }
-            judged.parts.push(verdict);
-        }
-        self.ask_checkers(history, &mut judged);
+        self.run_plugins(history, &mut judged, stop);
 
         let unread =
             unread.map(|why| Verdict::unknown("logs", why, vec!["the nodes' logs".into()]));
@@ -213,6 +209,52 @@ impl Judge<'_> {
         (judged, exercised.collect(), vec![logs.text])
     }
 
+    /// Adds the verdicts of the user's own model and checkers.
+    fn run_plugins(&self, history: &History, judged: &mut Judged, stop: &dyn Fn() -> bool) {
+        let mut add = |name: &str, verdict: Result<Verdict, String>| {
+            let verdict = verdict.unwrap_or_else(failed);
+            if verdict.answer() == Answer::Invalid && judged.violated.is_empty() {
+                name.clone_into(&mut judged.violated);
+            }
+            judged.parts.push(verdict);
+        };
+        let (tables, name) = (&self.plan.settings.tables, self.plan.workload.model);
+
+        if let Some(table) = tables.model.get(name) {
+            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+            let start = self.program(&table.command, &format!("model-{name}"));
+            let limits = self.plan.limits;
+            add(
+                name,
+                start.map(|start| model::check(name, &start, timeout, history, limits, stop)),
+            );
+        }
+
+        for (name, table) in &tables.checker {
+            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+            let start = self.program(&table.command, &format!("checker-{name}"));
+            add(
+                name,
+                start.map(|start| checker::check(name, &start, timeout, history)),
+            );
+        }
+    }
+
+    /// Prepares a program that runs in the folder of the run. `log` is the name of its log.
+    fn program(&self, command: &CommandLine, log: &str) -> Result<ProgramStart, String> {
+        let command = command.get_ref().iter().map(|text| self.filled(None, text));
+        Ok(ProgramStart {
+            command: command.collect::<Result<_, _>>()?,
+            environment: SortedMap::new(),
+            owner: None,
+            processes: Processes::new(false),
+            folder: self.folder.clone(),
+            log: self.folder.join(format!("{log}.log")),
+            host: None,
+            remote: None,
+        })
+    }
+
     /// Judges the nodes' logs, if their format is known.
     fn logs(&self) -> io::Result<Option<JudgedLogs>> {
         let Some((format, folder)) = self.plan.settings.tables.logs.first_key_value() else {
@@ -225,11 +267,7 @@ impl Judge<'_> {
     }
 
     /// Returns a text of the file with its placeholders filled in.
-    pub(super) fn filled(
-        &self,
-        owner: Option<ProcessOwner>,
-        text: &Text,
-    ) -> Result<String, String> {
+    fn filled(&self, owner: Option<ProcessOwner>, text: &Text) -> Result<String, String> {
         let vars = TemplateVars {
             owner,
             seed: self.seed,

@@ -9,12 +9,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use serde::{Deserialize, Serialize};
 use tribunal_report::progress::note;
-use tribunal_virtual_time::hosts;
 
-use crate::world::is_in_world;
-
-/// The most nodes that a cluster can have.
-pub const NODES_MAX: usize = 16;
+use crate::server::NODES_MAX;
 
 /// The number of ports to choose from.
 const PORTS: u32 = 8_000;
@@ -48,9 +44,9 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     Ok(ports)
 }
 
-/// Makes nodes known to each other by their names, such as `n2`. The names are added to the `/etc/hosts` that our
-/// namespace sees.
-pub(crate) fn name_nodes(folder: &Path) {
+/// Adds the names of the nodes, such as `n2`, to the `/etc/hosts` that the audit sees. `replace` covers its first
+/// path with the second.
+pub(crate) fn register_host_names(folder: &Path, replace: fn(&Path, &Path) -> io::Result<()>) {
     let known = fs::read_to_string(HOSTS).unwrap_or_default();
     let names = (1..=NODES_MAX).map(|node| format!("10.0.0.{node} n{node}\n"));
     let names: String = names.collect();
@@ -59,24 +55,25 @@ pub(crate) fn name_nodes(folder: &Path) {
         return;
     }
 
-    let bind = || {
-        let file = folder.join("hosts");
-        fs::write(&file, format!("{known}\n{names}"))?;
-        if is_in_world() {
-            return hosts::replace(Path::new(HOSTS), &file);
-        }
-        let mut mount = Command::new("mount");
-        let ended = mount.arg("--bind").arg(file).arg(HOSTS).output()?;
-        match ended.status.success() {
-            true => Ok(()),
-            false => Err(io::Error::other(
-                String::from_utf8_lossy(&ended.stderr).trim(),
-            )),
-        }
-    };
-    if let Err(error) = bind() {
-        note(&format!("nodes know each other by address only: {error}"));
+    let file = folder.join("hosts");
+    let written = fs::write(&file, format!("{known}\n{names}"));
+    if let Err(error) = written.and_then(|()| replace(Path::new(HOSTS), &file)) {
+        note(&format!(
+            "warning: cannot add the nodes to {HOSTS} ({error}); they can reach each other by address only"
+        ));
     }
+}
+
+/// Covers `target` with `source` in the audit's mount namespace.
+pub(crate) fn bind_mount(target: &Path, source: &Path) -> io::Result<()> {
+    let mut mount = Command::new("mount");
+    let output = mount.arg("--bind").arg(source).arg(target).output()?;
+    if output.status.success() {
+        return Ok(());
+    }
+    Err(io::Error::other(
+        String::from_utf8_lossy(&output.stderr).trim(),
+    ))
 }
 
 /// The file in which names are looked up first.

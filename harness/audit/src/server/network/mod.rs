@@ -1,4 +1,11 @@
-//! The network of a subject: either all nodes are on loopback, each behind a proxy, or each node has its own address.
+//! The network of a cluster: the nodes' addresses, and the transport that partitions and disturbs their links.
+//!
+//! | transport | used for | works on |
+//! |---|---|---|
+//! | `proxy` | real time, on loopback | TCP streams |
+//! | `switch` | real time, with a network namespace for each node | IP packets |
+//! | `firewall` | remote hosts | nftables rules; partitions only |
+//! | `virtual_links` | virtual time | the world's own sockets |
 
 pub(super) mod addresses;
 mod bypass;
@@ -16,187 +23,210 @@ use tribunal_engine::nemesis::{Grudge, PacketRates};
 use tribunal_engine::system::{Cut, Disturb};
 use tribunal_virtual_time::hosts::{self, NOWHERE};
 
-use self::addresses::{Addresses, free_ports, name_nodes};
+use self::addresses::{Addresses, bind_mount, free_ports, register_host_names};
 use self::bypass::FirstBypass;
 use self::firewall::Firewall;
 use self::switch::Hosts;
 use self::virtual_links::VirtualLinks;
-use super::namespaces::NetworkKind;
 use super::process::netns::NetworkHost;
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::remote::RemoteHost;
 use crate::relay::{Relay, Traffic};
-use crate::world::is_in_world;
 
-/// The first port. If nodes have their own addresses, each node uses the same ports.
-const FIRST_PORT: u16 = 7_001;
-
-/// Returns the ports of each node if nodes have their own addresses.
-fn same_ports(nodes: usize, ports: usize) -> Vec<Vec<u16>> {
-    vec![Vec::from_iter((FIRST_PORT..).take(ports)); nodes]
+/// Whether nodes share one address.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum NetworkKind {
+    /// All nodes on 127.0.0.1, behind TCP proxies that block and delay connections
+    #[default]
+    Loopback,
+    /// Each node in its own network namespace; packets can be lost, delayed, duplicated and blocked
+    Namespaces,
 }
 
-/// Finds ports for each node if nodes share an address.
-fn different_ports(nodes: usize, ports: usize) -> io::Result<Vec<Vec<u16>>> {
-    let mut free = free_ports(ports * nodes)?.into_iter();
-    let of_node = |_| free.by_ref().take(ports).collect();
-    Ok((0..nodes).map(of_node).collect())
+impl NetworkKind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Loopback => "loopback",
+            Self::Namespaces => "namespaces",
+        }
+    }
+}
+
+/// The first port of a node that has its own address.
+const FIRST_PORT: u16 = 7_001;
+
+/// What every kind of network is built from.
+pub(crate) struct NetworkSetup<'a> {
+    pub(crate) nodes: usize,
+    /// The number of ports of each node.
+    pub(crate) ports: usize,
+    pub(crate) seed: u64,
+    /// The folder of the run.
+    pub(crate) folder: &'a Path,
+    pub(crate) processes: &'a Processes,
+}
+
+impl NetworkSetup<'_> {
+    /// Returns the addresses of nodes that each have their own host, and so can all use the same ports.
+    fn separate_addresses(&self, hosts: impl Iterator<Item = Ipv4Addr>) -> Addresses {
+        let listen = vec![Vec::from_iter((FIRST_PORT..).take(self.ports)); self.nodes];
+        Addresses {
+            proxy_ports: listen.clone(),
+            listen,
+            hosts: hosts.take(self.nodes).collect(),
+        }
+    }
+
+    /// Returns the addresses of nodes that share the loopback address, and so need distinct ports.
+    fn loopback_addresses(&self) -> io::Result<Addresses> {
+        let mut free = free_ports(self.ports * self.nodes)?.into_iter();
+        let of_node = |_| free.by_ref().take(self.ports).collect();
+        let listen: Vec<Vec<u16>> = (0..self.nodes).map(of_node).collect();
+        Ok(Addresses {
+            proxy_ports: listen.clone(),
+            listen,
+            hosts: vec![Ipv4Addr::LOCALHOST; self.nodes],
+        })
+    }
 }
 
 #[derive(Debug)]
-pub(super) struct Network {
-    /// The conditions between nodes.
+pub(crate) struct Network {
+    /// The current partitions and packet faults.
     relay: Relay,
-    /// In virtual time, the links that apply these conditions.
-    links: Option<VirtualLinks>,
-    pub(super) addresses: Addresses,
-    /// The hosts, beginning with those of the nodes. Empty if all nodes are on this machine.
-    hosts: Hosts,
-    /// The rules that cut links between other machines, if nodes live on such.
-    firewall: Option<Firewall>,
-    /// Why a link could not be cut, or healed.
-    pub(super) uncut: Option<String>,
-    /// A connection that bypassed a cut, if there was one. If we carry every packet, there can be none.
-    pub(super) bypass: FirstBypass,
+    pub(crate) addresses: Addresses,
+    transport: Transport,
+}
+
+/// The mechanism that applies network faults.
+#[derive(Debug)]
+enum Transport {
+    Proxy {
+        bypass: FirstBypass,
+    },
+    Switch {
+        hosts: Hosts,
+    },
+    Firewall {
+        firewall: Firewall,
+        /// The first failure to update the rules.
+        error: Option<String>,
+    },
+    World(VirtualLinks),
 }
 
 impl Network {
-    /// Starts the network for `nodes` nodes with `ports` ports each.
-    ///
-    /// If a capture is wanted, the packets that arrive are written to a file in this folder.
-    pub(super) fn start(
-        kind: NetworkKind,
-        (nodes, ports): (usize, usize),
-        relay: Relay,
-        (folder, captures): (&Path, bool),
-        processes: &Processes,
-    ) -> io::Result<Self> {
-        if is_in_world() {
-            return Self::in_world(kind, (nodes, ports), relay, folder, processes);
-        }
-        let (listen, proxy_ports, hosts, bypass) = if kind == NetworkKind::Namespaces {
-            let packets = captures.then(|| folder.join("packets.pcap"));
-            name_nodes(folder);
-            let hosts = switch::start(&relay, nodes, processes, packets.as_deref())?;
-            let listen = same_ports(nodes, ports);
-            (listen.clone(), listen, hosts, Arc::default())
-        } else {
-            let listen = different_ports(nodes, ports)?;
-            let (proxy_ports, bypass) = proxy::start(&relay, &listen, processes)
-                .map_err(|error| io::Error::new(error.kind(), format!("the relay: {error}")))?;
-            (listen, proxy_ports, Vec::new(), bypass)
-        };
-
-        let address = |node: usize| {
-            hosts
-                .get(node)
-                .map_or(Ipv4Addr::LOCALHOST, |(_, host)| host.address)
-        };
-
+    /// Starts a network on loopback, with a proxy in front of each port.
+    pub(crate) fn proxied(setup: &NetworkSetup<'_>) -> io::Result<Self> {
+        let (relay, mut addresses) = (Relay::new(setup.seed), setup.loopback_addresses()?);
+        let (proxy_ports, bypass) = proxy::start(&relay, &addresses.listen, setup.processes)?;
+        addresses.proxy_ports = proxy_ports;
         Ok(Self {
-            addresses: Addresses {
-                listen,
-                proxy_ports,
-                hosts: (0..nodes).map(address).collect(),
-            },
             relay,
-            links: None,
-            hosts,
-            firewall: None,
-            uncut: None,
-            bypass,
+            addresses,
+            transport: Transport::Proxy { bypass },
         })
     }
 
-    /// Creates such a network in a world, which carries all packets itself.
-    fn in_world(
-        kind: NetworkKind,
-        (nodes, ports): (usize, usize),
-        relay: Relay,
-        folder: &Path,
-        processes: &Processes,
-    ) -> io::Result<Self> {
-        let (listen, hosts) = match kind {
-            NetworkKind::Loopback => {
-                let listen = different_ports(nodes, ports)?;
-                (listen, vec![Ipv4Addr::LOCALHOST; nodes])
-            }
+    /// Starts a network namespace for each node. With `capture`, delivered packets are written to `packets.pcap`.
+    pub(crate) fn switched(setup: &NetworkSetup<'_>, capture: bool) -> io::Result<Self> {
+        register_host_names(setup.folder, bind_mount);
+        let relay = Relay::new(setup.seed);
+        let pcap = capture.then(|| setup.folder.join("packets.pcap"));
+        let hosts = switch::start(&relay, setup.nodes, setup.processes, pcap.as_deref())?;
+        let addresses = setup.separate_addresses(hosts.iter().map(|(_, host)| host.address));
+        Ok(Self {
+            relay,
+            addresses,
+            transport: Transport::Switch { hosts },
+        })
+    }
+
+    /// Uses the existing network between remote hosts.
+    pub(crate) fn remote(setup: &NetworkSetup<'_>, hosts: &[RemoteHost]) -> io::Result<Self> {
+        let hosts = hosts[..setup.nodes].to_vec();
+        let addresses = setup.separate_addresses(hosts.iter().map(|host| host.address));
+        let firewall = Firewall::start(hosts).map_err(io::Error::other)?;
+        Ok(Self {
+            relay: Relay::new(setup.seed),
+            addresses,
+            transport: Transport::Firewall {
+                firewall,
+                error: None,
+            },
+        })
+    }
+
+    /// Uses the network of the world that this process runs in.
+    pub(crate) fn in_world(setup: &NetworkSetup<'_>, kind: NetworkKind) -> io::Result<Self> {
+        let addresses = match kind {
+            NetworkKind::Loopback => setup.loopback_addresses()?,
             NetworkKind::Namespaces => {
-                name_nodes(folder);
-                let addresses = switch::addresses(nodes);
+                register_host_names(setup.folder, hosts::replace);
+                let addresses = switch::addresses(setup.nodes);
                 for (owner, address) in addresses.clone() {
                     hosts::give_address(owner.map_or(NOWHERE, ProcessOwner::host), address)?;
                 }
-                let of_nodes = addresses.take(nodes).map(|(_, address)| address);
-                (same_ports(nodes, ports), of_nodes.collect())
+                setup.separate_addresses(addresses.map(|(_, address)| address))
             }
         };
-        // Nodes are identified by the ports at which they listen.
-        Ok(Self {
-            addresses: Addresses {
-                proxy_ports: listen.clone(),
-                listen,
-                hosts,
-            },
-            links: Some(VirtualLinks::new(processes.clone())),
-            relay,
-            hosts: Vec::new(),
-            firewall: None,
-            uncut: None,
-            bypass: Arc::default(),
-        })
-    }
 
-    /// Makes the network of nodes on other machines, each with so many ports.
-    pub(super) fn of_hosts(hosts: Vec<RemoteHost>, ports: usize, relay: Relay) -> io::Result<Self> {
-        let listen = same_ports(hosts.len(), ports);
-        let addresses = hosts.iter().map(|host| host.address).collect();
-        let firewall = Firewall::start(hosts).map_err(io::Error::other)?;
         Ok(Self {
-            addresses: Addresses {
-                proxy_ports: listen.clone(),
-                listen,
-                hosts: addresses,
-            },
-            relay,
-            links: None,
-            hosts: Vec::new(),
-            firewall: Some(firewall),
-            uncut: None,
-            bypass: Arc::default(),
+            relay: Relay::new(setup.seed),
+            addresses,
+            transport: Transport::World(VirtualLinks::new(setup.processes.clone())),
         })
     }
 
     /// Returns the traffic so far.
-    pub(super) fn traffic(&self) -> Traffic {
-        match &self.links {
-            Some(links) => links.traffic(),
-            None => self.relay.traffic(),
+    pub(crate) fn traffic(&self) -> Traffic {
+        match &self.transport {
+            Transport::World(links) => links.traffic(),
+            _ => self.relay.traffic(),
         }
     }
 
     /// Returns how many faults had no effect, by kind.
-    pub(super) fn idle(&self) -> [(&'static str, u64); 2] {
+    pub(crate) fn idle(&self) -> [(&'static str, u64); 2] {
         self.note_effects();
         self.relay.idle()
     }
 
-    /// Records whether the current conditions have affected any packet, if something other than the relay applies them.
+    /// Records whether the current faults have affected any packet. The proxies and the switch record that themselves.
     fn note_effects(&self) {
-        if self.firewall.as_ref().is_some_and(Firewall::has_dropped) {
-            self.relay.carrier().conditions.borrow().cuts.note_effect();
-        }
-        if let Some(links) = &self.links {
-            let conditions = self.relay.carrier().conditions;
-            links.note_effects(&conditions.borrow());
+        let conditions = self.relay.carrier().conditions;
+        match &self.transport {
+            Transport::Firewall { firewall, .. } if firewall.has_dropped() => {
+                conditions.borrow().cuts.note_effect();
+            }
+            Transport::World(links) => links.note_effects(&conditions.borrow()),
+            _ => {}
         }
     }
 
-    /// Returns the host on which to start programs of a node, of the clients beside it, or of no owner. Returns `None`
-    /// if it is this machine.
-    pub(super) fn host(&self, owner: Option<ProcessOwner>) -> Option<Arc<NetworkHost>> {
-        let found = self.hosts.iter().find(|(other, _)| *other == owner);
+    /// Returns the network namespace in which the programs of an owner start, if owners have their own.
+    pub(crate) fn host(&self, owner: Option<ProcessOwner>) -> Option<Arc<NetworkHost>> {
+        let Transport::Switch { hosts } = &self.transport else {
+            return None;
+        };
+        let found = hosts.iter().find(|(other, _)| *other == owner);
         found.map(|(_, host)| Arc::clone(host))
+    }
+
+    /// Takes the reason why a partition could not be applied or healed, if there is one.
+    pub(crate) fn take_error(&mut self) -> Option<String> {
+        match &mut self.transport {
+            Transport::Firewall { error, .. } => error.take(),
+            _ => None,
+        }
+    }
+
+    /// Describes a connection that bypassed a partition, if one was found. `ports` has the names of the ports.
+    pub(crate) fn bypass(&self, ports: &[String]) -> Option<String> {
+        let Transport::Proxy { bypass } = &self.transport else {
+            return None;
+        };
+        Some(bypass.get()?.explanation(&self.addresses.listen, ports))
     }
 }
 
@@ -204,11 +234,15 @@ impl Cut for Network {
     fn cut(&mut self, grudge: &Grudge) {
         self.note_effects();
         Cut::cut(&mut self.relay, grudge);
-        if let Some(links) = &self.links {
-            links.cut(grudge);
-        }
-        if let Some(Err(why)) = self.firewall.as_ref().map(|firewall| firewall.cut(grudge)) {
-            self.uncut.get_or_insert(why);
+
+        match &mut self.transport {
+            Transport::World(links) => links.cut(grudge),
+            Transport::Firewall { firewall, error } => {
+                if let Err(why) = firewall.cut(grudge) {
+                    error.get_or_insert(why);
+                }
+            }
+            Transport::Proxy { .. } | Transport::Switch { .. } => {}
         }
     }
 }
@@ -217,7 +251,7 @@ impl Disturb for Network {
     fn disturb(&mut self, rates: PacketRates) {
         self.note_effects();
         self.relay.disturb(rates);
-        if let Some(links) = &self.links {
+        if let Transport::World(links) = &self.transport {
             links.disturb(rates);
         }
     }

@@ -18,15 +18,14 @@ use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 use tribunal_checkers::Verdict;
-use tribunal_checkers::verdict::{Answer, Counterexample, Judgement};
-use tribunal_engine::judge::{Judged, holds};
-use tribunal_histories::{Format, History, SortedMap, Value};
+use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_engine::judge::holds;
+use tribunal_histories::{Format, History, Value};
 
 use crate::output::shown;
-use crate::server::config::tables::CheckerTable;
-use crate::server::judge::Judge;
+
 use crate::server::process::failure::with_log;
-use crate::server::process::owner::Processes;
+
 use crate::server::process::program::ProgramStart;
 
 /// How long a program may still run after it has closed its standard output.
@@ -67,53 +66,24 @@ impl<'a> WrittenHistory<'a> {
     }
 }
 
-impl Judge<'_> {
-    /// Asks all checkers of the file, and adds their verdicts.
-    pub(crate) fn ask_checkers(&self, history: &History, judged: &mut Judged) {
-        let checkers = &self.plan.settings.tables.checker;
-        if checkers.is_empty() {
-            return;
-        }
-        let history = WrittenHistory::new(history).expect("memory takes every history");
-        for (name, table) in checkers {
-            let verdict = self.ask_checker(name, table, &history);
-            if verdict.answer() == Answer::Invalid && judged.violated.is_empty() {
-                judged.violated.clone_from(name);
-            }
-            judged.parts.push(verdict);
-        }
-    }
-
-    fn ask_checker(
-        &self,
-        name: &str,
-        table: &CheckerTable,
-        history: &WrittenHistory<'_>,
-    ) -> Verdict {
-        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-        let log = self.folder.join(format!("checker-{name}.log"));
-        let command = { table.command.get_ref().iter() }.map(|text| self.filled(None, text));
-        let answer = command.collect::<Result<_, _>>().and_then(|command| {
-            let start = ProgramStart {
-                command,
-                environment: SortedMap::new(),
-                owner: None,
-                processes: Processes::new(false),
-                folder: self.folder.clone(),
-                log: log.clone(),
-                host: None,
-                remote: None,
-            };
-            ask(&start, &history.text, timeout)
-        });
-        answer
-            .and_then(|answer| verdict(name, &answer, history))
-            .unwrap_or_else(|why| {
-                let sentences = with_log(vec![format!("the checker {name} {why}")], &log);
-                let undecided = vec![format!("what {name} is about")];
-                Verdict::unknown(name, sentences.join("\n"), undecided)
-            })
-    }
+/// Runs a checker program on a history, and returns its verdict.
+pub(crate) fn check(
+    name: &str,
+    start: &ProgramStart,
+    timeout: Duration,
+    history: &History,
+) -> Verdict {
+    let history = WrittenHistory::new(history).expect("writing to memory cannot fail");
+    ask(start, &history.text, timeout)
+        .and_then(|reply| verdict(name, &reply, &history))
+        .unwrap_or_else(|why| {
+            let sentences = with_log(vec![format!("checker `{name}` {why}")], &start.log);
+            Verdict::unknown(
+                name,
+                sentences.join("\n"),
+                vec![format!("what {name} checks")],
+            )
+        })
 }
 
 /// Runs a checker on a history. Returns everything that it wrote.

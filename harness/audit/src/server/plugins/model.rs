@@ -19,14 +19,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::model::{Misfit, Model, Recorded, Semantics, Shape};
-use tribunal_checkers::{CheckRequest, Verdict, check_with};
-use tribunal_histories::{History, SortedMap, Value};
+use tribunal_checkers::{CheckRequest, Limits, Verdict, check_with};
+use tribunal_histories::{History, Value};
 
 use crate::output::shown;
-use crate::server::config::tables::ModelTable;
-use crate::server::judge::Judge;
+
 use crate::server::process::failure::with_log;
-use crate::server::process::owner::Processes;
+
 use crate::server::process::program::{Program, ProgramStart};
 
 /// An operation as the program is asked about it.
@@ -166,51 +165,32 @@ impl Model for ProgramModel {
     }
 }
 
-impl Judge<'_> {
-    /// Judges a history by the model that a program is.
-    pub(crate) fn ask_model(
-        &self,
-        name: &str,
-        table: &ModelTable,
-        history: &History,
-        stop: &dyn Fn() -> bool,
-    ) -> Verdict {
-        let log = self.folder.join(format!("model-{name}.log"));
-        let undecided = |why: String| {
-            let sentences = with_log(vec![format!("the model {name} {why}")], &log);
-            Verdict::unknown(name, sentences.join("\n"), vec!["the history".to_owned()])
-        };
+/// Checks that a history is linearizable with respect to a model program. `timeout` applies to each query.
+pub(crate) fn check(
+    name: &str,
+    start: &ProgramStart,
+    timeout: Duration,
+    history: &History,
+    limits: Limits,
+    stop: &dyn Fn() -> bool,
+) -> Verdict {
+    let undecided = |why: String| {
+        let sentences = with_log(vec![format!("model `{name}` {why}")], &start.log);
+        Verdict::unknown(name, sentences.join("\n"), vec!["the history".to_owned()])
+    };
+    let model = match Oracle::start(start, timeout) {
+        Ok(oracle) => ProgramModel(Arc::new(Mutex::new(oracle))),
+        Err(why) => return undecided(format!("did not start: {why}")),
+    };
 
-        let command = { table.command.get_ref().iter() }.map(|text| self.filled(None, text));
-        let started = command.collect::<Result<_, _>>().and_then(|command| {
-            let start = ProgramStart {
-                command,
-                environment: SortedMap::new(),
-                owner: None,
-                processes: Processes::new(false),
-                folder: self.folder.clone(),
-                log: log.clone(),
-                host: None,
-                remote: None,
-            };
-            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-            Oracle::start(&start, timeout)
-        });
-        let model = match started {
-            Ok(oracle) => ProgramModel(Arc::new(Mutex::new(oracle))),
-            Err(why) => return undecided(why),
-        };
-
-        // A search goes nowhere when nobody answers.
-        let is_over = || stop() || model.oracle().failure.is_some();
-        let request = CheckRequest {
-            limits: self.plan.limits,
-            ..CheckRequest::new(name)
-        };
-        let verdict = check_with(model.clone(), history, &request, &is_over);
-        if let Some(why) = model.oracle().failure.take() {
-            return undecided(why);
-        }
-        verdict.unwrap_or_else(|error| undecided(format!("does not fit: {error}")))
+    let is_over = || stop() || model.oracle().failure.is_some();
+    let request = CheckRequest {
+        limits,
+        ..CheckRequest::new(name)
+    };
+    let verdict = check_with(model.clone(), history, &request, &is_over);
+    if let Some(why) = model.oracle().failure.take() {
+        return undecided(why);
     }
+    verdict.unwrap_or_else(|error| undecided(format!("does not match the history: {error}")))
 }

@@ -21,14 +21,12 @@ use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use serde::Deserialize;
-use tribunal_checkers::CheckerEntry;
 use tribunal_engine::generator::{Call, Generator, calls, seq};
-use tribunal_engine::workload::{Entry, Options, System, Workload};
-use tribunal_histories::Value;
+use tribunal_engine::workload::{Options, Workload};
 
 use crate::output::shown;
-use crate::server::config::error::{CommandLine, Mistake, Text, wrong};
+use crate::server::config::error::CommandLine;
+use crate::server::config::workload::{OperationLine, WorkloadTable};
 use crate::server::process::program::ProgramStart;
 
 /// How long a program may take to list the operations.
@@ -37,105 +35,22 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The most different names that operations can have.
 const NAMES_MAX: usize = 100;
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WorkloadTable {
-    /// The program that lists the operations, if the file does not.
-    pub(crate) operations: Option<CommandLine>,
-    #[serde(default)]
-    mix: Vec<OperationLine>,
-    /// The model by which the history is judged, in addition to the file's own checkers.
-    model: Option<Text>,
-}
+/// Builds the workload that a table defines. `start` prepares the program that lists the operations, if there is one.
+pub(crate) fn build(
+    name: &str,
+    table: &WorkloadTable,
+    options: &Options,
+    start: impl FnOnce(&CommandLine) -> Result<ProgramStart, String>,
+) -> Result<Workload, String> {
+    let Some(command) = &table.operations else {
+        let (last, others) = split(&table.mix)?;
+        return Ok(Workload::of(mixed(others.into()), in_order(last), options));
+    };
 
-/// An operation, as written by a program or in the file.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct OperationLine {
-    f: String,
-    #[serde(default)]
-    key: Value,
-    #[serde(default)]
-    value: Value,
-    /// Its weight relative to the others in a list.
-    #[serde(default = "one")]
-    weight: u32,
-    #[serde(default, rename = "final")]
-    is_final: bool,
-}
-
-fn one() -> u32 {
-    1
-}
-
-impl WorkloadTable {
-    /// Returns the entry for a workload with this name. Its history is judged by its model, or only by these checkers.
-    pub(crate) fn entry(
-        &self,
-        name: &Text,
-        checkers: &[&str],
-        models: &BTreeSet<&str>,
-    ) -> Result<&'static Entry, Mistake> {
-        if self.operations.is_some() != self.mix.is_empty() {
-            let why = "a workload wants one of `operations = [\"PROGRAM\", …]` and `mix = [{ f = \"NAME\" }, …]`";
-            return Err(wrong(name, why));
-        }
-
-        let model = match &self.model {
-            Some(model) if models.contains(&**model.get_ref()) => model.get_ref().clone(),
-            Some(model) if CheckerEntry::named(model.get_ref()).is_none() => {
-                let why = format!(
-                    "there is no model `{model}`; `tribunal list models` has those that come along, and [model.{model}] would be your own"
-                );
-                return Err(wrong(model, why));
-            }
-            Some(model) => model.get_ref().clone(),
-            None if checkers.is_empty() => {
-                let why = "nobody would judge it: give it a model, or the file a [checker.NAME]";
-                return Err(wrong(name, why));
-            }
-            None => checkers.join(", "),
-        };
-        // The file is read once, and everything that runs refers to its workloads until the end, so the entry may leak.
-        Ok(Box::leak(Box::new(Entry {
-            name: name.get_ref().clone().leak(),
-            systems: &[System::Program],
-            model: model.leak(),
-            about: "",
-            probes: &[],
-            evidence: &[],
-            expected: &[],
-            optional: &[],
-            changes_members: false,
-            operations: |_| seq([]),
-            keys: |_| Vec::new(),
-            final_read: "read",
-            settles_us: 0,
-            final_operations: None,
-        })))
-    }
-
-    /// Creates the operations of a run. `start` starts the program that lists them, if there is one.
-    ///
-    /// # Errors
-    ///
-    /// If the program does not list them.
-    pub(crate) fn workload(
-        &self,
-        name: &str,
-        options: &Options,
-        start: impl FnOnce(&CommandLine) -> Result<ProgramStart, String>,
-    ) -> Result<Workload, String> {
-        let Some(command) = &self.operations else {
-            let (last, others) = split(&self.mix)?;
-            return Ok(Workload::of(mixed(others.into()), in_order(last), options));
-        };
-
-        let said = said(&start(command)?, wanted(options))
-            .map_err(|why| format!("the program of [workload.{name}] {why}"))?;
-        let (last, others) = split(&said)?;
-        Ok(Workload::of(in_order(others), in_order(last), options))
-    }
+    let operations = read_operations(&start(command)?, wanted(options))
+        .map_err(|why| format!("the program of [workload.{name}] {why}"))?;
+    let (last, others) = split(&operations)?;
+    Ok(Workload::of(in_order(others), in_order(last), options))
 }
 
 /// Returns how many operations are enough for a run whose pace is random.
@@ -146,17 +61,17 @@ fn wanted(options: &Options) -> usize {
 }
 
 /// Returns the first lines of a program, up to `wanted`.
-fn said(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationLine>, String> {
+fn read_operations(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationLine>, String> {
     let (hear, heard) = channel();
     // After there are enough operations, nobody listens.
     let _program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
 
     let deadline = Instant::now() + PATIENCE;
-    let mut said = Vec::new();
-    while said.len() < wanted {
+    let mut operations = Vec::new();
+    while operations.len() < wanted {
         let left = deadline.saturating_duration_since(Instant::now());
         let Ok(line) = heard.recv_timeout(left) else {
-            let (seconds, count) = (PATIENCE.as_secs(), said.len());
+            let (seconds, count) = (PATIENCE.as_secs(), operations.len());
             return Err(format!(
                 "wrote {count} of {wanted} operations within {seconds} s, and did not end"
             ));
@@ -170,11 +85,11 @@ fn said(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationLine>, Strin
                 "wrote a line that is no operation such as {{\"f\": \"read\"}}: {line}: {error}"
             )
         });
-        said.push(operation?);
+        operations.push(operation?);
     }
-    match said.is_empty() {
+    match operations.is_empty() {
         true => Err("ended without an operation".to_owned()),
-        false => Ok(said),
+        false => Ok(operations),
     }
 }
 

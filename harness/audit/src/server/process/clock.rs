@@ -18,8 +18,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use object::{Object, ObjectSymbol};
 use procfs::process::{MMapPath, Process};
 use rustix::process::{Pid, Signal, kill_process};
+use tribunal_virtual_time::hosts;
 
-use crate::world::is_in_world;
+use super::node::ServerNode;
+use super::owner::ProcessOwner;
 
 /// A clock: what it shows at a certain moment, and how fast it runs from then on.
 #[derive(Clone, Copy, Debug)]
@@ -57,11 +59,43 @@ impl ClockState {
     }
 }
 
-/// Checks that clocks of processes can be set on this machine. The error says why not.
-pub fn has_clocks() -> Result<(), String> {
-    if is_in_world() {
-        return Ok(());
+/// The mechanism that sets the clocks of nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ClockBackend {
+    /// Real time: patches the vDSO of each of the node's processes.
+    Vdso,
+    /// Virtual time: sets the clock of the node's host.
+    World,
+}
+
+impl ClockBackend {
+    /// Sets the clock of a node. Returns whether that affected any process.
+    pub(crate) fn set(self, node: &ServerNode, clock: ClockState) -> bool {
+        match self {
+            Self::Vdso => {
+                let processes = node.start.processes.of(node.id).into_iter();
+                // A process may have exited in the meantime.
+                let set = processes.filter(|process| set(*process, clock, node.is_paused).is_ok());
+                set.count() > 0
+            }
+            Self::World => {
+                let (host, clock) = (ProcessOwner::Node(node.id).host(), clock.now());
+                hosts::set_clock(host, clock.ahead_ns(), clock.rate_ppm).is_ok() && node.is_up()
+            }
+        }
     }
+
+    /// Applies a node's clock to the processes that it has started since the clock was set.
+    pub(crate) fn refresh(self, node: &ServerNode, clock: ClockState) {
+        // In a world, all processes of a host share its clock.
+        if self == Self::Vdso && node.is_up() {
+            self.set(node, clock);
+        }
+    }
+}
+
+/// Checks that this machine supports clock faults in real time. The error says why not.
+pub fn has_clocks() -> Result<(), String> {
     FUNCTIONS.clone().map(drop)
 }
 
@@ -101,7 +135,7 @@ fn find_functions() -> Result<[u64; 3], String> {
 }
 
 /// Sets the clock of a process, which does not run in the meantime.
-pub(crate) fn set(process: i32, clock: ClockState, is_paused: bool) -> io::Result<()> {
+fn set(process: i32, clock: ClockState, is_paused: bool) -> io::Result<()> {
     let [clock_gettime, gettimeofday, time] = FUNCTIONS.clone().map_err(io::Error::other)?;
     let vdso = vdso(process)?;
     let id = Pid::from_raw(process).ok_or(io::ErrorKind::NotFound)?;

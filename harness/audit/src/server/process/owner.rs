@@ -18,8 +18,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use tribunal_histories::{NodeId, SortedMap};
 use tribunal_virtual_time::hosts::{self, Host};
 
-use crate::server::network::addresses::NODES_MAX;
-use crate::world::{host_of_clients, host_of_node, is_in_world};
+use crate::server::NODES_MAX;
+use crate::world::{host_of_clients, host_of_node};
 
 pub(crate) const VARIABLE: &str = "TRIBUNAL_PROCESS";
 
@@ -65,6 +65,8 @@ pub(crate) struct Processes {
     known: Arc<Mutex<SortedMap<i32, ProcessOwner>>>,
     /// True if clients are cut off together with the node that they are beside.
     is_client_cut: bool,
+    /// True if the processes run in a world, where each must be placed on its owner's host.
+    pub(super) in_world: bool,
 }
 
 static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -76,6 +78,15 @@ impl Processes {
             run: format!("{}-{number}", std::process::id()),
             known: Arc::default(),
             is_client_cut,
+            in_world: false,
+        }
+    }
+
+    /// Like [`new`](Self::new), for a run in virtual time.
+    pub(crate) fn in_world(is_client_cut: bool) -> Self {
+        Self {
+            in_world: true,
+            ..Self::new(is_client_cut)
         }
     }
 
@@ -92,7 +103,7 @@ impl Processes {
 
     /// Records that a process has started. It has done nothing yet.
     pub(crate) fn began(&self, process: u32, owner: ProcessOwner) {
-        if is_in_world() {
+        if self.in_world {
             // Every world has such hosts, so this cannot fail.
             let _ = hosts::place(process, owner.host());
         }

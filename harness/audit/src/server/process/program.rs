@@ -16,7 +16,6 @@ use super::guard::Guard;
 use super::netns::NetworkHost;
 use super::owner::{ProcessOwner, Processes, VARIABLE};
 use super::remote::{self, RemoteHost};
-use crate::world::is_in_world;
 
 /// The time between two checks of the programs, and of whether the run should stop.
 pub(crate) const TICK: Duration = Duration::from_millis(20);
@@ -108,7 +107,7 @@ impl ProgramStart {
 
     /// Returns whether the program could continue without us. On other hosts, and in virtual time, it cannot.
     fn outlives_us(&self) -> bool {
-        self.host.is_none() && self.remote.is_none() && !is_in_world()
+        self.host.is_none() && self.remote.is_none() && !self.processes.in_world
     }
 
     /// Returns the file with its number, if it runs on another machine.

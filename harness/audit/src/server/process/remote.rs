@@ -16,87 +16,25 @@
 //! `cat` ends when nobody is left who could write to that standard input: the audit was over, or killed, or the
 //! connection broke. So nothing goes on there without us.
 
-use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, io, io::Write};
 
 use rustix::process::Signal;
-use serde::Deserialize;
 use tribunal_histories::SortedMap;
-
-use crate::server::config::error::{CommandLine, Mistake, Text, ensure, wrong};
 
 /// The time in which a machine does what it is told, if that takes no time itself.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
-
-/// The place of a machine's name in the prefix.
-const HOST: &str = "{host}";
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct HostsTable {
-    /// n1 lives on the first, n2 on the second.
-    pub(crate) names: CommandLine,
-    /// Where others reach them, if their names do not say it.
-    #[serde(default)]
-    addresses: Vec<Text>,
-    /// The prefix of a command.
-    run: CommandLine,
-    /// True if nodes run already, and are neither started nor ended.
-    #[serde(default)]
-    pub(crate) attach: bool,
-}
-
-impl HostsTable {
-    /// Returns the machines, the first for n1.
-    pub(crate) fn hosts(&self) -> Result<Vec<RemoteHost>, Mistake> {
-        let names = self.names.get_ref();
-        ensure(!names.is_empty(), &self.names, "there is no machine")?;
-        let is_named = |word: &Text| word.get_ref().contains(HOST);
-        let why = "the prefix has to say on which machine: `run = [\"ssh\", \"{host}\", \"--\"]`";
-        ensure(self.run.get_ref().iter().any(is_named), &self.run, why)?;
-
-        let hosts = names.iter().enumerate().map(|(place, name)| {
-            let address = match self.addresses.get(place) {
-                Some(given) => given.get_ref().parse().map_err(|error| {
-                    wrong(
-                        given,
-                        format!("`{given}` is no address such as 10.0.0.1: {error}"),
-                    )
-                })?,
-                None => looked_up(name.get_ref()).ok_or_else(|| {
-                    let why = format!("`{name}` has no IPv4 address here: write it in `addresses`");
-                    wrong(name, why)
-                })?,
-            };
-            let prefix = self.run.get_ref().iter();
-            let prefix = prefix.map(|word| word.get_ref().replace(HOST, name.get_ref()));
-            Ok(RemoteHost {
-                name: name.get_ref().clone(),
-                address,
-                prefix: prefix.collect(),
-            })
-        });
-        hosts.collect()
-    }
-}
-
-fn looked_up(name: &str) -> Option<Ipv4Addr> {
-    let mut found = (name, 0).to_socket_addrs().ok()?;
-    found.find_map(|address| match address {
-        SocketAddr::V4(address) => Some(*address.ip()),
-        SocketAddr::V6(_) => None,
-    })
-}
 
 /// A machine on which a node lives.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RemoteHost {
     pub(crate) name: String,
     pub(crate) address: Ipv4Addr,
-    prefix: Vec<String>,
+    /// The command that runs its arguments on the host, such as `ssh db1 --`.
+    pub(crate) prefix: Vec<String>,
 }
 
 impl RemoteHost {

@@ -48,7 +48,7 @@ const NAP_NS: i64 = 20_000_000;
 const IDLE_NS: i64 = 2_000_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProgramActivity {
+pub(crate) enum ProgramActivity {
     /// A thread runs or may be about to run, or `/proc` does not show it.
     Runs,
     /// The program will do nothing by itself, but some thread polls every few milliseconds.
@@ -59,21 +59,21 @@ pub enum ProgramActivity {
 
 /// Examines a program through `/proc`.
 #[derive(Debug, Default)]
-pub struct QuiescenceProbe {
+pub(crate) struct QuiescenceProbe {
     root: WatchedProcess,
     /// Why the program seems to depend on real time. `None` if it does not seem to.
-    pub(super) timer: Option<String>,
+    pub(crate) timer: Option<String>,
     /// The threads that may be waiting for work, by their numbers, and until when.
-    pub(super) idle: SortedMap<i32, IdleThread>,
+    pub(crate) idle: SortedMap<i32, IdleThread>,
     /// The threads that were blocked in the last pass.
-    pub(super) threads: Vec<Blocked>,
+    pub(crate) threads: Vec<Blocked>,
     /// All threads at an earlier moment, blocked or polling. This must be cleared before the program gets new input.
-    pub(super) before: Option<Vec<Blocked>>,
+    pub(crate) before: Option<Vec<Blocked>>,
 }
 
 /// A thread that may be waiting for work.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct IdleThread {
+pub(crate) struct IdleThread {
     /// How often it had run when it began to wait.
     turns: u64,
     /// When it stops waiting, on the monotonic clock.
@@ -82,16 +82,16 @@ pub(super) struct IdleThread {
 
 /// A thread that does not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Blocked {
+pub(crate) struct Blocked {
     call: Syscall,
     /// How often it has run.
     turns: u64,
     /// True if it waits for input. If no thread does, the program will not read its next input.
-    pub(super) is_listening: bool,
+    pub(crate) is_listening: bool,
     /// True if it polls, and will wake in a moment.
     naps: bool,
     /// True if a timer will wake it soon.
-    pub(super) has_timer: bool,
+    pub(crate) has_timer: bool,
     /// True if it seems to be waiting for work, and to end if there is none.
     is_idle: bool,
 }
@@ -172,14 +172,14 @@ impl QuiescenceProbe {
     }
 
     /// Returns how long the last of the idle threads will still wait, if there are any.
-    pub(super) fn idle_for(&self) -> Option<Duration> {
+    pub(crate) fn idle_for(&self) -> Option<Duration> {
         let until_ns = self.idle.values().map(|thread| thread.until_ns).max()?;
         let left_ns = until_ns.saturating_sub(now_ns(ClockId::Monotonic));
         Some(Duration::from_nanos(u64::try_from(left_ns).unwrap_or(0)))
     }
 
     /// Returns the processor time that the process has used, including its ended children.
-    pub(super) fn cpu_time(&self) -> Duration {
+    pub(crate) fn cpu_time(&self) -> Duration {
         let stat = Process::new(self.root.process).and_then(|process| process.stat());
         let ticks = stat.map_or(0, |stat| {
             let of_children = (stat.cutime + stat.cstime).cast_unsigned();

@@ -17,8 +17,8 @@ use super::cluster::Cluster;
 use super::members::Node;
 use super::message::Endpoint;
 use super::process::{LINES_MAX, START};
-use super::quiescence::ProgramActivity;
 use super::violation::NodeProblem;
+use crate::quiescence::ProgramActivity;
 
 /// How long a program may run without answering `init`. This is longer than for a program that does nothing, because an
 /// interpreter on a busy machine may need the time.

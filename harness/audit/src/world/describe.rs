@@ -17,15 +17,18 @@ use crate::protobuf;
 /// The longest text that is shown.
 const TEXT_MAX: usize = 90;
 
-/// Texts that nodes send all the time, whatever happens.
-const IDLE: [&str; 6] = [
-    "PING",
-    "PONG",
-    "REPLCONF ACK",
-    "REPLCONF GETACK",
-    "MsgHeartbeat",
-    "MsgHeartbeatResp",
-];
+/// The Raft messages that are sent periodically, by number: `MsgHeartbeat` and `MsgHeartbeatResp`.
+const RAFT_HEARTBEATS: [u64; 2] = [8, 9];
+
+/// The same for the bus of a Redis Cluster: `PING` and `PONG`.
+const REDIS_BUS_HEARTBEATS: [u64; 2] = [0, 1];
+
+/// A message of a known protocol.
+enum Decoded {
+    /// Periodic traffic, which reports leave out.
+    Heartbeat,
+    Text(String),
+}
 
 /// The types of Raft messages, by number (etcd: `raftpb/raft.proto`).
 const RAFT: [&str; 19] = [
@@ -63,19 +66,26 @@ const REDIS_BUS: [&str; 9] = [
     "MFSTART",
 ];
 
-/// Returns the description of a message. Returns `None` for messages that nodes send all the time.
-pub(super) fn wording(message: &Message) -> Option<String> {
+/// Describes a message. Returns `None` for heartbeats.
+pub(super) fn describe(message: &Message) -> Option<String> {
     let bytes = &*message.bytes;
-    let words = redis_command(bytes)
+    let decoded = redis_command(bytes)
         .or_else(|| redis_bus(bytes))
         .or_else(|| raft(bytes))
-        .or_else(|| text(bytes))
-        .unwrap_or_else(|| counted(message.length as u64, "byte"));
-    let is_idle = IDLE.iter().any(|idle| {
-        let rest = words.strip_prefix(idle);
-        rest.is_some_and(|rest| !rest.starts_with(char::is_alphanumeric))
-    });
-    (!words.is_empty() && !is_idle).then_some(words)
+        .or_else(|| text(bytes));
+    match decoded {
+        Some(Decoded::Heartbeat) => None,
+        Some(Decoded::Text(text)) => Some(text),
+        None => Some(counted(message.length as u64, "byte")),
+    }
+}
+
+/// Decodes a command that consists of words.
+fn command(words: &[&str]) -> Decoded {
+    match words {
+        [] | ["PING" | "PONG", ..] | ["REPLCONF", "ACK" | "GETACK", ..] => Decoded::Heartbeat,
+        _ => Decoded::Text(shortened(&words.join(" "))),
+    }
 }
 
 fn number(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
@@ -88,11 +98,11 @@ fn number(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
 }
 
 /// Returns the first line of a text message.
-fn text(bytes: &[u8]) -> Option<String> {
+fn text(bytes: &[u8]) -> Option<Decoded> {
     let line = bytes.split(|byte| matches!(byte, b'\r' | b'\n')).next()?;
     let line = str::from_utf8(line).ok()?;
     let is_text = line.len() >= 2 && !line.chars().any(char::is_control);
-    is_text.then(|| shortened(line))
+    is_text.then(|| command(&line.split(' ').collect::<Vec<_>>()))
 }
 
 fn shortened(text: &str) -> String {
@@ -103,7 +113,7 @@ fn shortened(text: &str) -> String {
 }
 
 /// Returns a Redis command, which is an array of strings, each preceded by its length.
-fn redis_command(bytes: &[u8]) -> Option<String> {
+fn redis_command(bytes: &[u8]) -> Option<Decoded> {
     let text = str::from_utf8(bytes.strip_prefix(b"*")?).ok()?;
     let (count, text) = text.split_once("\r\n")?;
     let words = text
@@ -111,32 +121,36 @@ fn redis_command(bytes: &[u8]) -> Option<String> {
         .skip(1)
         .step_by(2)
         .take(count.parse().ok()?);
-    Some(shortened(&words.collect::<Vec<_>>().join(" ")))
+    Some(command(&words.collect::<Vec<_>>()))
 }
 
 /// Returns a message of the bus. Its header has the type at offset 12 and the epoch at offset 16.
-fn redis_bus(bytes: &[u8]) -> Option<String> {
+fn redis_bus(bytes: &[u8]) -> Option<Decoded> {
     bytes.strip_prefix(b"RCmb")?;
-    let kind = REDIS_BUS.get(number(bytes, 12, 2)? as usize)?;
-    Some(format!("{kind}, epoch {}", number(bytes, 16, 8)?))
+    let (kind, epoch) = (number(bytes, 12, 2)?, number(bytes, 16, 8)?);
+    if REDIS_BUS_HEARTBEATS.contains(&kind) {
+        return Some(Decoded::Heartbeat);
+    }
+    let kind = REDIS_BUS.get(kind as usize)?;
+    Some(Decoded::Text(format!("{kind}, epoch {epoch}")))
 }
 
 /// Returns a Raft message. etcd's peers stream them in HTTP chunks (etcd: `rafthttp/msg_codec.go` and
 /// `msgappv2_codec.go`).
-fn raft(bytes: &[u8]) -> Option<String> {
+fn raft(bytes: &[u8]) -> Option<Decoded> {
     let chunk = bytes.iter().take(8).position(|byte| *byte == b'\r')?;
     let length = usize::from_str_radix(str::from_utf8(&bytes[..chunk]).ok()?, 16).ok()?;
     let frame = bytes.get(chunk + 2..)?;
 
     match frame {
         // A heartbeat of the connection.
-        [0, b'\r', ..] if length == 1 => Some(String::new()),
+        [0, b'\r', ..] if length == 1 => Some(Decoded::Heartbeat),
         // Entries that follow the previous ones, so the receiver knows their term and index.
-        [1, rest @ ..] => Some(match number(rest, 0, 8)? {
+        [1, rest @ ..] => Some(Decoded::Text(match number(rest, 0, 8)? {
             0 => format!("MsgApp, commit {}", number(rest, 8, 8)?),
             1 => "MsgApp, 1 entry".to_owned(),
             some => format!("MsgApp, {some} entries"),
-        }),
+        })),
         [2, rest @ ..] => raft_message(rest),
         _ if number(frame, 0, 8)? as usize + 8 == length => raft_message(frame),
         _ => None,
@@ -144,9 +158,13 @@ fn raft(bytes: &[u8]) -> Option<String> {
 }
 
 /// Returns the message that follows its length.
-fn raft_message(bytes: &[u8]) -> Option<String> {
+fn raft_message(bytes: &[u8]) -> Option<Decoded> {
     let message = bytes.get(8..)?;
     let field = |wanted| protobuf::field(message, wanted).0;
+    if RAFT_HEARTBEATS.contains(&field(1)) {
+        return Some(Decoded::Heartbeat);
+    }
+
     let kind = RAFT.get(field(1) as usize)?;
     let facts = [("term", 4), ("log term", 5), ("index", 6), ("commit", 8)];
     let facts = facts.map(|(name, wanted)| (name, field(wanted)));
@@ -155,7 +173,7 @@ fn raft_message(bytes: &[u8]) -> Option<String> {
         .map(|(name, value)| format!(", {name} {value}"))
         .collect();
     let rejected = if field(10) == 1 { ", rejected" } else { "" };
-    Some(format!("{kind}{facts}{rejected}"))
+    Some(Decoded::Text(format!("{kind}{facts}{rejected}")))
 }
 
 #[cfg(test)]
@@ -165,7 +183,7 @@ mod tests {
     use super::*;
 
     fn said(bytes: &[u8]) -> Option<String> {
-        wording(&Message {
+        describe(&Message {
             at: Duration::ZERO,
             from: 1,
             to: 3,
