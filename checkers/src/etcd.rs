@@ -15,6 +15,7 @@ use crate::model::{
 };
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Answer, Counterexample, Evidence, Judgement, Verdict};
+use crate::wording::counted;
 
 /// The fields with the full request and the full response.
 pub(crate) const FIELDS: &[&str] = &["request", "response"];
@@ -49,7 +50,8 @@ pub(crate) fn check(
         && let Some(headline) = verdict.sentences.first_mut()
     {
         *headline += &format!(
-            "; at least {missing} changes of the store are not in the history: has it the reports of all clients?"
+            "; at least {} missing from the history (are the reports of all clients included?)",
+            counted(missing, "revision is", "revisions are")
         );
     }
     Ok(past_reads(&whole, &verdict).unwrap_or(verdict))
@@ -186,7 +188,7 @@ fn past_reads(history: &History, verdict: &Verdict) -> Option<Verdict> {
     };
     let (operation, read) = reads.iter().find(is_wrong)?;
     let headline = format!(
-        "process {} read revision {} and found what the store did not have then",
+        "client {}'s read at revision {} does not match the store at that revision",
         operation.process, read.revision
     );
     // If some changes have an unknown outcome, another one may have made that revision.
@@ -195,7 +197,7 @@ fn past_reads(history: &History, verdict: &Verdict) -> Option<Verdict> {
         return Some(Verdict::unknown(Etcd::NAME, headline, left));
     }
     let because =
-        "Because every change tells its revision, the store of a revision is known.".to_owned();
+        "Every change reports its revision, so the state at each revision is known.".to_owned();
     let counterexample = Counterexample::Contradiction {
         key: Value::Nil,
         operations: vec![operation.invoked],

@@ -2,11 +2,13 @@
 //!
 //! Begin with [`check_history`]. It finds a checker by name in the [`registry`], and returns a [`Verdict`]. Checkers
 //! use no simulator, no socket and no clock: limits count states, or the caller decides when to stop. If a checker
-//! panics or reaches a limit, the answer is [`Answer::Unknown`], never [`Answer::Valid`].
+//! panics or reaches a limit, the verdict is [`Answer::Unknown`], never [`Answer::Valid`].
 
 pub mod check;
+mod compat;
 mod entry;
 mod etcd;
+#[doc(hidden)]
 pub mod explore;
 mod first_reads;
 mod linearizability;
@@ -18,20 +20,30 @@ pub mod spec;
 pub mod transactions;
 mod turns;
 pub mod verdict;
+mod wording;
 
 pub use check::{
     CheckError, CheckRequest, CheckerEntry, Limits, assert_linearizable, check_by, check_history,
-    check_with, follower, registry, states_along,
+    check_with, registry,
 };
+#[doc(hidden)]
+pub use check::{follower, states_along};
+#[doc(hidden)]
+#[expect(deprecated, reason = "released paths keep working")]
+pub use compat::with_turn;
 
+#[doc(hidden)]
 pub use first_reads::with_first_reads;
+#[doc(hidden)]
 pub use linearizability::follow::{Follow, FollowError, Follower, Violation};
+#[doc(hidden)]
 pub use meanings::Meanings;
 pub use model::{FailedCas, NilRead, Semantics};
 pub use spec::{Recorder, Spec};
 #[cfg(feature = "properties")]
 pub use tribunal_properties as properties;
-pub use turns::with_turn;
+#[doc(hidden)]
+pub use turns::{DecidingOption, deciding_option};
 pub use verdict::{
     Answer, Core, Counterexample, Evidence, Judgement, Method, PartitionOrder, Statistics, Verdict,
     guarded,

@@ -143,7 +143,7 @@ impl CheckRequest {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckError {
     /// There is no checker with this name.
-    #[error("there is no checker `{name}`; there are {known}")]
+    #[error("unknown model `{name}`; the models are {known}")]
     UnknownChecker {
         /// The requested name.
         name: String,
@@ -151,7 +151,7 @@ pub enum CheckError {
         known: String,
     },
     /// The initial value does not fit the checker.
-    #[error("{checker} cannot begin with {initial}: its initial value is {expected}")]
+    #[error("model {checker} does not accept the initial value {initial}; expected {expected}")]
     Initial {
         /// The checker.
         checker: &'static str,
@@ -161,14 +161,15 @@ pub enum CheckError {
         expected: &'static str,
     },
     /// The checker cannot judge a growing history.
-    #[error("{checker} judges whole histories only: leave --follow away")]
+    #[error("model {checker} checks only complete histories; remove `--follow`")]
     WholeOnly {
         /// The checker.
         checker: &'static str,
     },
     /// The checker has no isolation levels.
     #[error(
-        "{checker} has no isolation levels: they are for txn-list-append, txn-rw-register, register, cas-register and kv"
+        "model {checker} has no isolation levels; they apply to txn-list-append, txn-rw-register, register, \
+         cas-register and kv"
     )]
     NoLevels {
         /// The checker.
@@ -176,7 +177,7 @@ pub enum CheckError {
     },
     /// The history lacks something that the checker needs.
     #[error(
-        "the history has completions only, so that nobody knows what ended before what began, as {checker} must{remedy}"
+        "the history has only completions, but model {checker} needs invocations to know the real-time order{remedy}"
     )]
     NoRealTime {
         /// The checker.
@@ -186,7 +187,8 @@ pub enum CheckError {
     },
     /// An operation does not fit the checker.
     #[error(
-        "event {event}: process {process}'s `{function}`{what} does not fit {checker}, which has {expected}"
+        "event {event}: model {checker} does not support client {process}'s `{function}`{what}; its operations are \
+         {expected}"
     )]
     Misfit {
         /// The checker.
@@ -243,7 +245,7 @@ pub(crate) fn returning(shapes: &[Shape], function: &str, output: &Value) -> Str
     let shape = shapes.iter().find(|shape| shape.names.contains(&function));
     match shape {
         Some(shape) if shape.output.is_empty() => {
-            format!(" returning {output}, where only nil, true or its argument can be judged,")
+            format!(" returning {output} (expected nil, true or its argument)")
         }
         _ => format!(" returning {output}"),
     }
@@ -279,6 +281,6 @@ pub(crate) fn stopped(checker: &str, count: usize, stop: Stop<'_>) -> Option<Ver
 
 /// Returns the verdict on a history without operations.
 pub(crate) fn nothing_to_check(checker: &'static str) -> Verdict {
-    let why = "the history has no client operation, so there is nothing to check";
+    let why = "the history has no client operations, so there is nothing to check";
     Verdict::unknown(checker, why, Vec::new())
 }

@@ -1,9 +1,7 @@
-//! Finds out whether an answer depends on an option that the user has not set.
+//! Finds out whether a verdict depends on an option that the user has not set.
 //!
 //! By default, reads of nil, failed compare-and-sets, initial values and keys are interpreted as in the format's own
-//! tools. If the answer depends on one of these, the report has to say so.
-
-use std::fmt;
+//! tools. If the verdict depends on one of these, the report has to say so.
 
 use tribunal_histories::{BuildOptions, History, Order, PartitionBy, Process, ProcessReuse, Value};
 
@@ -14,22 +12,16 @@ use crate::plain::bank;
 use crate::request::{CheckRequest, Stop};
 use crate::verdict::{Answer, Counterexample, Judgement, Verdict};
 
-/// An option of `tribunal check`, with a value that leads to another answer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct DecidingOption {
+/// An option of `tribunal check`, with a value that leads to another verdict.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[non_exhaustive]
+pub struct DecidingOption {
     /// The option, without its dashes.
-    option: &'static str,
+    pub option: &'static str,
     /// Its value, quoted for a shell.
-    value: String,
-    /// The answer with this value.
-    answer: Answer,
-}
-
-impl fmt::Display for DecidingOption {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let answer = self.answer.name().to_uppercase();
-        write!(f, "{answer} with `--{} {}`", self.option, self.value)
-    }
+    pub value: String,
+    /// The verdict with this value.
+    pub answer: Answer,
 }
 
 /// A wrong initial value shows early. If a violation shows only after more events than this, no other initial value is
@@ -43,24 +35,9 @@ const STATES_MAX: u64 = 5_000;
 /// How many initial values are tried.
 const INITIALS_MAX: usize = 6;
 
-/// If an option would change the answer, adds it to the headline: "INVALID with `--nil-read absent`". To find out, the
-/// history is judged again, without evidence, for each interpretation that it depends on.
-#[must_use]
-pub fn with_turn(
-    history: &History,
-    request: &CheckRequest,
-    mut verdict: Verdict,
-    stop: Stop<'_>,
-) -> Verdict {
-    let turn = turn(history, request, &verdict, stop);
-    if let (Some(turn), Some(headline)) = (turn, verdict.sentences.first_mut()) {
-        *headline += &format!("; {turn}");
-    }
-    verdict
-}
-
-/// Finds an option that changes the answer, if there is one.
-fn turn(
+/// Finds an option that changes the verdict, if there is one. The history is judged again, without evidence, for each
+/// interpretation that it depends on.
+pub fn deciding_option(
     history: &History,
     request: &CheckRequest,
     verdict: &Verdict,

@@ -272,7 +272,7 @@ pub struct Verdict {
     pub checker: String,
     /// The answer, with its evidence.
     pub judgement: Judgement,
-    /// The same in sentences: first the headline, then "Because …".
+    /// The same in sentences: first the headline, which can stand alone, then the reasons.
     pub sentences: Vec<String>,
     /// How much work it is based on.
     pub statistics: Statistics,
@@ -326,7 +326,7 @@ impl Verdict {
     ) -> Self {
         let why = why.into();
         let sentences = vec![format!(
-            "{why}; nothing wrong was found, and nothing is proved"
+            "{why}; no violation was found, but the check is incomplete"
         )];
         let judgement = Judgement::Unknown { why, not_searched };
         Self::new(checker, judgement, sentences)

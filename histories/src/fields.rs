@@ -20,10 +20,10 @@ use crate::value::Value;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadField {
     /// A field is missing that every event must have.
-    #[error("an event must have `{0}`")]
+    #[error("the event has no `{0}` field")]
     Missing(&'static str),
     /// A list has too many items to be an event.
-    #[error("a list of {0} values; an event has process, type, f, value and perhaps an error")]
+    #[error("the list has {0} values; expected process, type, f, value and an optional error")]
     Columns(usize),
     /// The value of a field has the wrong type.
     #[error("`{field}` is {value}; expected {expected}")]
@@ -287,7 +287,7 @@ pub(crate) fn process_of(value: &Value) -> Result<Process, BadField> {
         _ => Err(BadField::Unexpected {
             field: "process",
             value: value.clone(),
-            expected: "a number from 0, a name, or `nemesis`",
+            expected: "a non-negative integer, a name, or `nemesis`",
         }),
     }
 }
@@ -384,7 +384,7 @@ mod tests {
                 .contains("`type` is \"done\"; expected invoke")
         );
         assert!(wrong(r#"{"process":-1,"type":"ok","f":"read"}"#).contains("`process` is -1"));
-        assert!(wrong(r#"{"type":"ok"}"#).contains("an event must have `process`"));
+        assert!(wrong(r#"{"type":"ok"}"#).contains("the event has no `process` field"));
     }
 
     #[test]
@@ -399,6 +399,6 @@ mod tests {
         );
         assert_eq!(history(&[invoke, ok, invoke, ok]).unwrap().len(), 4);
         let both = history(&[invoke, invoke]).unwrap_err().to_string();
-        assert!(both.contains("process (not said) invokes"), "{both}");
+        assert!(both.contains("client (not said) invokes"), "{both}");
     }
 }

@@ -29,9 +29,7 @@ impl FromStr for FunctionNames {
                 Some((old, new)) if !old.is_empty() && !new.is_empty() => {
                     Ok((old.into(), new.into()))
                 }
-                _ => Err(
-                    "expected the old name and the new one, as in get=read,put=write".to_owned(),
-                ),
+                _ => Err("expected OLD=NEW pairs, as in get=read,put=write".to_owned()),
             }
         });
         names.collect::<Result<_, _>>().map(Self)

@@ -337,7 +337,7 @@ mod tests {
             twice
                 .unwrap_err()
                 .to_string()
-                .starts_with("line 2: process 0 invokes `read` while its `read`")
+                .starts_with("line 2: client 0 invokes `read` while its `read`")
         );
 
         let orphan = build([event(7, 0, Kind::Ok, "read", 0)]);
@@ -345,7 +345,7 @@ mod tests {
             orphan
                 .unwrap_err()
                 .to_string()
-                .contains("line 7: process 0 completes `read` (ok) with no operation")
+                .contains("line 7: client 0 completes `read` (ok) with no operation")
         );
 
         let other = build([

@@ -51,7 +51,7 @@ impl fmt::Display for NodeId {
 
 /// The text was not `n1`, `n2`, … `n65536`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` does not name a node: nodes are n1, n2, …")]
+#[error("`{0}` is not a node name; expected n1, n2, …")]
 pub struct NotANode(pub String);
 
 impl FromStr for NodeId {

@@ -48,8 +48,8 @@ pub struct Disorder {
 pub enum NoOrder {
     /// An event has no time, and the others are not in order.
     #[error(
-        "line {line} has no time, and line {} is earlier than line {}, so that nothing says what came before what: give \
-         every line its time, or take the lines as they come with --order file", .disorder.line, .disorder.later_line
+        "line {line} has no time, and line {} is earlier than line {}, so the order of events is ambiguous; give \
+         every line a time, or use `--sort file` to keep the order of the file", .disorder.line, .disorder.later_line
     )]
     Untimed {
         /// The line without a time.
@@ -59,8 +59,8 @@ pub enum NoOrder {
     },
     /// The events break a rule if they are sorted by their times.
     #[error(
-        "{rule}. These lines are taken in the order of their times, because line {} is earlier than line {} \
-         (--order file takes them as they come)", .disorder.line, .disorder.later_line
+        "{rule}. The lines were sorted by time, because line {} is earlier than line {} (`--sort file` keeps the \
+         order of the file)", .disorder.line, .disorder.later_line
     )]
     Rule {
         /// The broken rule.
@@ -408,6 +408,6 @@ mod tests {
         let text = "{\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":1}\n\
                     {\"process\":1,\"type\":\"invoke\",\"f\":\"read\"}\n";
         let error = read(text).unwrap_err();
-        assert!(error.starts_with("line 1: process 0 completes"), "{error}");
+        assert!(error.starts_with("line 1: client 0 completes"), "{error}");
     }
 }

@@ -65,7 +65,7 @@ pub enum NoObject {
         value: Value,
     },
     /// Its value is not a pair.
-    #[error("`{function}` of {value} is not about a [key value] pair")]
+    #[error("`{function}` of {value} does not have a [key value] pair")]
     NoPair {
         /// The operation.
         function: Arc<str>,
@@ -353,7 +353,7 @@ mod tests {
         );
         insta::assert_snapshot!(
             keys_and_values("tuple", plain()).unwrap_err(),
-            @"0: `read` of 5 is not about a [key value] pair"
+            @"0: `read` of 5 does not have a [key value] pair"
         );
         let half = events("x", Value::list([7.into(), 5.into()]), Value::Nil);
         assert_eq!(keys_and_values("tuple", half).unwrap(), ["7 5", "7 nil"]);

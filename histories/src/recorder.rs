@@ -149,7 +149,7 @@ impl Recorder {
 /// An operation that has begun. If it is dropped, for example because its task is cancelled or panics, it may have
 /// happened or not.
 #[derive(Debug)]
-#[must_use = "dropped, the operation has an unknown outcome"]
+#[must_use = "if this is dropped, the outcome of the operation is unknown"]
 pub struct InFlight {
     recording: Arc<Mutex<Recording>>,
     client: usize,

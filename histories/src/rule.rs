@@ -10,8 +10,8 @@ use crate::value::Value;
 pub enum RuleBroken {
     /// A process began an operation before its last one had ended.
     #[error(
-        "line {line}: process {process} invokes `{function}` while its `{pending}` of line {pending_line} is in \
-         flight; a process has at most one operation in flight (use another process number)"
+        "line {line}: client {process} invokes `{function}` while its `{pending}` from line {pending_line} is still \
+         in flight; give concurrent operations different `process` values"
     )]
     InvokedTwice {
         /// The number of the line, from 1.
@@ -27,8 +27,8 @@ pub enum RuleBroken {
     },
     /// There is a completion without an invocation, or a second completion.
     #[error(
-        "line {line}: process {process} completes `{function}` ({kind}) with no operation in flight; \
-         every ok, fail or info follows its invoke, once", kind = kind.name()
+        "line {line}: client {process} completes `{function}` ({kind}) with no operation in flight; each ok, fail or \
+         info needs its own invoke", kind = kind.name()
     )]
     NotInvoked {
         /// The number of the line, from 1.
@@ -42,8 +42,8 @@ pub enum RuleBroken {
     },
     /// A completion names another operation than the one in flight.
     #[error(
-        "line {line}: process {process} completes `{function}` but invoked `{pending}` (line {pending_line}); \
-         a completion has the name of its invocation"
+        "line {line}: client {process} completes `{function}` but invoked `{pending}` (line {pending_line}); a \
+         completion must have the name of its invocation"
     )]
     OtherFunction {
         /// The number of the line, from 1.
@@ -59,7 +59,7 @@ pub enum RuleBroken {
     },
     /// A completion has another key than its invocation.
     #[error(
-        "line {line}: process {process} completes key {key} but invoked key {pending} (line {pending_line})"
+        "line {line}: client {process} completes key {key} but invoked key {pending} (line {pending_line})"
     )]
     OtherKey {
         /// The number of the line, from 1.
@@ -75,8 +75,8 @@ pub enum RuleBroken {
     },
     /// A process began an operation after one had ended in `info`.
     #[error(
-        "line {line}: process {process} invokes `{function}` after its operation of line {info_line} ended in info; \
-         such a process is retired (allow it with --process-reuse allow)"
+        "line {line}: client {process} invokes `{function}` after its operation in line {info_line} ended in info, \
+         which retires a client; use `--process-reuse allow` to permit this"
     )]
     Retired {
         /// The number of the line, from 1.

@@ -53,9 +53,9 @@ pub(crate) fn read(value: &Value) -> Result<Option<u64>, ()> {
 pub(crate) fn expected(value: &Value) -> &'static str {
     match value {
         Value::Text(text) if text.contains(['e', 'E']) && text.parse::<f64>().is_ok() => {
-            "all its digits, which a spreadsheet has left out: format the column as a number without an exponent"
+            "all digits, but a spreadsheet has rounded them; format the column as a number without an exponent"
         }
-        _ => "nanoseconds, seconds with a fraction, or a date and a time",
+        _ => "nanoseconds, fractional seconds, or a date and time",
     }
 }
 

@@ -93,7 +93,7 @@ pub enum TraceError {
     #[error("cannot read the trace: {0}")]
     Io(#[from] std::io::Error),
     /// A line is not a valid line of a trace.
-    #[error("line {line}: not a line of a trace: {source}")]
+    #[error("line {line}: invalid trace line: {source}")]
     Line {
         /// The number of the line, from 1.
         line: usize,
@@ -101,11 +101,12 @@ pub enum TraceError {
         source: serde_json::Error,
     },
     /// The first line is not a header.
-    #[error("this is not a trace: a trace's first line is {{\"tribunal\":\"trace\", …}}")]
+    #[error("this is not a trace; the first line must be {{\"tribunal\":\"trace\", …}}")]
     NotATrace,
     /// The trace has another version of the format.
     #[error(
-        "the trace has format version {found}, this build replays version {TRACE_VERSION}; use tribunal {tool} to replay it"
+        "the trace has format version {found}, but this build replays version {TRACE_VERSION}; use tribunal {tool} to \
+         replay it"
     )]
     Version {
         /// The file's version.
@@ -115,7 +116,7 @@ pub enum TraceError {
     },
     /// The last line is missing or has the wrong number of steps.
     #[error(
-        "the trace is cut off after {lines} lines: its last line (`end`) is missing; run its seed again to get it whole"
+        "the trace is truncated after line {lines} (`end` is missing); run its seed again to get a complete trace"
     )]
     Truncated {
         /// The number of lines.
@@ -123,12 +124,13 @@ pub enum TraceError {
     },
     /// The configuration does not match the digest in the header.
     #[error(
-        "the configuration in the header has been changed since the trace was written; its steps mean nothing with another"
+        "the configuration in the header was changed after the trace was written, so its steps no longer apply"
     )]
     ConfigChanged,
     /// The number of steps does not match the end of the trace.
     #[error(
-        "the trace has {found} steps but its end says {said}: it has been edited; run `tribunal shrink` instead of editing"
+        "the trace was edited: its last line counts {said} steps, but it has {found}; use `tribunal shrink` to \
+         shorten a trace"
     )]
     StepCount {
         /// The number of steps in the file.

@@ -2,14 +2,14 @@
 
 mod registry;
 
-use tribunal_histories::{History, ProcessReuse};
+use tribunal_histories::{History, Outcome, ProcessReuse};
 
-use crate::linearizability;
 use crate::linearizability::follow::Follow;
+use crate::linearizability::{self, Describe, describe};
 use crate::model::Model;
 use crate::model::any::AnyModel;
 use crate::request::nothing_to_check;
-use crate::verdict::{Answer, Counterexample, Judgement, Verdict, guarded};
+use crate::verdict::{Core, Counterexample, Judgement, Verdict, guarded};
 
 pub use crate::entry::CheckerEntry;
 pub use crate::request::{CheckError, CheckRequest, Limits, Stop};
@@ -20,6 +20,7 @@ pub use registry::registry;
 ///
 /// # Errors
 /// If there is no such checker, if it can only judge complete histories, or if the initial value does not fit.
+#[doc(hidden)]
 pub fn follower(
     request: &CheckRequest,
     process_reuse: ProcessReuse,
@@ -50,6 +51,7 @@ pub fn check_history(
 
 /// Returns the state of an object after each wanted operation of an order, as text. The order has operations on one
 /// key, by the positions of their invocations. Returns nothing if the checker has no model.
+#[doc(hidden)]
 pub fn states_along(
     history: &History,
     request: &CheckRequest,
@@ -176,43 +178,41 @@ pub fn assert_linearizable(history: &History, model: &str) {
         Ok(verdict) => verdict,
         Err(error) => panic!("{error}"),
     };
-    let seen = verdict.sentences.join("\n  ");
-    match verdict.answer() {
-        Answer::Valid => {}
-        Answer::Unknown => panic!("not shown to be linearizable: {seen}"),
-        Answer::Invalid => panic!("not linearizable: {seen}\n{}", shown(history, &verdict)),
+    assert_valid(history, &verdict, &|operation| describe(history, operation));
+}
+
+/// Panics unless a verdict is valid: with its sentences, and the operations of its core.
+#[track_caller]
+pub(crate) fn assert_valid(history: &History, verdict: &Verdict, describe: Describe<'_>) {
+    let sentences = verdict.sentences.join("\n  ");
+    match &verdict.judgement {
+        Judgement::Valid { .. } => {}
+        Judgement::Unknown { .. } => {
+            panic!("could not decide whether the history is linearizable: {sentences}")
+        }
+        Judgement::Invalid {
+            counterexample: Counterexample::Core(core),
+        } => {
+            panic!("{sentences}\n{}", operations_of(history, core, describe));
+        }
+        Judgement::Invalid { .. } => panic!("not linearizable: {sentences}"),
     }
 }
 
-/// Lists the operations that contradict each other, one on each line.
-pub(crate) fn shown(history: &History, verdict: &Verdict) -> String {
-    let Judgement::Invalid {
-        counterexample: Counterexample::Core(core),
-    } = &verdict.judgement
-    else {
-        return String::new();
-    };
-
+/// Lists the operations of a core, one per line.
+fn operations_of(history: &History, core: &Core, describe: Describe<'_>) -> String {
     let operations = core.operations.iter();
     let operations = operations.filter_map(|position| history.operation(*position));
     let lines = operations.map(|operation| {
-        let key = history.value(operation.key);
-        let returned = match operation.returned {
-            Some(returned) => format!("event {}", returned + 1),
-            None => "nobody knows when".to_owned(),
+        let end = match (operation.returned, operation.outcome) {
+            (Some(returned), Outcome::Ok) => format!("completed at event {}", returned + 1),
+            (Some(returned), Outcome::Fail) => format!("failed at event {}", returned + 1),
+            _ => "outcome unknown".to_owned(),
         };
         format!(
-            "  process {} {}{} {} → {:?} {}, from event {} to {returned}",
+            "  client {}: {} (invoked at event {}, {end})",
             operation.process,
-            history.function(operation.function),
-            if key.is_nil() {
-                String::new()
-            } else {
-                format!(" {key}")
-            },
-            history.value(operation.input),
-            operation.outcome,
-            history.value(operation.output),
+            describe(&operation),
             operation.invoked + 1,
         )
     });

@@ -65,9 +65,7 @@ impl CheckerEntry {
         // Linearizability is about real time, and this history has no times.
         if history.is_untimed() {
             let remedy = match self.has_levels() {
-                true => {
-                    "; --order session asks whether each process's own order has an explanation"
-                }
+                true => "; use `--order session` to check only the order within each client",
                 false => "",
             };
             return Err(CheckError::NoRealTime { checker, remedy });

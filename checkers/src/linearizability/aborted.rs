@@ -297,7 +297,7 @@ mod tests {
                 ("read", "null", "ok", "2"),
             ],
         );
-        assert!(sentences.contains("write 2 (process 2) was answered `fail`"));
+        assert!(sentences.contains("Client 2's write 2 ended in `fail`"));
         assert!(!sentences.contains("write 3"), "{sentences}");
 
         let stale = [

@@ -120,7 +120,7 @@ impl Search<'_> {
     /// Decides alone, unless a competitor was started.
     pub(super) fn decide(&mut self) -> Found {
         if self.start.is_empty() {
-            let why = "the object has too many states to start from any".to_owned();
+            let why = "the object has too many possible initial states".to_owned();
             let outcome = Outcome::GivenUp { why, decided: 0 };
             return self.found(outcome, EXACT);
         }

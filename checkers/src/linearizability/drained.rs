@@ -54,7 +54,8 @@ pub(crate) fn judge_drained(
             ));
         }
         Err(Unclear::Crashed) => {
-            let why = "a drain was not answered, and nobody knows how many elements it took out";
+            let why =
+                "a drain did not complete, so the number of elements that it removed is unknown";
             return Ok(Verdict::unknown(
                 name,
                 why,
@@ -63,7 +64,7 @@ pub(crate) fn judge_drained(
         }
     };
     let verdict = judge(model, &written.history, request, stop)?;
-    let left = || vec!["what was drained one by one".to_owned()];
+    let left = || vec!["the individual drained elements".to_owned()];
     Ok(match verdict.answer() {
         Answer::Invalid if written.is_narrowed => {
             // An unordered queue allows every history that a FIFO queue allows. If even that has no order, the answer
@@ -74,12 +75,12 @@ pub(crate) fn judge_drained(
                 let checker = name.to_owned();
                 return Ok(Verdict { checker, ..pool });
             }
-            let why = "others took elements out while the queue was drained, and no order was found in which the drain \
-                       took its own together";
+            let why = "other clients dequeued during the drain, and no linearization with an atomic drain was found";
             Verdict::unknown(name, why, left()).with_statistics(verdict.statistics)
         }
         Answer::Valid if !written.is_in_order(&verdict) => {
-            let why = "an order was found, but not one in which the drained queue was found empty at last";
+            let why =
+                "a linearization was found, but none in which the drain leaves the queue empty";
             Verdict::unknown(name, why, left()).with_statistics(verdict.statistics)
         }
         _ => written.placed(verdict),

@@ -1,52 +1,69 @@
-//! Explains in sentences why the operations of a core have no order.
+//! Explains in sentences why the operations of a core have no linearization.
 //!
-//! For example: "read → 0 (process 1) saw 0 although write 1 (process 0) had returned".
+//! For example: "client 1's read returned 0 after client 0's write 1 had completed".
 
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::verdict::Core;
+use crate::wording::{capitalized, count, listed, short};
 
 /// The most real-time relations that a sentence lists.
 const RELATIONS_MAX: usize = 6;
 
-/// Returns the headline, the "Because …", and a sentence about failed operations that would make an order possible.
-pub(super) fn sentences(history: &History, core: &Core, culprits: &[Operation]) -> Vec<String> {
-    let story = CoreStory::new(history, core, culprits);
+/// Writes an operation with its argument and its result, as [`describe`] does.
+pub(crate) type Describe<'a> = &'a dyn Fn(&Operation) -> String;
+
+/// Returns the headline, the reason, the failed operations that would allow a linearization, and whether the core is
+/// minimal.
+pub(super) fn sentences(
+    history: &History,
+    core: &Core,
+    culprits: &[Operation],
+    describe: Describe<'_>,
+) -> Vec<String> {
+    let story = CoreStory::new(history, core, culprits, describe);
     let mut sentences = vec![
         format!("not linearizable{}: {}", on(&core.key), story.headline()),
         story.because(),
     ];
-    sentences.extend(blame(history, culprits));
-
-    let others = "No other operation helps, whether it took effect or not";
-    sentences.push(match (core.operations.len(), core.minimal) {
-        (1, _) => format!("{others}."),
-        (count, true) => format!(
-            "{others}; take away what is known of any one of these {count}, and an order exists."
-        ),
-        (_, false) => {
-            format!("{others}. (The search for fewer operations than these reached its limit.)")
-        }
-    });
+    sentences.extend(blame(culprits, describe));
+    sentences.push(core.minimality());
     sentences
 }
 
-/// Names failed operations with which there would be an order. Returns `None` if there are none.
-pub(crate) fn blame(history: &History, culprits: &[Operation]) -> Option<String> {
-    let names: Vec<_> = culprits.iter().map(|one| name(history, one)).collect();
-    let answered = match names.len() {
+impl Core {
+    /// Says whether the core is minimal. This is the last sentence of its verdict.
+    #[doc(hidden)]
+    pub fn minimality(&self) -> String {
+        match (self.operations.len(), self.minimal) {
+            (1, _) => "This operation alone is a counterexample.".to_owned(),
+            (count, true) => format!("These {count} operations are a minimal counterexample."),
+            (count, false) => format!(
+                "These {count} operations are a counterexample; the search for a smaller one reached its limit."
+            ),
+        }
+    }
+}
+
+/// Names the failed operations that would allow a linearization, if there are any.
+pub(crate) fn blame(culprits: &[Operation], describe: Describe<'_>) -> Option<String> {
+    let pronoun = match culprits.len() {
         0 => return None,
-        1 => "was answered `fail`. Had it taken effect, an order would exist",
-        _ => "were answered `fail`. Had they taken effect, an order would exist",
+        1 => "it",
+        _ => "they",
     };
-    Some(format!("{} {answered}.", names.join(" and ")))
+    let names = listed(culprits.iter().map(|one| name(one, describe)));
+    Some(format!(
+        "{} ended in `fail`. Had {pronoun} taken effect, a linearization would exist.",
+        capitalized(names)
+    ))
 }
 
 fn on(key: &Value) -> String {
     if key.is_nil() {
         String::new()
     } else {
-        format!(" (key {key})")
+        format!(" (key {})", short(key))
     }
 }
 
@@ -58,6 +75,7 @@ struct CoreStory<'a> {
     last: Operation,
     /// Failed operations that would make an order possible.
     culprits: &'a [Operation],
+    describe: Describe<'a>,
 }
 
 /// How an operation stores a value.
@@ -82,7 +100,12 @@ impl StoredBy {
 }
 
 impl<'a> CoreStory<'a> {
-    fn new(history: &'a History, core: &Core, culprits: &'a [Operation]) -> Self {
+    fn new(
+        history: &'a History,
+        core: &Core,
+        culprits: &'a [Operation],
+        describe: Describe<'a>,
+    ) -> Self {
         let operation = |position: &usize| history.operation(*position);
         let operations: Vec<_> = core.operations.iter().filter_map(operation).collect();
         let last = operation(&core.impossible).expect("a core is made of operations");
@@ -91,6 +114,7 @@ impl<'a> CoreStory<'a> {
             operations,
             last,
             culprits,
+            describe,
         }
     }
 
@@ -105,17 +129,15 @@ impl<'a> CoreStory<'a> {
                     .aborted()
                     .unwrap_or_else(|| format!("{last} cannot have succeeded")),
                 [other] => format!("{} and {last} cannot both have succeeded", self.name(other)),
-                _ => format!("{last} and what precedes it cannot all have succeeded"),
+                _ => format!("{last} contradicts the operations before it"),
             };
         };
+        let saw = self.saw(&self.last, &seen);
         if others.is_empty() {
             return match self.source(&seen, |source| self.precedes(&self.last, source)) {
-                Some(later) => format!(
-                    "{last} saw {seen} from the future: {} began only later",
-                    self.name(&later)
-                ),
+                Some(later) => format!("{saw} before {} began", self.name(&later)),
                 None => self.aborted().unwrap_or_else(|| {
-                    format!("{last} saw {seen}, which nothing before it can have produced")
+                    format!("{saw}, which no earlier operation can have produced")
                 }),
             };
         }
@@ -135,33 +157,47 @@ impl<'a> CoreStory<'a> {
                     .is_some()
         });
         if let Some(over) = overwritten {
-            return format!(
-                "{last} saw {seen}, which {} had overwritten",
-                self.name(over)
-            );
+            return format!("{saw} after {} had overwritten it", self.name(over));
         }
         let differs = |value: Option<Value>| value.is_some_and(|value| value != seen);
         if let Some(missed) = earlier().find(|other| differs(self.stores(other))) {
-            return format!(
-                "{last} saw {seen} although {} had returned",
-                self.name(missed)
-            );
+            return format!("{saw} after {} had completed", self.name(missed));
         }
         // An operation that found nothing has probably not seen a failed delete. It is more likely that a write was
         // lost.
         if let Some(aborted) = self.aborted().filter(|_| !seen.is_nil()) {
             return aborted;
         }
-        if let Some(reader) = earlier().find(|other| differs(self.seen(other))) {
-            return format!("{last} saw {seen} after {}", self.name(reader));
+        let mut readers = earlier().filter_map(|other| Some((other, self.seen(other)?)));
+        if let Some((reader, before)) = readers.find(|(_, before)| *before != seen) {
+            return format!("{saw} after {}", self.saw(reader, &before));
         }
         if let Some(rival) = others
             .iter()
             .find(|other| self.stores(other).is_some() && self.seen(other) == Some(seen.clone()))
         {
-            return format!("{} and {last} both found {seen}", self.name(rival));
+            return format!(
+                "{} and {last} both found {}",
+                self.name(rival),
+                short(&seen)
+            );
         }
-        format!("no order explains that {last} saw {seen}")
+        format!("{saw}, which no order of the operations explains")
+    }
+
+    /// Says what an operation found: `client 1's read returned 5`, `client 2's cas [5 6] found 5`.
+    fn saw(&self, operation: &Operation, seen: &Value) -> String {
+        let verb = if self.stores(operation).is_some() {
+            "found"
+        } else {
+            "returned"
+        };
+        let call = call(self.history, operation);
+        format!(
+            "client {}'s {call} {verb} {}",
+            operation.process,
+            short(seen)
+        )
     }
 
     /// Names the failed operations that the last one saw, if that explains its result.
@@ -170,7 +206,7 @@ impl<'a> CoreStory<'a> {
         let names: Vec<_> = names.collect();
         (!names.is_empty()).then(|| {
             format!(
-                "{} saw {}, which had failed",
+                "{} observed {}, which had failed",
                 self.name(&self.last),
                 names.join(" and ")
             )
@@ -200,20 +236,19 @@ impl<'a> CoreStory<'a> {
     /// Describes the real-time order within the core, and concludes that no order is left.
     fn because(&self) -> String {
         let relations = self.relations();
-        let last = self.name(&self.last);
         let conclusion = match self.operations.len() {
-            1 => return format!("Because no order of the operations before it leads to {last}."),
-            2 => "no order of the two explains both".to_owned(),
-            count => format!("no order of these {count} operations explains all of them"),
+            1 => return "No linearization includes this operation.".to_owned(),
+            2 => "explains both".to_owned(),
+            count => format!("explains all {count} operations"),
         };
         let clause = |(before, after): &(Operation, Operation)| {
             let (before, after) = (self.name(before), self.name(after));
-            format!("{before} had returned before {after} began")
+            format!("{before} finished before {after} began")
         };
         let mut clauses: Vec<_> = relations.iter().take(RELATIONS_MAX).map(clause).collect();
         if relations.len() > RELATIONS_MAX {
-            let more = relations.len() - RELATIONS_MAX;
-            clauses.push(format!("so on for {more} more pairs"));
+            let more = count(relations.len() - RELATIONS_MAX, "more pair");
+            clauses.push(format!("likewise for {more}"));
         }
 
         let related = |one: &Operation| relations.iter().any(|(a, b)| a == one || b == one);
@@ -224,18 +259,19 @@ impl<'a> CoreStory<'a> {
             .filter(|one| !related(one))
             .map(|one| self.name(one))
             .collect();
-        let free = free.join(" and ");
-        match (clauses.is_empty(), free.is_empty()) {
-            (true, _) => {
-                return format!(
-                    "Because {free} exclude each other in every order, and as they overlap in time each could be \
-                     first, {conclusion}."
-                );
-            }
-            (false, false) => clauses.push(format!("though {free} may come anywhere among those")),
-            (false, true) => {}
+        if clauses.is_empty() {
+            return capitalized(format!(
+                "{} are concurrent, but no order of them {conclusion}.",
+                listed(free)
+            ));
         }
-        format!("Because {}, {conclusion}.", clauses.join(", and "))
+        if !free.is_empty() {
+            clauses.push(format!("{} may come anywhere", listed(free)));
+        }
+        capitalized(format!(
+            "{}. No such order {conclusion}.",
+            clauses.join("; ")
+        ))
     }
 
     /// Returns the pairs of operations of which one returned before the other began, except those that follow from
@@ -288,34 +324,40 @@ impl<'a> CoreStory<'a> {
     }
 
     fn name(&self, operation: &Operation) -> String {
-        name(self.history, operation)
+        name(operation, self.describe)
     }
 }
 
-/// Names an operation with what it did and who did it: `read → 3 (process 1)`.
-fn name(history: &History, operation: &Operation) -> String {
+/// Names an operation with its client: `client 1's read → 3`.
+fn name(operation: &Operation, describe: Describe<'_>) -> String {
+    format!("client {}'s {}", operation.process, describe(operation))
+}
+
+/// Writes the function and the argument of an operation: `write 3`.
+fn call(history: &History, operation: &Operation) -> String {
     let function = history.function(operation.function);
+    match history.value(operation.input) {
+        Value::Nil => function.to_owned(),
+        input => format!("{function} {}", short(&input)),
+    }
+}
+
+/// Writes an operation with its result: `read → 3`.
+pub(crate) fn describe(history: &History, operation: &Operation) -> String {
     let input = history.value(operation.input);
     // A failed operation has no result, only an error at most.
     let output = match operation.outcome {
         Outcome::Fail => Value::Nil,
         _ => history.value(operation.output),
     };
-    let what = match function {
-        "read" | "r" | "get" | "dequeue" if input.is_nil() => format!("{function} → {output}"),
-        "txn" if !output.is_nil() => format!("{function} {output}"),
-        _ => {
-            let called = match input.is_nil() {
-                true => function.to_owned(),
-                false => format!("{function} {input}"),
-            };
-            // Many completions just repeat the argument.
-            if output.is_nil() || output == input {
-                called
-            } else {
-                format!("{called} → {output}")
-            }
+    let call = call(history, operation);
+    match history.function(operation.function) {
+        "read" | "r" | "get" | "dequeue" if input.is_nil() => {
+            format!("{call} → {}", short(&output))
         }
-    };
-    format!("{what} (process {})", operation.process)
+        "txn" if !output.is_nil() => format!("txn {}", short(&output)),
+        // Many completions just repeat the argument.
+        _ if output.is_nil() || output == input => call,
+        _ => format!("{call} → {}", short(&output)),
+    }
 }

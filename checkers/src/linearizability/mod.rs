@@ -43,6 +43,7 @@ mod verification;
 mod wing_gong_lowe;
 
 pub(crate) use drained::judge_drained;
+pub(crate) use explanation::{Describe, describe};
 
 use tribunal_histories::{History, SortedMap, Value};
 
@@ -52,6 +53,7 @@ use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{
     self, Core, Counterexample, Evidence, Judgement, Method, PartitionOrder, Statistics, Verdict,
 };
+use crate::wording::count;
 use aborted::Impossible;
 use impossible_sums::WrongSum;
 use minimal::Disagreement;
@@ -96,7 +98,25 @@ pub(crate) fn judge(
     request: &CheckRequest,
     stop: Stop<'_>,
 ) -> Result<Verdict, CheckError> {
-    judge_by(model, history, request, stop, |judge| judge.verdict())
+    judge_described(model, history, request, stop, &|operation| {
+        describe(history, operation)
+    })
+}
+
+/// Judges a history whose operations the caller writes in sentences.
+///
+/// # Errors
+/// When the history does not fit the model.
+pub(crate) fn judge_described(
+    model: &AnyModel,
+    history: &History,
+    request: &CheckRequest,
+    stop: Stop<'_>,
+    describe: Describe<'_>,
+) -> Result<Verdict, CheckError> {
+    judge_by(model, history, request, stop, |judge| {
+        judge.verdict(describe)
+    })
 }
 
 /// Explains a read that a plain checker found wrong, in a sentence about failed operations. There is one if the history
@@ -121,7 +141,9 @@ pub(crate) fn blamed<M: Model + 'static>(
         prefix: returned + 1,
     };
     let culprits = aborted::culprits(&model, history, impossible, request.limits, stop);
-    Ok(explanation::blame(history, &culprits))
+    Ok(explanation::blame(&culprits, &|operation| {
+        describe(history, operation)
+    }))
 }
 
 /// Returns only the answer, without evidence: no order is verified, and no core is looked for.
@@ -216,7 +238,7 @@ struct Stuck<'a> {
 type Judged = (Found, &'static str, u64);
 
 impl Judge<'_> {
-    fn verdict(&self) -> Verdict {
+    fn verdict(&self, describe: Describe<'_>) -> Verdict {
         let mut statistics = Statistics {
             operations: self.split.operations,
             partitions: self.split.partitions.len() as u64,
@@ -250,7 +272,7 @@ impl Judge<'_> {
         let verdict = if !stuck.is_empty() {
             let (core, states) = self.earliest_core(stuck, undecided.decided);
             statistics.states += states;
-            self.refutation(core)
+            self.refutation(core, describe)
         } else if let Some(why) = undecided.why {
             Verdict::unknown(self.model.name(), why, undecided.parts)
         } else {
@@ -288,7 +310,9 @@ impl Judge<'_> {
         for (index, verified) in places.into_iter().zip(self.verify_all(&claims)) {
             if let Err(refused) = verified {
                 all[index].0 = Found::GivenUp {
-                    why: format!("the linearization found was refused: {refused}"),
+                    why: format!(
+                        "internal error: the linearization failed verification: {refused}"
+                    ),
                     decided: 0,
                 };
             }
@@ -296,7 +320,7 @@ impl Judge<'_> {
     }
 
     /// Turns a core into a verdict. If the core was not confirmed, the verdict is Unknown.
-    fn refutation(&self, core: Result<Core, Disagreement>) -> Verdict {
+    fn refutation(&self, core: Result<Core, Disagreement>, describe: Describe<'_>) -> Verdict {
         let name = self.model.name();
         match core {
             Ok(core) => {
@@ -308,13 +332,13 @@ impl Judge<'_> {
                 let Self { model, history, .. } = self;
                 let limits = self.request.limits;
                 let culprits = aborted::culprits(model, history, impossible, limits, self.stop);
-                let sentences = explanation::sentences(history, &core, &culprits);
+                let sentences = explanation::sentences(history, &core, &culprits, describe);
                 let counterexample = Counterexample::Core(core);
                 Verdict::new(name, Judgement::Invalid { counterexample }, sentences)
             }
             Err(Disagreement(core)) => {
                 let why = format!(
-                    "the search found no order of the operations invoked at positions {:?}, but there is one",
+                    "internal error: the search rejected the operations at positions {:?}, but they are linearizable",
                     core.operations
                 );
                 Verdict::unknown(name, why, vec![named(&core.key)])
@@ -340,8 +364,11 @@ struct Undecided {
 impl Undecided {
     fn add(&mut self, key: &Value, why: String, decided: usize) {
         let before = match decided {
-            0 => "all of it".to_owned(),
-            _ => format!("from event {} on; before, it is linearizable", decided + 1),
+            0 => "not checked".to_owned(),
+            _ => format!(
+                "linearizable before event {}, not checked from there on",
+                decided + 1
+            ),
         };
         self.parts.push(format!("{}: {before}", named(key)));
         self.why.get_or_insert(why);
@@ -370,6 +397,7 @@ fn valid_sentence(statistics: &Statistics) -> String {
         _ => format!(" on {partitions} keys"),
     };
     format!(
-        "linearizable: a legal order of the {operations} operations{objects} was found, and verified"
+        "linearizable: found and verified a linearization of {}{objects}",
+        count(*operations, "operation")
     )
 }

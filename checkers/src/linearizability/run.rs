@@ -442,7 +442,9 @@ impl<'s, 'a> FrontierRun<'s, 'a> {
         if is_endless
             && (automaton.states() > OBJECT_STATES_MAX || automaton.bytes() > OBJECT_BYTES_MAX)
         {
-            return Err("the object has too many states for an endless supply".to_owned());
+            return Err(
+                "the object has too many states to relax its crashed operations".to_owned(),
+            );
         }
 
         if self.states.is_multiple_of(ASK_EVERY) {

@@ -17,17 +17,13 @@ use crate::model::any::{AnyModel, AnyOp, AnyState};
 /// Why an order is not a linearization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum NotLinearized {
-    #[error(
-        "the order has an operation invoked at position {0}, which the history has not, or twice"
-    )]
+    #[error("the operation at position {0} is repeated, or is not in the history")]
     NotACall(u32),
-    #[error("the order lacks the operation invoked at position {0}, which took effect")]
+    #[error("the operation at position {0} took effect, but is missing")]
     Missing(u32),
-    #[error(
-        "the order has the operation invoked at position {0} before one that had returned by then"
-    )]
+    #[error("the operation at position {0} is placed before one that completed before it began")]
     OutOfTime(u32),
-    #[error("the operation invoked at position {0} is not possible at its place in the order")]
+    #[error("the operation at position {0} is illegal at its place")]
     Impossible(u32),
 }
 

@@ -261,9 +261,9 @@ impl Accounts {
 
 impl Model for Bank {
     const NAME: &'static str = "linearizable-bank";
-    const ABOUT: &'static str = "Accounts with atomic transfers between them and reads of all accounts at once. No \
-                                 account goes below zero. Without an initial value, each account has 100 at the start, \
-                                 or all accounts together if the reads show that, as in Jepsen.";
+    const ABOUT: &'static str = "Accounts with atomic transfers and atomic reads of all balances. No balance may be \
+                                 negative. Without an initial value, each account starts with 100, or the total is \
+                                 100 if the reads show that (Jepsen's default).";
     const OPERATIONS: &'static [Shape] = OPERATIONS;
 
     type State = Accounts;

@@ -28,9 +28,9 @@ pub struct Consensus {
 
 impl Model for Consensus {
     const NAME: &'static str = "consensus";
-    const ABOUT: &'static str = "One decision, or one for each key. The first proposal decides, and all later \
-                                 proposals and reads return its value. A read before the decision returns nil. An \
-                                 initial value is a decision that was already made.";
+    const ABOUT: &'static str = "One decision, or one per key. The first proposal decides, and all later proposals \
+                                 and reads return its value. A read before the decision returns nil. An initial value \
+                                 is a decision that was already made.";
     const OPERATIONS: &'static [Shape] = &[Shape::new(&["propose"], "value", "decided"), READ];
 
     /// The chosen value; nil if there is none yet.

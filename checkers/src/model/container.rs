@@ -27,7 +27,7 @@ pub enum ContainerOp {
 pub(super) const DRAIN: Shape = Shape::new(
     &["drain"],
     "",
-    "[element …], all that were left; not with --follow",
+    "[element …], all remaining; not with --follow",
 );
 
 impl ContainerOp {

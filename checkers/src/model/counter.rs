@@ -118,10 +118,10 @@ pub struct LinearizableCounter {
 
 impl Model for LinearizableCounter {
     const NAME: &'static str = "linearizable-counter";
-    const ABOUT: &'static str = "A number that is changed and read atomically. It is 0 at the start, or the initial \
-                                 value. A read that returned nil says nothing. If additions return numbers, these are \
-                                 all the sum before, all the sum after, or all the argument. (`counter` is Jepsen's \
-                                 weaker check of the bounds of each read.)";
+    const ABOUT: &'static str = "A number that is updated and read atomically. It starts at 0, or at the initial \
+                                 value. A read of nil is unconstrained. If additions return numbers, they must all be \
+                                 the previous sum, the new sum, or the argument. (`counter` is Jepsen's weaker check \
+                                 of each read's bounds.)";
     const OPERATIONS: &'static [Shape] = OPERATIONS;
 
     type State = Tally;

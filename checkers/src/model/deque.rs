@@ -57,7 +57,7 @@ impl Model for Deque {
         let initial = match initial {
             Value::Nil => VecDeque::new(),
             Value::List(elements) => elements.iter().cloned().collect(),
-            _ => return Err("a list, its front first"),
+            _ => return Err("a list, front first"),
         };
         Ok(Self { initial })
     }

@@ -497,7 +497,7 @@ impl Model for Etcd {
     fn new(initial: &Value, _: Semantics) -> Result<Self, &'static str> {
         match initial {
             Value::Nil => Ok(Self),
-            _ => Err("left out: the store is empty at first"),
+            _ => Err("none: the store starts empty"),
         }
     }
 

@@ -43,9 +43,9 @@ pub struct FencedLock {
 
 impl Model for FencedLock {
     const NAME: &'static str = "fenced-lock";
-    const ABOUT: &'static str = "A lock that gives each holder a fencing token greater than all earlier ones. The \
-                                 holder cannot acquire it again. It is released with that token, or by any process \
-                                 with nil. The initial value is an earlier token.";
+    const ABOUT: &'static str = "A lock that gives each holder a fencing token greater than all earlier ones. It is \
+                                 not reentrant. It is released with that token, or by any client with nil. The \
+                                 initial value is an earlier token.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(
             &["acquire"],

@@ -24,7 +24,7 @@ impl fmt::Debug for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Value(value) => value.fmt(f),
-            Self::Unobserved => f.write_str("a value that nobody observes"),
+            Self::Unobserved => f.write_str("an unobserved value"),
         }
     }
 }

@@ -24,8 +24,8 @@ impl fmt::Debug for List {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Elements(elements) => elements.fmt(f),
-            Self::Beginning(read) => write!(f, "the beginning that read {read} saw"),
-            Self::Unseen => f.write_str("elements that no read sees"),
+            Self::Beginning(read) => write!(f, "the prefix that read {read} returned"),
+            Self::Unseen => f.write_str("unobserved elements"),
         }
     }
 }

@@ -142,7 +142,7 @@ impl Model for Log {
         Shape::new(&["append"], "entry", "offset (from 0), or nil"),
         Shape::new(
             &["read", "r"],
-            "nil for all, or an offset, or [offset how-many-at-most]",
+            "nil for all, an offset, or [offset limit]",
             "[entry …]",
         ),
         Shape::new(&["length"], "", "integer"),

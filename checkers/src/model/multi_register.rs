@@ -68,7 +68,7 @@ impl Model for MultiRegister {
     const OPERATIONS: &'static [Shape] = &[Shape::new(
         &["txn"],
         "[[read register nil] or [write register value] …]",
-        "the same with what was read",
+        "the same, with the values read",
     )];
 
     /// The registers that do not have their initial value.

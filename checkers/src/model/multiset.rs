@@ -38,16 +38,12 @@ fn as_counts(value: &Value) -> Option<SharedBag> {
 impl Model for Multiset {
     const NAME: &'static str = "multiset";
     const ALIASES: &'static [&'static str] = &["bag"];
-    const ABOUT: &'static str = "A set that can contain an element several times. Operations add, remove and count \
-                                 elements or read the whole set, atomically. `remove` says whether the element was \
-                                 there. Elements are judged one by one, unless some operation reads the whole set.";
+    const ABOUT: &'static str = "A set that can contain an element several times. Operations atomically add, remove \
+                                 or count an element, or read the whole set. `remove` returns whether the element was \
+                                 present. Elements are checked separately, unless an operation reads the whole set.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(&["add"], "element", ""),
-        Shape::new(
-            &["remove"],
-            "element",
-            "true or false, or nil when that is not known",
-        ),
+        Shape::new(&["remove"], "element", "true or false, or nil if unknown"),
         Shape::new(&["count"], "element", "integer"),
         Shape::new(&["read", "r"], "", "[element …]"),
     ];

@@ -24,8 +24,8 @@ pub struct Mutex {
 impl Model for Mutex {
     const NAME: &'static str = "mutex";
     const ALIASES: &'static [&'static str] = &["lock"];
-    const ABOUT: &'static str = "A lock that can be acquired if it is free and released if it is held, by any process. \
-                                 It is free at the start, unless the initial value is true.";
+    const ABOUT: &'static str = "A lock that any client can acquire when it is free and release when it is held. It \
+                                 starts free, unless the initial value is true.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(&["acquire"], "", "false if it was held"),
         Shape::new(&["release"], "", ""),

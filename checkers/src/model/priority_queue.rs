@@ -12,7 +12,8 @@ pub type PriorityQueue = Container<SharedBag>;
 impl Discipline for SharedBag {
     const NAME: &'static str = "priority-queue";
     const ALIASES: &'static [&'static str] = &["pq"];
-    const ABOUT: &'static str = "A queue from which the least element comes out first. Integers are ordered by size and texts by alphabet.";
+    const ABOUT: &'static str = "A queue that returns its smallest element first. Integers are ordered numerically, \
+                                 strings lexicographically.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(&["insert"], "element", ""),
         Shape::new(&["delete-min"], "", "element, or nil when empty"),

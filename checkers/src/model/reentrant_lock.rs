@@ -34,19 +34,19 @@ pub struct ReentrantLock;
 impl Model for ReentrantLock {
     const NAME: &'static str = "reentrant-lock";
     const ALIASES: &'static [&'static str] = &["reentrant-mutex"];
-    const ABOUT: &'static str = "A lock that its owner can acquire again, and must then release as often. The owner is \
-                                 the process, or the value of the invocation, or the `client` in the answer. The lock \
-                                 is free at the start.";
+    const ABOUT: &'static str = "A lock that its owner can acquire repeatedly, and must release as many times. The \
+                                 owner is the client, the value of the invocation, or the `client` field of the \
+                                 result. The lock starts free.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(
             &["acquire"],
-            "owner, or nil for the process",
-            "false if another held it",
+            "owner, or nil for the client",
+            "false if another owner held it",
         ),
         Shape::new(
             &["release"],
-            "owner, or nil for the process",
-            "false if it was not the owner's",
+            "owner, or nil for the client",
+            "false if the owner did not hold it",
         ),
     ];
     const KNOWS_PROCESS: bool = true;
@@ -58,7 +58,7 @@ impl Model for ReentrantLock {
     fn new(initial: &Value, _semantics: Semantics) -> Result<Self, &'static str> {
         match initial {
             Value::Nil => Ok(Self),
-            _ => Err("left out: it begins free"),
+            _ => Err("none: the lock starts free"),
         }
     }
 

@@ -27,15 +27,14 @@ pub struct Semaphore {
 
 impl Model for Semaphore {
     const NAME: &'static str = "semaphore";
-    const ABOUT: &'static str = "A number of permits. Processes acquire as many as are left, and any process can \
-                                 release them, but no more than were acquired. The initial value is the number of \
-                                 permits, by default 1. If it is 0 or {\"permits\": integer}, there is no upper limit, \
-                                 as in Java.";
+    const ABOUT: &'static str = "A counting semaphore. Any client can acquire available permits and release acquired \
+                                 ones. The initial value is the number of permits (default 1). If it is 0 or \
+                                 {\"permits\": integer}, releases are unbounded, as in Java.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(
             &["acquire"],
             "integer, or nil for 1",
-            "false if there were fewer",
+            "false if too few were available",
         ),
         Shape::new(&["try-acquire"], "integer, or nil for 1", "true or false"),
         Shape::new(&["release"], "integer, or nil for 1", ""),

@@ -107,21 +107,12 @@ fn as_set(value: &Value) -> Option<SharedSet> {
 
 impl Model for LinearizableSet {
     const NAME: &'static str = "linearizable-set";
-    const ABOUT: &'static str = "A set. Operations add or remove an element, ask for one, or read the whole set, \
-                                 atomically. If `add` returns true or false, this says whether the element was new, \
-                                 and for `remove`, whether it was there. (`set` is Jepsen's weaker check of the last \
-                                 read.)";
+    const ABOUT: &'static str = "A set. Operations atomically add, remove or look up an element, or read the whole \
+                                 set. A Boolean result of `add` says whether the element was new; that of `remove`, \
+                                 whether it was present. (`set` is Jepsen's weaker check of the final read.)";
     const OPERATIONS: &'static [Shape] = &[
-        Shape::new(
-            &["add"],
-            "element",
-            "true or false, or nil when that is not known",
-        ),
-        Shape::new(
-            &["remove"],
-            "element",
-            "true or false, or nil when that is not known",
-        ),
+        Shape::new(&["add"], "element", "true or false, or nil if unknown"),
+        Shape::new(&["remove"], "element", "true or false, or nil if unknown"),
         Shape::new(&["contains"], "element", "true or false"),
         Shape::new(&["read", "r"], "", "[element …]"),
     ];

@@ -24,7 +24,7 @@ impl Discipline for SharedList<Value> {
         match initial {
             Value::Nil => Ok(Self::new()),
             Value::List(elements) => Ok(elements.iter().cloned().collect()),
-            _ => Err("a list, its top last"),
+            _ => Err("a list, top last"),
         }
     }
 

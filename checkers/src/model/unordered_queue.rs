@@ -25,8 +25,8 @@ pub struct UnorderedQueue {
 impl NondeterministicModel for UnorderedQueue {
     const NAME: &'static str = "unordered-queue";
     const ALIASES: &'static [&'static str] = &["pool"];
-    const ABOUT: &'static str = "A queue without an order: any element can come out next, as often as it was enqueued. \
-                                 A dequeue that crashed may have removed any element.";
+    const ABOUT: &'static str = "An unordered queue: a dequeue may return any element, once per enqueue. A crashed \
+                                 dequeue may have removed any element.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(&["enqueue", "add"], "element", ""),
         Shape::new(&["dequeue", "take"], "", "element, or nil when empty"),

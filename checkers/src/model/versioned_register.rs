@@ -82,9 +82,9 @@ impl VersionedRegister {
 
 impl Model for VersionedRegister {
     const NAME: &'static str = "versioned-register";
-    const ABOUT: &'static str = "One value with a version, which each change increments. The version is 0 while there \
-                                 is no value. Operations have pairs of a version (nil if it is unknown) and a value, \
-                                 as in Jepsen's tests of etcd. So has the initial value.";
+    const ABOUT: &'static str = "One value with a version that each update increments. The version is 0 while there \
+                                 is no value. Operations and the initial value are pairs of a version (nil if \
+                                 unknown) and a value, as in Jepsen's etcd tests.";
     const OPERATIONS: &'static [Shape] = &[
         Shape::new(&["read", "r"], "", "[version value]"),
         Shape::new(

@@ -19,10 +19,11 @@ use crate::model::{
     BANK_OPERATIONS, Bank, Banking, Misfit, OPENING_BALANCE, Opening, Recorded, Shape, banking,
     missing_balance,
 };
-use crate::plain::by_key::{of_key, out_of_bounds};
+use crate::plain::by_key::out_of_bounds;
 use crate::plain::counter::{Counter, by_turns};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Answer, Counterexample, Judgement, Verdict};
+use crate::wording::{all, range, read_of};
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "bank";
@@ -95,12 +96,15 @@ fn check_reads(
     by_turns(checker, history, stop, turn, |banks: &[&Books]| {
         let count = banks.iter().map(|books| books.reads).sum();
         let sentence = match (count, &opening) {
-            (0, _) => "no account was ever read, so that any transfers are allowed".to_owned(),
+            (0, _) => {
+                "no account was read, so there is nothing to contradict the transfers".to_owned()
+            }
             (_, Opening::Total(total)) => {
-                format!("each of the {count} reads has a total of {total}")
+                format!("the total is {total} in {}", all(count, "read"))
             }
             (_, Opening::Each(_) | Opening::Accounts(_)) => format!(
-                "each of the {count} reads has the right total and is within what the transfers allow"
+                "the total and the balances are consistent with the transfers in {}",
+                all(count, "read")
             ),
         };
         Verdict::observed(NAME, count, vec![sentence])
@@ -213,9 +217,12 @@ impl Books {
                 account: Value::Nil,
                 value: total,
                 bounds: (total, total),
-                headline: format!("shows {} accounts, which are not all", accounts.len()),
+                headline: format!(
+                    "is missing accounts or has extra ones (it returned {})",
+                    accounts.len()
+                ),
                 because:
-                    "Because the accounts of a bank are always the same, a read must show them all."
+                    "The set of accounts never changes, so every read must return all of them."
                         .to_owned(),
             });
         };
@@ -224,10 +231,10 @@ impl Books {
                 account: Value::Nil,
                 value: total,
                 bounds: (expected, expected),
-                headline: format!("has a total of {total}, not {expected}"),
+                headline: format!("returned a total of {total}, not {expected}"),
                 because: format!(
-                    "Because transfers move money and make none, all accounts together have {expected} at any time; a \
-                     read with another total saw some transfer by half, or saw money that was lost or made."
+                    "Transfers only move money, so the total is always {expected}. The read saw part of a transfer, \
+                     or money was lost or created."
                 ),
             });
         }
@@ -249,11 +256,11 @@ impl Books {
             account: account.clone(),
             value,
             bounds,
-            headline: format!("shows {balance} in account {account}"),
+            headline: format!("returned a balance of {balance} for account {account}"),
             because,
         };
         if balance < 0 && !self.goes_negative {
-            let because = "Because no account may have less than nothing, some transfer out of it must have been refused.";
+            let because = "Balances must not be negative, so a transfer out of this account should have been rejected.";
             return Some(wrong((0, i128::MAX), because.to_owned()));
         }
 
@@ -264,10 +271,8 @@ impl Books {
             wrong(
                 bounds,
                 format!(
-                    "Because of the transfers that had succeeded before the read began, and those that may have \
-                     happened by its end, the account has at least {} and at most {}; a transfer that failed does not \
-                     count.",
-                    bounds.0, bounds.1
+                    "Given the transfers that completed before the read and those that may have taken effect during \
+                     it, the balance must be {}. Failed transfers do not count.", range(bounds.0, bounds.1)
                 ),
             )
         })
@@ -276,13 +281,14 @@ impl Books {
 
 /// Returns the verdict for a read that lists an account without its balance.
 fn without_balance(history: &History, read: &Operation, account: Value) -> Verdict {
-    let place = of_key(&history.value(read.key));
+    let key = history.value(read.key);
     let sentences = vec![
         format!(
-            "a read{place} (process {}) shows no balance of account {account}",
-            read.process
+            "{} returned no balance for account {account}",
+            read_of(&key, read)
         ),
-        "Because every account has a balance at any time, one that has none was lost or half created.".to_owned(),
+        "Every account always has a balance, so this one was lost or only partly created."
+            .to_owned(),
     ];
     let counterexample = Counterexample::Contradiction {
         key: account,
@@ -292,12 +298,9 @@ fn without_balance(history: &History, read: &Operation, account: Value) -> Verdi
 }
 
 fn refuted(history: &History, read: &Operation, wrong: WrongRead) -> Verdict {
-    let place = of_key(&history.value(read.key));
+    let key = history.value(read.key);
     let sentences = vec![
-        format!(
-            "a read{place} (process {}) {}",
-            read.process, wrong.headline
-        ),
+        format!("{} {}", read_of(&key, read), wrong.headline),
         wrong.because,
     ];
     let counterexample = out_of_bounds(wrong.account, read, wrong.value, wrong.bounds);

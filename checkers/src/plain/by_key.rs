@@ -63,14 +63,6 @@ pub(crate) fn by_key<T: Default>(
     Ok(Verdict::of_parts(checker.0, verdicts.collect()))
 }
 
-/// Returns ` of key 5` for a sentence, or nothing if the history has only one object.
-pub(crate) fn of_key(key: &Value) -> String {
-    match key {
-        Value::Nil => String::new(),
-        key => format!(" of key {key}"),
-    }
-}
-
 /// Returns the evidence that the result of a read is impossible. Numbers are limited to 64 bits, as in reports.
 pub(crate) fn out_of_bounds(
     key: Value,

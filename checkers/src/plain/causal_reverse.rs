@@ -14,6 +14,7 @@ use crate::model::{Misfit, Shape, items};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::all;
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "causal-reverse";
@@ -71,12 +72,14 @@ fn check(
     let broken = order.iter().find_map(|key| reversed(&groups[key]));
     let verdict = broken.unwrap_or_else(|| match reads {
         0 => {
-            let left = vec!["which writes were seen".to_owned()];
-            Verdict::unknown(NAME, "no read was answered", left)
+            let left = vec!["the visibility of writes".to_owned()];
+            Verdict::unknown(NAME, "no read succeeded", left)
         }
         _ => {
-            let sentence =
-                format!("each of the {reads} reads has all writes before any that it has");
+            let sentence = format!(
+                "no write is visible before an earlier one in {}",
+                all(reads, "read")
+            );
             Verdict::observed(NAME, reads, vec![sentence])
         }
     });
@@ -102,10 +105,10 @@ fn reversed(group: &Group) -> Option<Verdict> {
         let (missed, first) = { acknowledged[..before].iter() }.find(|(value, _)| !seen.contains(value))?;
         let process = read.process;
         let sentences = vec![
-            format!("process {process} saw {later} and not {missed}, which was written before it"),
+            format!("client {process} saw {later} but not the earlier write of {missed}"),
             format!(
-                "Because the write of {missed} (process {}) had returned before that of {later} (process {}) began, \
-                 nobody sees the latter alone.",
+                "Client {}'s write of {missed} completed before client {}'s write of {later} began, so a read that \
+                 sees {later} must see {missed}.",
                 first.process, last.process
             ),
         ];

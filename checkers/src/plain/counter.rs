@@ -10,15 +10,16 @@ use tribunal_histories::{History, Operation, Outcome, SortedMap, Value, ValueId}
 
 use crate::entry::CheckerEntry;
 use crate::model::{Change, Misfit, Recorded, ReportedSum, Shape, change, first};
-use crate::plain::by_key::{Checker, of_key, out_of_bounds};
+use crate::plain::by_key::{Checker, out_of_bounds};
 use crate::request::{CheckError, CheckRequest, Stop, stopped};
 use crate::verdict::{Statistics, Verdict};
+use crate::wording::{all, range, read_of};
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "counter";
 const ABOUT: &str = "A counter. Every read must be at least the sum of the additions that had certainly taken effect, \
-                     and at most the sum of those that may have. This also holds for decrements. The counter is 0 at \
-                     the start, or the initial value. Weaker than linearizable-counter.";
+                     and at most the sum of those that may have. Decrements are supported. The counter starts at 0, \
+                     or at the initial value. Weaker than linearizable-counter.";
 const OPERATIONS: &[Shape] = crate::model::COUNTER_OPERATIONS;
 
 /// The sums of the additions so far. They have 128 bits, which no history can exceed.
@@ -150,8 +151,10 @@ impl Counter {
 fn judge(counters: &[&Counter]) -> Verdict {
     let count = counters.iter().map(|counter| counter.reads).sum();
     let sentence = match count {
-        0 => "the counter was never read, so that any additions are allowed".to_owned(),
-        _ => format!("each of the {count} reads is within what the additions allow"),
+        0 => {
+            "the counter was never read, so there is nothing to contradict the additions".to_owned()
+        }
+        _ => format!("the counter is within its bounds in {}", all(count, "read")),
     };
     Verdict::observed(NAME, count, vec![sentence])
 }
@@ -161,20 +164,20 @@ fn refuted(key: Value, read: &Operation, value: i64, bounds: (i128, i128)) -> Ve
     let (lower, upper) = bounds;
     let because = if i128::from(value) < lower {
         format!(
-            "Because what had been acknowledged before the read began, and all decrements that may have happened, \
-             amount to {lower}, it cannot return less."
+            "The additions acknowledged before the read, with all decrements that may have taken effect, sum to \
+             {lower}, so it cannot return less."
         )
     } else {
         format!(
-            "Because what had been acknowledged before the read began, and all increments that may have happened, \
-             amount to {upper}, it cannot return more."
+            "The additions acknowledged before the read, with all increments that may have taken effect, sum to \
+             {upper}, so it cannot return more."
         )
     };
 
     let headline = format!(
-        "a read{} (process {}) returned {value}, which is not within {lower} and {upper}",
-        of_key(&key),
-        read.process
+        "{} returned {value}, not {}",
+        read_of(&key, read),
+        range(lower, upper)
     );
     let counterexample = out_of_bounds(key, read, value.into(), bounds);
     Verdict::refuted(NAME, counterexample, vec![headline, because])

@@ -10,11 +10,12 @@ use crate::model::{Misfit, Shape};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::all;
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "echo";
 const ABOUT: &str =
-    "An echo. Every answer must be exactly what was sent. (After Maelstrom's echo.)";
+    "An echo service. Every reply must equal its request. (After Maelstrom's echo.)";
 const OPERATIONS: &[Shape] = &[Shape::new(&["echo"], "value", "value")];
 
 /// Returns the echo in an answer of Maelstrom's protocol.
@@ -50,10 +51,10 @@ fn check(
         }
         let sentences = vec![
             format!(
-                "process {} sent {sent} and got {came} back",
+                "client {} sent {sent} but received {came}",
                 operation.process
             ),
-            format!("Because an echo of {sent} is {sent}."),
+            format!("The reply must equal the request, {sent}."),
         ];
         let counterexample = Counterexample::Contradiction {
             key: Value::Nil,
@@ -69,9 +70,12 @@ fn check(
     }
 
     let verdict = match count {
-        0 => Verdict::unknown(NAME, "no echo was answered", Vec::new()),
+        0 => Verdict::unknown(NAME, "no echo succeeded", Vec::new()),
         _ => {
-            let sentence = format!("each of the {count} answers is what was sent");
+            let sentence = format!(
+                "the reply equals the request in {}",
+                all(count, "operation")
+            );
             Verdict::observed(NAME, count, vec![sentence])
         }
     };

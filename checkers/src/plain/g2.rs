@@ -11,6 +11,7 @@ use crate::model::{Misfit, Shape};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::all;
 
 pub(crate) const ENTRY: CheckerEntry =
     CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).also_named(&["adya-g2"]);
@@ -61,11 +62,11 @@ fn check(
         let pairs = keys.values().filter(|inserts| inserts.attempted > 1);
         match pairs.count() {
             0 => {
-                let why = "no key was to be inserted twice, so that nothing could go wrong";
+                let why = "no key has two inserts, so no conflict was tested";
                 Verdict::unknown(NAME, why, Vec::new())
             }
             count => {
-                let sentence = format!("of the {count} pairs of inserts at most one succeeded");
+                let sentence = format!("at most one insert succeeded in {}", all(count, "pair"));
                 Verdict::observed(NAME, count, vec![sentence])
             }
         }
@@ -87,10 +88,10 @@ fn key_of(history: &History, insert: &Operation) -> Option<Value> {
 fn both(key: Value, one: &Operation, other: &Operation) -> Verdict {
     let sentences = vec![
         format!(
-            "processes {} and {} both inserted a row for key {key}",
+            "clients {} and {} both inserted a row for key {key}",
             one.process, other.process
         ),
-        "Because each had looked for a row of the other first and found none, neither can have come first.".to_owned(),
+        "Each transaction checked for the other's row and found none, so neither can have come first.".to_owned(),
     ];
     let counterexample = Counterexample::Contradiction {
         key,

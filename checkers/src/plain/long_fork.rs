@@ -18,6 +18,7 @@ use crate::model::{Misfit, Shape};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::all;
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "long-fork";
@@ -26,7 +27,7 @@ const ABOUT: &str = "Transactions that write one key, each key only once, and tr
 const OPERATIONS: &[Shape] = &[Shape::new(
     &["txn", "read", "write"],
     "[[w key value]] or [[r key nil] …]",
-    "the same with what was read",
+    "the same, with the values read",
 )];
 
 /// The keys for which a read found a value, with these values.
@@ -135,15 +136,16 @@ impl Transactions {
     fn judge(mut self) -> Result<Verdict, String> {
         if let Some(key) = self.rewritten {
             return Err(format!(
-                "key {key} is written more than once, so that reads do not tell the order"
+                "key {key} is written more than once, so reads do not reveal the order of writes"
             ));
         }
         // Reads of x and y, and reads of x alone, may differ without a fork.
         let mut sizes = self.reads.keys().map(Vec::len);
-        let size = sizes.next().ok_or("no read was answered")?;
+        let size = sizes.next().ok_or("no read succeeded")?;
         if let Some(other) = sizes.find(|other| *other != size) {
             return Err(format!(
-                "one read has {size} keys and another {other}: only reads of the same keys can be compared"
+                "the reads cover different numbers of keys ({size} and {other}); only reads of the same keys can be \
+                 compared"
             ));
         }
         let count = self.reads.values().map(Vec::len).sum();
@@ -153,9 +155,7 @@ impl Transactions {
             }
         }
 
-        let sentence = format!(
-            "of any two of the {count} reads of the same keys one saw all that the other did"
-        );
+        let sentence = format!("no long fork in {}", all(count, "read"));
         Ok(Verdict::observed(NAME, count, vec![sentence]))
     }
 }
@@ -170,7 +170,7 @@ fn fork(reads: &mut [ReadValues]) -> Result<Option<Verdict>, String> {
                 None => return Ok(Some(forked(less, more, key))),
                 Some(other) if other != value => {
                     return Err(format!(
-                        "{value} and {other} were read of key {key}, which was to be written once"
+                        "reads of key {key} returned both {value} and {other}, but each key must be written only once"
                     ));
                 }
                 Some(_) => {}
@@ -190,10 +190,10 @@ fn forked(less: &ReadValues, more: &ReadValues, missed: &Value) -> Verdict {
         .find(|key| !less.values.contains_key(key));
     let seen = seen.unwrap_or(missed);
     let sentences = vec![
-        format!("a long fork: process {one} and process {other} saw two writes in opposite order"),
+        format!("long fork: clients {one} and {other} saw two writes in opposite orders"),
         format!(
-            "Because process {one} read the write of key {missed} and not that of key {seen}, and process {other} read \
-             that of key {seen} and not that of key {missed}, neither can have come first."
+            "Client {one} saw the write to key {missed} but not the one to key {seen}. Client {other} saw the write \
+             to key {seen} but not the one to key {missed}. So neither write can have come first."
         ),
     ];
     let counterexample = Counterexample::Contradiction {

@@ -14,20 +14,21 @@ use crate::model::{Misfit, Shape};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::all;
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 pub(crate) const NAME: &str = "membership";
-const ABOUT: &str = "The last membership table of each node, after all faults and changes have ended. All tables must \
-                     agree. Every member must be alive, every node that joined must be there, in the same life or a \
-                     later one, and only removed nodes may be missing. No slot may return to an older epoch. A node \
-                     that knows that it is not a member is not asked.";
+const ABOUT: &str = "Each node's final membership table, after all faults and changes have ended. All tables must \
+                     agree. Every member must be alive, every node that joined must be present (in the same or a \
+                     later incarnation), and only removed nodes may be missing. No slot may return to an older epoch. \
+                     Nodes that know that they are not members are ignored.";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["join", "remove"], "", "life"),
     Shape::new(&["take"], "", "epoch"),
     Shape::new(
         &["read"],
         "",
-        "[node [[member life status] …] [[owner epoch] …]]",
+        "[node [[member incarnation status] …] [[owner epoch] …]]",
     ),
 ];
 
@@ -73,8 +74,8 @@ impl MemberTable {
 
     fn shows(&self, member: &Value) -> String {
         self.members.get(member).map_or_else(
-            || "not at all".to_owned(),
-            |(life, status)| format!("as {} in life {life}", name(status)),
+            || "as absent".to_owned(),
+            |(life, status)| format!("as {} (incarnation {life})", name(status)),
         )
     }
 
@@ -212,7 +213,7 @@ fn check(
         states: tables.len() as u64,
     };
     if tables.is_empty() {
-        let why = "no member told its table after the last change, so nobody knows what came of the changes";
+        let why = "no member reported its table after the last change, so the result of the changes is unknown";
         let verdict = Verdict::unknown(NAME, why, vec!["the end of the history".to_owned()]);
         return Ok(verdict.with_statistics(statistics));
     }
@@ -228,8 +229,10 @@ fn check(
         }
         None => {
             let count = tables.len();
-            let sentence =
-                format!("the last tables of {count} members agree, and fit what was asked for");
+            let sentence = format!(
+                "the final membership is consistent with the requested changes in {}",
+                all(count, "table")
+            );
             Verdict::observed(NAME, count, vec![sentence])
         }
     };
@@ -260,12 +263,12 @@ fn disagreement(tables: &[MemberTable]) -> Option<WrongTable> {
         if let Some(member) = members.find(differ) {
             return Some(WrongTable {
                 headline: format!(
-                    "{one} and {two} do not agree about {} at the end",
+                    "{one} and {two} disagree about {} in their final tables",
                     name(member)
                 ),
                 because: format!(
-                    "Because {one} has {who} {}, and {two} has {who} {}, when all faults and changes had ended: the \
-                     members must come to agree.",
+                    "After all faults and changes had ended, {one} lists {who} {} and {two} lists {who} {}. The \
+                     members must converge.",
                     first.shows(member),
                     other.shows(member),
                     who = name(member),
@@ -276,9 +279,10 @@ fn disagreement(tables: &[MemberTable]) -> Option<WrongTable> {
         }
         if first.slots != other.slots {
             return Some(WrongTable {
-                headline: format!("{one} and {two} do not agree about the slots at the end"),
+                headline: format!("{one} and {two} disagree about the slots in their final tables"),
                 because: format!(
-                    "Because {one} has {:?} as their owners and {two} has {:?}: the highest epoch must win everywhere.",
+                    "The owners are {:?} according to {one}, and {:?} according to {two}. The highest epoch must win \
+                     everywhere.",
                     owners(&first.slots),
                     owners(&other.slots)
                 ),
@@ -349,33 +353,34 @@ fn wrong_about(
         let ended = ends.map(|(_, life)| *life).max().unwrap_or(0);
         if joined > life && !is_lost(member, &|other| other.knows(member, joined, false)) {
             let because = format!(
-                "Because {who} had joined in life {joined}, and the members have it {shown} at the end: who has joined \
-                 must be known to all."
+                "{who} joined (incarnation {joined}), but the final tables list it {shown}. Every member must learn \
+                 of a join."
             );
-            return Some(wrong(member, "joined and is not known", because));
+            return Some(wrong(
+                member,
+                "joined but is missing from the final tables",
+                because,
+            ));
         }
         if ended > 0
             && !seen.knows(member, ended, true)
             && !is_lost(member, &|other| other.knows(member, ended, true))
         {
             let because = format!(
-                "Because life {ended} of {who} was ended, and the members have it {shown} at the end: who was removed \
-                 must be gone."
+                "{who} (incarnation {ended}) was removed, but the final tables list it {shown}."
             );
-            return Some(wrong(member, "was removed and is there", because));
+            return Some(wrong(member, "was removed but is still a member", because));
         }
         if gone && life > 0 && !changes.perhaps_removed.contains(member) {
-            let because = format!(
-                "Because the members have {who} {shown} at the end, and nobody removed it."
-            );
-            return Some(wrong(member, "is gone and nobody removed it", because));
+            let because = format!("The final tables list {who} {shown}, but no client removed it.");
+            return Some(wrong(member, "disappeared without being removed", because));
         }
         if !gone && !is(&status, "alive") {
             let because = format!(
-                "Because the members have {who} {shown} at the end, when all nodes were up and connected: a member \
-                 that answers must be known to be alive."
+                "The final tables list {who} {shown}, although all nodes were up and connected. A responsive member \
+                 must be seen as alive."
             );
-            return Some(wrong(member, "is not known to be alive", because));
+            return Some(wrong(member, "is not seen as alive", because));
         }
     }
 
@@ -385,9 +390,9 @@ fn wrong_about(
         !knows(seen) && !is_lost(slot, &knows)
     })?;
     let because = format!(
-        "Because a node had taken {} in epoch {epoch}, and the members have {:?} at the end: the highest epoch must win.",
+        "A node took {} in epoch {epoch}, but the final owners are {:?}. The highest epoch must win.",
         name(slot),
         owners(&seen.slots)
     );
-    Some(wrong(slot, "fell back behind an epoch", because))
+    Some(wrong(slot, "reverted to an older epoch", because))
 }

@@ -12,19 +12,20 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, first};
-use crate::plain::by_key::{by_key, of_key, out_of_bounds};
+use crate::plain::by_key::{by_key, out_of_bounds};
 use crate::plain::final_reads::{FinalReads, MARKS, READS, is_marked};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
+use crate::wording::{all, count, range, read_of};
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check)
     .also_named(&["g-counter"])
     .reading(MARKS);
 pub(crate) const NAME: &str = "pn-counter";
-const ABOUT: &str = "A counter whose reads may be old. Each read at the end must be the sum of all acknowledged \
-                     additions and some whose outcome is unknown. Every other read must be a sum that the additions so \
-                     far allow. Reads at the end are called final-read or marked `:final? true`. Without any, the last \
-                     read counts. (After Maelstrom's pn-counter.)";
+const ABOUT: &str = "An eventually consistent counter. Each final read must equal the sum of all acknowledged \
+                     additions and some indeterminate ones. Every other read must be a sum that the additions so far \
+                     allow. Final reads are named final-read or marked `:final? true`; if there are none, the last \
+                     read is used. (After Maelstrom's pn-counter.)";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["add"], "integer", ""),
     Shape::new(READS, "", "integer"),
@@ -120,26 +121,23 @@ impl CounterHistory {
                 .map_or((initial, initial), |last| begun[last].1);
             if !(bounds.0..=bounds.1).contains(&i128::from(*value)) {
                 let because = format!(
-                    "Because the additions that had begun before the read returned amount to no less than {} and no \
-                     more than {}.",
-                    bounds.0, bounds.1
+                    "Given the additions that began before the read completed, the value must be {}.",
+                    range(bounds.0, bounds.1)
                 );
                 return refuted(key, read, *value, bounds, because);
             }
         }
 
         let undecided = |why: &str| {
-            let left = vec!["what the counter comes to in the end".to_owned()];
+            let left = vec!["the final value of the counter".to_owned()];
             Verdict::unknown(NAME, why, left)
         };
         if finals.is_empty() {
-            return undecided("no read at the end of the counter was answered");
+            return undecided("no final read of the counter succeeded");
         }
 
         if sums.each.is_none() {
-            return undecided(
-                "the additions of unknown outcome have too many sums to tell them apart",
-            );
+            return undecided("the indeterminate additions have too many possible sums");
         }
 
         let acknowledged = self.with_outcome(Outcome::Ok).count();
@@ -148,11 +146,14 @@ impl CounterHistory {
         }
 
         let sentence = format!(
-            "each of the {} reads at the end has all {acknowledged} acknowledged additions, which come to {}, and \
-             nothing but some of the {} of unknown outcome",
-            finals.len(),
+            "{} returned the sum of {} ({}) and some of {}",
+            all(finals.len(), "final read"),
+            all(acknowledged, "acknowledged addition"),
             initial + self.sum(),
-            self.with_outcome(Outcome::Info).count(),
+            count(
+                self.with_outcome(Outcome::Info).count(),
+                "indeterminate addition"
+            ),
         );
         Verdict::observed(NAME, self.reads.len(), vec![sentence])
     }
@@ -232,18 +233,15 @@ impl PossibleSums {
         }
 
         Some(if lower == upper {
-            format!(
-                "Because what was acknowledged comes to {lower}, and the outcome of every addition is known."
-            )
+            format!("The acknowledged additions sum to {lower}, and no addition is indeterminate.")
         } else if value < lower || value > upper {
             format!(
-                "Because what was acknowledged, with or without any of the additions of unknown outcome, comes to no \
-                 less than {lower} and no more than {upper}."
+                "The acknowledged additions, with any subset of the indeterminate ones, sum to between {lower} and \
+                 {upper}."
             )
         } else {
             format!(
-                "Because no choice among the additions of unknown outcome, added to what was acknowledged, comes to \
-                 {value}."
+                "No subset of the indeterminate additions, together with the acknowledged ones, sums to {value}."
             )
         })
     }
@@ -258,9 +256,8 @@ fn refuted(
     because: String,
 ) -> Verdict {
     let headline = format!(
-        "a read{} (process {}) returned {value}, which no choice of additions comes to",
-        of_key(key),
-        read.process
+        "{} returned {value}, which is not a possible sum of the additions",
+        read_of(key, read)
     );
     let counterexample = out_of_bounds(key.clone(), read, value.into(), bounds);
     Verdict::refuted(NAME, counterexample, vec![headline, because])

@@ -10,15 +10,16 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged};
-use crate::plain::by_key::{by_key, of_key};
-use crate::plain::wrong_elements::{WrongElements, because};
+use crate::plain::by_key::by_key;
+use crate::plain::wrong_elements::WrongElements;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
+use crate::wording::{all, count, of_key};
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "set";
-const ABOUT: &str = "A set that only grows. The last read must have every acknowledged element (others are lost), and \
-                     only elements that were added (others are unexpected). Weaker than linearizable-set.";
+const ABOUT: &str = "A grow-only set. The final read must contain every acknowledged element (missing ones are lost), \
+                     and only elements that were added (others are unexpected). Weaker than linearizable-set.";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["add"], "element", ""),
     Shape::new(&["read", "r"], "", "[element …]"),
@@ -70,7 +71,7 @@ fn record(set: &mut Adds, history: &History, operation: Operation) -> Result<(),
 fn judge(history: &History, key: &Value, set: &Adds, initial: &BTreeSet<Value>) -> Verdict {
     let place = of_key(key);
     let Some((read, seen)) = &set.last_read else {
-        let why = format!("the set{place} was never read, so nobody knows what is in it");
+        let why = format!("the set{place} was never read, so its contents are unknown");
         return Verdict::unknown(NAME, why, vec![format!("the set{place}")]);
     };
     let mut required = initial.clone();
@@ -92,33 +93,17 @@ fn judge(history: &History, key: &Value, set: &Adds, initial: &BTreeSet<Value>) 
     if lost.is_empty() && unexpected.is_empty() {
         let recovered = seen.difference(&required).count();
         let sentence = format!(
-            "the last read{place} has all {} acknowledged elements, and {recovered} whose add was not acknowledged",
-            required.len()
+            "the final read{place} contains {} and {}",
+            all(required.len(), "acknowledged element"),
+            count(recovered, "unacknowledged element")
         );
         return Verdict::observed(NAME, 1, vec![sentence]).with_statistics(statistics);
     }
 
-    let headline = format!(
-        "the last read{place} (process {}) lost {} and has {} unexpected elements",
-        read.process,
-        lost.len(),
-        unexpected.len()
-    );
-    let sentences = [
-        Some(headline),
-        because(
-            &lost,
-            "",
-            " had been acknowledged before the read began, and the read does not have that.",
-        ),
-        because(&unexpected, "the read has ", ", and nobody had added that."),
-    ];
     let wrong = WrongElements {
         lost,
         unexpected,
         duplicated: Vec::new(),
     };
-    wrong
-        .refute(NAME, key, read, sentences)
-        .with_statistics(statistics)
+    wrong.refute(NAME, key, read).with_statistics(statistics)
 }

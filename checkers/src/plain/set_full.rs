@@ -17,19 +17,20 @@ use tribunal_histories::{History, Operation, Outcome, SortByIndex, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, items};
-use crate::plain::by_key::{by_key, of_key};
+use crate::plain::by_key::by_key;
 use crate::plain::final_reads::{FinalReads, MARKS, READS};
-use crate::plain::wrong_elements::{WrongElements, listed};
+use crate::plain::wrong_elements::WrongElements;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
+use crate::wording::{all, counted, of_key};
 
 pub(crate) const ENTRY: CheckerEntry =
     CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).reading(MARKS);
 pub(crate) const NAME: &str = "set-full";
-const ABOUT: &str = "A set that only grows, or messages that are broadcast, where reads may be old. In the end, every \
-                     read must have every element that was acknowledged or seen, exactly once, and no element that \
-                     nobody added. Elements that were missing for a time are counted as stale, with the duration. \
-                     Reads at the end are called final-read. Without any, the last read counts.";
+const ABOUT: &str = "An eventually consistent grow-only set, or broadcast messages. Every final read must contain \
+                     each acknowledged or observed element exactly once, and no element that was never added. \
+                     Elements that were temporarily missing are reported as stale, with the delay. Final reads are \
+                     named final-read; if there are none, the last read is used.";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["add", "broadcast"], "element", ""),
     Shape::new(READS, "", "[element …]"),
@@ -69,7 +70,7 @@ struct SetHistory {
 /// Judges the set of every key.
 fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Verdict, CheckError> {
     if !request.initial().is_nil() {
-        return Err(request.wrong_initial(NAME, "none: the set is empty at first"));
+        return Err(request.wrong_initial(NAME, "none: the set starts empty"));
     }
     let record = |set: &mut SetHistory, operation| set.record(history, operation);
     let judge = |key: &Value, set: SetHistory| {
@@ -219,21 +220,24 @@ fn judge(history: &History, key: &Value, mut set: SetHistory) -> Verdict {
     let finals = set.finals(history);
     let shown = set.shown_in_the_end(history);
     let undecided = |why: String| {
-        let left = vec![format!("what is in the set{place} in the end")];
+        let left = vec![format!("the final contents of the set{place}")];
         Verdict::unknown(NAME, why, left)
     };
     if finals == 0 {
-        return undecided(format!("no read at the end of the set{place} was answered"));
+        return undecided(format!("no final read of the set{place} succeeded"));
     }
 
     if shown == 0 {
-        let why = format!("no element of the set{place} was known before the reads at the end");
+        let why =
+            format!("no element of the set{place} was acknowledged or read before the final reads");
         return undecided(why);
     }
 
     let sentences = vec![
         format!(
-            "each of the {finals} reads at the end{place} has all {shown} elements, none twice"
+            "{}{place} returned {}, without duplicates",
+            all(finals, "final read"),
+            all(shown, "element")
         ),
         staleness(&set.staleness_ns(history)),
     ];
@@ -243,13 +247,12 @@ fn judge(history: &History, key: &Value, mut set: SetHistory) -> Verdict {
 /// Describes for how long elements were stale.
 fn staleness(delays_ns: &[u64]) -> String {
     let Some(longest) = delays_ns.last() else {
-        return "no element was missing from any read that began after it was known".to_owned();
+        return "no read was stale".to_owned();
     };
     let millis = |delay_ns: u64| delay_ns as f64 / 1e6;
     format!(
-        "{} elements were stale: a read lacked them up to {:.1} ms (half of them), {:.1} ms (the longest) after they \
-         were known",
-        delays_ns.len(),
+        "{} stale, for {:.1} ms (median) and {:.1} ms (maximum)",
+        counted(delays_ns.len(), "element was", "elements were"),
         millis(delays_ns[delays_ns.len() / 2]),
         millis(*longest),
     )
@@ -263,48 +266,10 @@ fn refuted(
     unexpected: Vec<Value>,
     duplicated: Vec<Value>,
 ) -> Verdict {
-    let mut wrong = Vec::new();
-    let mut sentences = Vec::new();
-    let mut refute = |elements: &[Value], what: &str, because: &str| {
-        if !elements.is_empty() {
-            wrong.push(format!("{what} {}", counted(elements.len())));
-            sentences.push(format!("Because {} {because}", listed(elements)));
-        }
-    };
-
-    refute(
-        &lost,
-        "lost",
-        "had been acknowledged, or read, before this read at the end began, and the read does not have that.",
-    );
-    refute(
-        &duplicated,
-        "duplicated",
-        "is in the read more than once: an element of a set is in it once.",
-    );
-    refute(
-        &unexpected,
-        "has unexpected",
-        "is in the read, and nobody had added that.",
-    );
-    let headline = format!(
-        "a read{} (process {}) {}",
-        of_key(key),
-        read.process,
-        wrong.join(", and ")
-    );
-    sentences.insert(0, headline);
     let wrong = WrongElements {
         lost,
         unexpected,
         duplicated,
     };
-    wrong.refute(NAME, key, read, sentences.into_iter().map(Some))
-}
-
-fn counted(count: usize) -> String {
-    match count {
-        1 => "1 element".to_owned(),
-        _ => format!("{count} elements"),
-    }
+    wrong.refute(NAME, key, read)
 }

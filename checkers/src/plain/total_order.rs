@@ -13,17 +13,18 @@ use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value}
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, items};
-use crate::plain::by_key::{by_key, of_key};
+use crate::plain::by_key::by_key;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::{all, count, read_of};
 
 pub(crate) const ENTRY: CheckerEntry =
     CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).also_named(&["broadcast"]);
 pub(crate) const NAME: &str = "total-order";
-const ABOUT: &str = "Total order broadcast. A local read returns what one node has delivered. Of any two reads, one \
-                     must be a prefix of the other. No message may be delivered twice, without a broadcast, or after \
-                     its broadcast failed. The reads of a process may only grow, and its last read must have every \
-                     acknowledged message, if it began after all broadcasts had ended.";
+const ABOUT: &str = "Total order broadcast. A read returns the messages that one node has delivered. Of any two \
+                     reads, one must be a prefix of the other. No message may be delivered twice, without being \
+                     broadcast, or after its broadcast failed. A client's reads may only grow, and its last read must \
+                     contain every acknowledged message if it began after all broadcasts had ended.";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["append", "broadcast"], "message", ""),
     Shape::new(&["local-read", "read"], "", "[message …]"),
@@ -51,7 +52,7 @@ type Wrong = (String, String, Counterexample);
 /// Judges the reads of all keys.
 fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Verdict, CheckError> {
     if !request.initial().is_nil() {
-        let expected = "none: nothing is delivered before it was broadcast";
+        let expected = "none: nothing is delivered before it is broadcast";
         return Err(request.wrong_initial(NAME, expected));
     }
     let record = |channel: &mut Channel, operation| channel.record(history, operation);
@@ -117,23 +118,22 @@ impl Channel {
             for message in messages {
                 let because = match self.broadcasts.get(message) {
                     _ if !seen.insert(message) => format!(
-                        "Because {message} is in it twice: a message is delivered at most once."
+                        "It contains {message} twice, but a message must be delivered at most once."
                     ),
                     None => format!(
-                        "Because nobody broadcast {message}: only what was broadcast is delivered."
+                        "No client broadcast {message}."
                     ),
                     Some(broadcast) if broadcast.outcome == Outcome::Fail => format!(
-                        "Because the broadcast of {message} (process {}) failed: it must not be delivered.",
+                        "Client {}'s broadcast of {message} failed, so it must not be delivered.",
                         broadcast.process
                     ),
                     Some(broadcast) if Some(broadcast.invoked) > read.returned => format!(
-                        "Because {message} was broadcast only later (by process {}): only what was broadcast is \
-                         delivered.",
+                        "Client {} broadcast {message} only after the read had completed.",
                         broadcast.process
                     ),
                     Some(_) => continue,
                 };
-                let headline = format!("{} delivered {message}, which it must not", reader(key, read));
+                let headline = format!("{} returned the unexpected message {message}", read_of(key, read));
                 let counterexample = Counterexample::Elements {
                     key: key.clone(),
                     read: read.invoked,
@@ -169,12 +169,14 @@ impl Channel {
             (longest, other)
         };
 
-        let (one, two) = (reader(key, &first.read), reader(key, &second.read));
-        let headline = format!("{one} and {two} delivered in different orders");
+        let (one, two) = (read_of(key, &first.read), read_of(key, &second.read));
+        let headline = format!("{one} and {two} returned messages in different orders");
         let because = format!(
-            "Because after the same {agreed} messages the first has {} and the second has {}: of any two sequences one \
-             must be the beginning of the other.",
-            first.messages[agreed], second.messages[agreed]
+            "After a common prefix of {}, the first has {} and the second has {}. One sequence must be a prefix of \
+             the other.",
+            count(agreed, "message"),
+            first.messages[agreed],
+            second.messages[agreed]
         );
         let reads = [first.read.invoked, second.read.invoked];
         Some((headline, because, parted_at(key, reads, agreed)))
@@ -190,10 +192,14 @@ impl Channel {
                 && now.messages.len() < before.messages.len()
             {
                 let (had, has) = (before.messages.len(), now.messages.len());
-                let headline = format!("{} delivered less than before", reader(key, &now.read));
+                let headline = format!(
+                    "{} returned fewer messages than before",
+                    read_of(key, &now.read)
+                );
                 let because = format!(
-                    "Because it had told of {had} messages, {} the last of them, and now tells of {has}: what a node \
-                     has delivered only grows.",
+                    "It returned {} before, ending with {}, and now returns {has}. Delivered messages must not \
+                     disappear.",
+                    count(had, "message"),
                     before.messages[had - 1]
                 );
                 let reads = [before.read.invoked, now.read.invoked];
@@ -216,10 +222,13 @@ impl Channel {
                 .map(|(message, _)| message.clone())
                 .collect();
             let first = lost.first()?;
-            let headline = format!("{} lost {} messages", reader(key, read), lost.len());
+            let headline = format!(
+                "{} is missing {}",
+                read_of(key, read),
+                count(lost.len(), "acknowledged message")
+            );
             let because = format!(
-                "Because the broadcast of {first} (process {}) had been acknowledged before this last read began, and \
-                 the read does not have it.",
+                "Client {}'s broadcast of {first} was acknowledged before this final read began.",
                 self.broadcasts[first].process
             );
             let counterexample = Counterexample::Elements {
@@ -242,10 +251,6 @@ fn parted_at(key: &Value, reads: [usize; 2], agreed: usize) -> Counterexample {
     }
 }
 
-fn reader(key: &Value, read: &Operation) -> String {
-    format!("a read{} (process {})", of_key(key), read.process)
-}
-
 fn judge(key: &Value, channel: &Channel) -> Verdict {
     let wrong = channel
         .integrity(key)
@@ -258,13 +263,16 @@ fn judge(key: &Value, channel: &Channel) -> Verdict {
 
     let finals = channel.final_reads().count();
     if finals == 0 {
-        let why = "no read began when all broadcasts had ended, so nobody knows whether they were delivered";
-        return Verdict::unknown(NAME, why, vec!["what is delivered in the end".to_owned()]);
+        let why =
+            "no read began after all broadcasts had ended, so their delivery cannot be checked";
+        return Verdict::unknown(NAME, why, vec!["the final deliveries".to_owned()]);
     }
 
     let count = channel.delivered.len();
     let sentence = format!(
-        "all {count} reads agree on one order, and the {finals} last ones have every acknowledged message"
+        "one order explains {}, and {} returned every acknowledged message",
+        all(count, "read"),
+        all(finals, "final read")
     );
     Verdict::observed(NAME, count, vec![sentence])
 }

@@ -10,25 +10,26 @@ use tribunal_histories::{History, Operation, Outcome, SortByIndex, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, items};
-use crate::plain::by_key::{by_key, of_key};
-use crate::plain::wrong_elements::{WrongElements, because, listed};
+use crate::plain::by_key::by_key;
+use crate::plain::wrong_elements::{WrongElements, listed};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Statistics, Verdict};
+use crate::wording::{count, of_key};
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "total-queue";
-const ABOUT: &str = "A queue in any order that may deliver an element more than once. Every acknowledged element must \
-                     come out (others are lost), and nothing else (that is unexpected). At the end, the queue must be \
-                     drained or found empty. (After Jepsen's total-queue.)";
+const ABOUT: &str = "An unordered, at-least-once queue. Every acknowledged element must be dequeued (missing ones are \
+                     lost), and nothing else (others are unexpected). The queue must be drained or found empty at the \
+                     end. (After Jepsen's total-queue.)";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["enqueue"], "element", ""),
     Shape::new(&["dequeue"], "", "element, or nil when empty"),
-    Shape::new(&["drain"], "", "[element …]: all that were left"),
+    Shape::new(&["drain"], "", "[element …]: all remaining"),
 ];
 
 /// Why elements may not be lost, and how a client can avoid that.
-const TAKEN_UNSEEN: &str = "dequeues without an answer may have taken out what is missing (a client avoids this if it \
-                            returns an element as soon as it has it, before the queue removes it)";
+const TAKEN_UNSEEN: &str = "indeterminate dequeues may have removed the missing elements (to avoid this, return an \
+                            element as soon as the client has it, before the queue deletes it)";
 
 /// How often an element went in and came out.
 #[derive(Clone, Copy, Debug, Default)]
@@ -149,7 +150,7 @@ impl Queue {
             );
             if count > 0 && unknown > 0 {
                 verdict.sentences.push(format!(
-                    "At most {unknown} of these {count} can have been taken out by operations of which nobody knows what they returned."
+                    "Indeterminate dequeues can account for at most {unknown} of these {count}."
                 ));
             }
             return verdict;
@@ -167,13 +168,13 @@ impl Queue {
 
         let taken: usize = self.elements.values().map(|counts| counts.taken).sum();
         if taken == 0 {
-            let left = vec!["whether what goes in comes out".to_owned()];
-            return Verdict::unknown(NAME, "nothing came out", left);
+            let left = vec!["the delivery of elements".to_owned()];
+            return Verdict::unknown(NAME, "no element was dequeued", left);
         }
 
         let sentence = format!(
-            "every acknowledged element came out, and nothing else; {} came out more often than they went in",
-            duplicated.len()
+            "every acknowledged element was dequeued, and nothing else; {}",
+            count(duplicated.len(), "duplicate")
         );
         Verdict::observed(NAME, taken, vec![sentence])
     }
@@ -181,24 +182,25 @@ impl Queue {
 
 /// Returns the verdict for a queue that lost elements, or returned some that nobody had enqueued.
 fn refuted(key: &Value, read: &Operation, wrong: WrongElements) -> Verdict {
-    let headline = format!(
-        "the queue{} lost {} elements and gave {} that nobody had put in",
-        of_key(key),
-        wrong.lost.len(),
-        wrong.unexpected.len()
-    );
-    let sentences = [
-        Some(headline),
-        because(
-            &wrong.lost,
-            "the enqueue of ",
-            " had been acknowledged, and nobody took that out before the queue was empty.",
-        ),
-        because(
-            &wrong.unexpected,
-            "",
-            " came out, and nobody had put that in.",
-        ),
-    ];
-    wrong.refute(NAME, key, read, sentences)
+    let mut faults = Vec::new();
+    let mut reasons = Vec::new();
+    if !wrong.lost.is_empty() {
+        faults.push(format!("lost {}", count(wrong.lost.len(), "element")));
+        reasons.push(format!(
+            "Enqueued and acknowledged, but not dequeued before the queue was empty: {}.",
+            listed(&wrong.lost)
+        ));
+    }
+    if !wrong.unexpected.is_empty() {
+        let unexpected = count(wrong.unexpected.len(), "unexpected element");
+        faults.push(format!("returned {unexpected}"));
+        reasons.push(format!(
+            "Dequeued, but never enqueued: {}.",
+            listed(&wrong.unexpected)
+        ));
+    }
+
+    let headline = format!("the queue{} {}", of_key(key), faults.join(" and "));
+    reasons.insert(0, headline);
+    Verdict::refuted(NAME, wrong.counterexample(key, read), reasons)
 }

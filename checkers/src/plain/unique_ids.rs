@@ -10,10 +10,11 @@ use crate::model::{Misfit, Shape};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording;
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 const NAME: &str = "unique-ids";
-const ABOUT: &str = "A generator of identifiers. No two answers may be equal.";
+const ABOUT: &str = "An ID generator. No two results may be equal.";
 const OPERATIONS: &[Shape] = &[Shape::new(&["generate"], "", "id")];
 
 /// Judges all calls, whatever their keys are.
@@ -49,11 +50,11 @@ fn check(
 
     let verdict = match given.len() {
         0 => {
-            let why = "no call was answered, so there is no identifier to compare";
+            let why = "no call succeeded, so there are no IDs to compare";
             Verdict::unknown(NAME, why, Vec::new())
         }
         count => {
-            let sentence = format!("all {count} identifiers are different");
+            let sentence = format!("no duplicates among {}", wording::count(count, "ID"));
             Verdict::observed(NAME, count, vec![sentence])
         }
     };
@@ -63,10 +64,8 @@ fn check(
 fn refuted(id: &Value, first: &Operation, second: &Operation) -> Verdict {
     let (one, two) = (first.process, second.process);
     let sentences = vec![
-        format!("the identifier {id} was given twice"),
-        format!(
-            "Because process {one} and later process {two} were both given {id}: an identifier is given once."
-        ),
+        format!("the ID {id} was generated twice"),
+        format!("Client {one} and later client {two} both received {id}, but IDs must be unique."),
     ];
     let counterexample = Counterexample::Contradiction {
         key: Value::Nil,

@@ -1,8 +1,9 @@
-//! Describes the wrong elements of a read: `Because 3 and 5 had been acknowledged …`.
+//! Describes the wrong elements of a read: lost, duplicated and unexpected ones.
 
 use tribunal_histories::{Operation, Value};
 
 use crate::verdict::{Counterexample, Verdict};
+use crate::wording::{self, count, read_of, short};
 
 /// The wrong elements of a read.
 #[derive(Debug)]
@@ -16,29 +17,51 @@ pub(crate) struct WrongElements {
 }
 
 impl WrongElements {
-    /// Returns the verdict on a read, with a sentence for each kind of wrong elements.
-    pub(crate) fn refute(
-        self,
-        name: &str,
-        key: &Value,
-        read: &Operation,
-        sentences: impl IntoIterator<Item = Option<String>>,
-    ) -> Verdict {
-        let counterexample = Counterexample::Elements {
+    /// Returns the verdict on a read of a set, with a sentence for each kind of wrong element.
+    pub(crate) fn refute(self, name: &str, key: &Value, read: &Operation) -> Verdict {
+        let kinds = [
+            (
+                &self.lost,
+                "is missing",
+                "acknowledged element",
+                "Acknowledged or seen before the read began, but lost",
+            ),
+            (
+                &self.duplicated,
+                "contains",
+                "duplicated element",
+                "Returned more than once",
+            ),
+            (
+                &self.unexpected,
+                "contains",
+                "unexpected element",
+                "Returned, but never added",
+            ),
+        ];
+        let mut faults = Vec::new();
+        let mut sentences = Vec::new();
+        for (elements, verb, noun, reason) in kinds {
+            if !elements.is_empty() {
+                faults.push(format!("{verb} {}", count(elements.len(), noun)));
+                sentences.push(format!("{reason}: {}.", listed(elements)));
+            }
+        }
+
+        let headline = format!("{} {}", read_of(key, read), wording::listed(faults));
+        sentences.insert(0, headline);
+        Verdict::refuted(name, self.counterexample(key, read), sentences)
+    }
+
+    pub(crate) fn counterexample(self, key: &Value, read: &Operation) -> Counterexample {
+        Counterexample::Elements {
             key: key.clone(),
             read: read.invoked,
             lost: self.lost,
             unexpected: self.unexpected,
             duplicated: self.duplicated,
-        };
-        let sentences = sentences.into_iter().flatten().collect();
-        Verdict::refuted(name, counterexample, sentences)
+        }
     }
-}
-
-/// Returns a reason with these elements between its two parts, or `None` if there are none.
-pub(crate) fn because(elements: &[Value], before: &str, after: &str) -> Option<String> {
-    (!elements.is_empty()).then(|| format!("Because {before}{}{after}", listed(elements)))
 }
 
 /// Lists the first few elements, and says how many more there are.
@@ -47,7 +70,7 @@ pub(crate) fn listed(elements: &[Value]) -> String {
     let first: Vec<_> = elements
         .iter()
         .take(LISTED_MAX)
-        .map(Value::to_string)
+        .map(|element| short(element))
         .collect();
     match elements.len().checked_sub(LISTED_MAX) {
         Some(more) if more > 0 => format!("{} and {more} more", first.join(", ")),

@@ -8,11 +8,11 @@ use tribunal_histories::{
 
 use super::Spec;
 use super::typed::{CALL, OP, RET, TablesOf, Typed};
-use crate::check::shown;
-use crate::linearizability::judge;
+use crate::check::assert_valid;
+use crate::linearizability::judge_described;
 use crate::model::any::AnyModel;
 use crate::request::{CheckRequest, nothing_to_check};
-use crate::verdict::{Answer, Verdict, guarded};
+use crate::verdict::{Verdict, guarded};
 
 /// Records what the clients of an object do. Clones share the record. See the [module](super).
 #[derive(Debug)]
@@ -63,15 +63,7 @@ impl<S: Spec> Recorder<S> {
     /// Judges whether the operations are linearizable. `stop` ends the search.
     pub fn check(&self, stop: &dyn Fn() -> bool) -> Verdict {
         let (history, tables) = (self.history(), Arc::new(lock(&self.tables).clone()));
-        let verdict = judged::<S>(&history, &tables, stop);
-        let sentences = verdict.sentences.iter();
-        let sentences = sentences
-            .map(|sentence| tables.reworded(sentence))
-            .collect();
-        Verdict {
-            sentences,
-            ..verdict
-        }
+        judged::<S>(&history, &tables, stop)
     }
 
     /// Panics unless the operations are linearizable.
@@ -81,15 +73,10 @@ impl<S: Spec> Recorder<S> {
     #[track_caller]
     pub fn assert_linearizable(&self) {
         let verdict = self.check(&|| false);
-        let seen = verdict.sentences.join("\n  ");
-        match verdict.answer() {
-            Answer::Valid => {}
-            Answer::Unknown => panic!("not shown to be linearizable: {seen}"),
-            Answer::Invalid => {
-                let operations = shown(&self.history(), &verdict);
-                panic!("{seen}\n{}", lock(&self.tables).reworded(&operations));
-            }
-        }
+        let (history, tables) = (self.history(), lock(&self.tables).clone());
+        assert_valid(&history, &verdict, &|operation| {
+            tables.describe(&history, operation)
+        });
     }
 
     /// Returns the history, in which names stand for operations and results. If all operations have parts, these are
@@ -113,7 +100,7 @@ impl<S: Spec> Recorder<S> {
             .iter_mut()
             .filter(|event| event.process != Process::Nemesis)
         {
-            let text = tables.reworded(&event.value.to_string());
+            let text = tables.text(&event.value);
             event.value = match event.kind {
                 Kind::Ok if text == "()" => Value::Nil,
                 _ => Value::text(&text),
@@ -145,7 +132,8 @@ fn judged<S: Spec>(
     }
     let model = AnyModel::new(Typed::<S>(Arc::clone(tables)));
     let judged = guarded(name, || {
-        judge(&model, history, &CheckRequest::new(name), stop)
+        let describe = |operation: &_| tables.describe(history, operation);
+        judge_described(&model, history, &CheckRequest::new(name), stop, &describe)
     });
     judged.unwrap_or_else(|error| {
         Verdict::unknown(name, error.to_string(), vec!["the whole history".into()])
@@ -187,7 +175,7 @@ impl<S: Spec> Client<S> {
 /// An operation that has begun. If it is dropped, for example because its task is cancelled, it may or may not have
 /// taken effect.
 #[derive(Debug)]
-#[must_use = "dropped, the operation has an unknown outcome"]
+#[must_use = "if this is dropped, the outcome of the operation is unknown"]
 pub struct InFlight<S: Spec> {
     begun: histories::InFlight,
     tables: Arc<Mutex<TablesOf<S>>>,

@@ -61,7 +61,7 @@ fn stale_read<const TOLD: bool>() -> String {
 fn a_failure_shows_the_types_of_the_program() {
     for told in [stale_read::<false>(), stale_read::<true>()] {
         assert!(told.starts_with("not linearizable"), "{told}");
-        for operation in [r#"Get("x") → Some(1) (process 1)"#, r#"Put("x", 2)"#] {
+        for operation in [r#"client 1's Get("x") → Some(1)"#, r#"Put("x", 2)"#] {
             assert!(told.contains(operation), "{told}");
         }
         assert!(!told.contains("call") && !told.contains("\"#"), "{told}");

@@ -1,10 +1,10 @@
-//! Makes a model of a typed specification, and translates explanations back to its types.
+//! Makes a model of a typed specification, and writes operations in its types.
 
 use std::fmt;
 use std::hash::Hash;
 use std::sync::Arc;
 
-use tribunal_histories::Value;
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::table::Table;
 use super::{Effect, Spec};
@@ -37,24 +37,25 @@ impl<Op, Ret> Default for Tables<Op, Ret> {
 }
 
 impl<Op: Eq + Hash + fmt::Debug, Ret: Eq + Hash + fmt::Debug> Tables<Op, Ret> {
-    /// Replaces names by values: `call "#3" → "$1"` becomes `Get(7) → None`.
-    pub(super) fn reworded(&self, sentence: &str) -> String {
-        let mut text = String::with_capacity(sentence.len());
-        for (index, part) in sentence.split('"').enumerate() {
-            let is_quoted = index % 2 == 1;
-            let value = match part.chars().next().filter(|_| is_quoted) {
-                Some(OP) => self.ops.named(part).map(|op| format!("{op:?}")),
-                Some(RET) => self.rets.named(part).map(|ret| format!("{ret:?}")),
-                _ => None,
-            };
-            match value {
-                Some(value) => text += &value,
-                None if is_quoted => text += &format!("\"{part}\""),
-                None => text += part.strip_suffix("call ").unwrap_or(part),
-            }
+    /// Writes the operation or the result that a name stands for: `"#3"` becomes `Get(7)`.
+    pub(super) fn text(&self, value: &Value) -> String {
+        let text = value.as_name().and_then(|name| match name.chars().next()? {
+            OP => self.ops.named(name).map(|op| format!("{op:?}")),
+            RET => self.rets.named(name).map(|ret| format!("{ret:?}")),
+            _ => None,
+        });
+        text.unwrap_or_else(|| value.to_string())
+    }
+
+    /// Writes an operation with its result, if it has one: `Get(7) → None`.
+    pub(super) fn describe(&self, history: &History, operation: &Operation) -> String {
+        let op = self.text(&history.value(operation.input));
+        let ret = self.text(&history.value(operation.output));
+        if operation.outcome != Outcome::Ok || ret == "()" {
+            op
+        } else {
+            format!("{op} → {ret}")
         }
-        // An operation without a result need not mention it.
-        text.replace(" → ()", "")
     }
 }
 
@@ -87,7 +88,7 @@ pub(super) struct Call<Op, Ret> {
 
 impl<S: Spec> Model for Typed<S> {
     const NAME: &'static str = "specification";
-    const ABOUT: &'static str = "An object of a program's own.";
+    const ABOUT: &'static str = "A user-defined object.";
     const OPERATIONS: &'static [Shape] = &[Shape::new(&[CALL], "operation", "result")];
 
     type State = State<S>;

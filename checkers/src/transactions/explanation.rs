@@ -1,17 +1,18 @@
 //! Explains in sentences why no order of transactions is possible, and names the anomaly as Elle does.
 //!
-//! For example, the cycle `T1 -rw x→ T2 -rw y→ T1` becomes "Because T1 read key x as it was before T2 wrote it and T2
-//! read key y as it was before T1 wrote it, each came before itself", and is called G2-item.
+//! For example, the cycle `T1 -rw x→ T2 -rw y→ T1` is a G2-item: "T1 missed T2's write to key x, so T1 precedes T2. T2
+//! missed T1's write to key y, so T2 precedes T1: a cycle."
 
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, SortByIndex, Value};
 
-use super::anomaly::Explained;
+use super::anomaly::{Explained, LOST_UPDATE, name_of_cycles};
 use super::graph::{Edge, TxnId, Why};
 use super::level::Level;
 use super::store::{CommittedStore, Source, Txn};
 use super::strong::{Cases, Layout};
 use crate::verdict::{Dependency, DependencyKind};
+use crate::wording::{listed, short};
 
 /// An edge between two transactions, without the auxiliary nodes between them.
 struct ShortEdge {
@@ -51,34 +52,6 @@ fn links(cycle: &[Edge], layout: Layout) -> Vec<ShortEdge> {
     links
 }
 
-/// Names a cycle as Adya does, with Elle's suffixes.
-fn name_of(links: &[ShortEdge]) -> String {
-    let count = |why: Why| links.iter().filter(|link| link.why == why).count();
-    let is_back = |link: &ShortEdge| link.why == Why::ReadWrite;
-
-    let next = links.iter().skip(1).chain(links.first());
-    // Two adjacent reads of an old state are write skew, which snapshot isolation allows. If they are not adjacent, it
-    // forbids the cycle.
-    let adjacent = links
-        .iter()
-        .zip(next)
-        .any(|(one, next)| is_back(one) && is_back(next));
-    let name = match count(Why::ReadWrite) {
-        0 if count(Why::WriteRead) + count(Why::Visible) == 0 => "G0",
-        0 => "G1c",
-        1 => "G-single",
-        _ if !adjacent => "G-nonadjacent",
-        _ => "G2-item",
-    };
-
-    let ending = match (count(Why::RealTime), count(Why::Session)) {
-        (0, 0) => "",
-        (0, _) => "-process",
-        _ => "-realtime",
-    };
-    format!("{name}{ending}")
-}
-
 /// Finds two transactions that read the same state of a key and changed it. Whichever came first, the other did not see
 /// its write.
 pub(super) fn lost_update(store: &CommittedStore) -> Option<Explained> {
@@ -99,12 +72,15 @@ pub(super) fn lost_update(store: &CommittedStore) -> Option<Explained> {
                 guess: Edge::NONE,
             });
             Explained {
-                name: "lost-update".to_owned(),
-                headline: format!("two transactions changed key {key} from the same state"),
+                name: LOST_UPDATE.to_owned(),
+                headline: format!("two transactions updated key {key} from the same version"),
                 sentences: vec![
-                    "Because each read the key before the other had written it, neither came first.".to_owned(),
+                    "Each read the key before the other wrote it, so neither can have come first."
+                        .to_owned(),
                 ],
-                transactions: [first, second].map(|txn| store.txns[txn as usize].invoked()).to_vec(),
+                transactions: [first, second]
+                    .map(|txn| store.txns[txn as usize].invoked())
+                    .to_vec(),
                 cycles: vec![dependencies(store, &links)],
             }
         })
@@ -126,7 +102,7 @@ pub(super) fn explain(
         let of_store = &store.txns[*txn as usize];
         let shown = shown(history, of_store);
         format!(
-            "{} is {shown} (process {})",
+            "{} is {shown} (client {})",
             words.name(*txn),
             of_store.process
         )
@@ -137,13 +113,15 @@ pub(super) fn explain(
         .txns
         .iter()
         .map(|txn| store.txns[*txn as usize].invoked());
+    let cycles: Vec<_> = cases
+        .iter()
+        .map(|links| dependencies(store, links))
+        .collect();
     Explained {
-        name: anomaly(level, &cases),
+        name: name_of_cycles(level, &cycles).unwrap_or_default(),
         headline: headline(&cases),
         transactions: invoked.collect(),
-        cycles: { cases.iter() }
-            .map(|links| dependencies(store, links))
-            .collect(),
+        cycles,
         sentences: [first]
             .into_iter()
             .chain(cases.iter().map(|links| words.case(links)))
@@ -176,29 +154,10 @@ fn dependencies(store: &CommittedStore, links: &[ShortEdge]) -> Vec<Dependency> 
 /// Describes what is wrong in a few words.
 fn headline(cases: &[Vec<ShortEdge>]) -> String {
     match cases {
-        [links] if links.len() == 2 => "two transactions each came before the other".to_owned(),
-        [links] => format!(
-            "{} transactions came before one another in a circle",
-            links.len()
-        ),
-        [_, _] => "whichever of two writes came first".to_owned(),
-        _ => "whatever order some writes had".to_owned(),
-    }
-}
-
-/// Names the anomaly.
-fn anomaly(level: Level, cases: &[Vec<ShortEdge>]) -> String {
-    let [links] = cases else {
-        let names = cases.iter().map(|links| name_of(links));
-        return names.max().unwrap_or_default();
-    };
-    let is_bound = |link: &ShortEdge| matches!(link.why, Why::RealTime | Why::Session);
-    match level {
-        _ if links.iter().any(is_bound) => name_of(links),
-        Level::MonotonicAtomicView => "non-monotonic view".to_owned(),
-        Level::ReadAtomic => "fractured read".to_owned(),
-        Level::Causal => "causal violation".to_owned(),
-        _ => name_of(links),
+        [links] if links.len() == 2 => "two transactions must each precede the other".to_owned(),
+        [links] => format!("{} transactions form a dependency cycle", links.len()),
+        [_, _] => "both orders of two writes lead to a dependency cycle".to_owned(),
+        _ => "every order of the writes leads to a dependency cycle".to_owned(),
     }
 }
 
@@ -234,13 +193,13 @@ impl<'a> TransactionNames<'a> {
     fn link(&self, link: &ShortEdge) -> String {
         let (from, to, key) = (self.name(link.from), self.name(link.to), self.key(link.key));
         match link.why {
-            Why::Structure | Why::RealTime => format!("{from} ended before {to} began"),
-            Why::Session => format!("{from} came before {to} in its process"),
-            Why::WriteWrite => format!("{from} wrote key {key} before {to}"),
-            Why::WriteRead => format!("{to} read what {from} wrote to key {key}"),
-            Why::ReadWrite => format!("{from} read key {key} as it was before {to} wrote it"),
+            Why::Structure | Why::RealTime => format!("{from} completed before {to} began"),
+            Why::Session => format!("{from} ran before {to} on the same client"),
+            Why::WriteWrite => format!("{to} overwrote {from}'s write to key {key}"),
+            Why::WriteRead => format!("{to} read {from}'s write to key {key}"),
+            Why::ReadWrite => format!("{from} missed {to}'s write to key {key}"),
             Why::Visible => format!(
-                "{from} wrote key {key} before {to}, for {} saw both and read the latter",
+                "{} saw the writes of {from} and {to} to key {key} and read {to}'s",
                 self.name(link.guess)
             ),
         }
@@ -251,26 +210,26 @@ impl<'a> TransactionNames<'a> {
         let is_guess = |link: &&ShortEdge| link.guess != Edge::NONE && link.why != Why::Visible;
         let guesses: Vec<_> = links.iter().filter(is_guess).collect();
 
-        let reasons = listed(links.iter().map(|link| self.link(link)));
+        let reasons = links.iter().map(|link| {
+            let (from, to) = (self.name(link.from), self.name(link.to));
+            format!("{}, so {from} precedes {to}", self.link(link))
+        });
+        let reasons = reasons.collect::<Vec<_>>().join(". ");
         if guesses.is_empty() {
-            return format!("Because {reasons}, each came before itself.");
+            return format!("{reasons}: a cycle.");
         }
 
         let supposed = guesses.iter().map(|link| {
             let (first, second) = (self.name(link.guess), self.name(link.to));
             format!("{first} wrote key {} before {second}", self.key(link.key))
         });
-        format!(
-            "If {}: because {reasons}, each came before itself.",
-            listed(supposed)
-        )
+        format!("Suppose that {}. {reasons}: a cycle.", listed(supposed))
     }
 }
 
 /// Describes a transaction with what it read, or only its beginning if it is long. A plain operation is `write x 1` or
 /// `read x → 1`.
 fn shown(history: &History, txn: &Txn) -> String {
-    const LENGTH_MAX: usize = 60;
     let position = txn.returned().unwrap_or(txn.invoked());
     let event = &history.events()[position];
     let value = history.value(event.value);
@@ -292,18 +251,5 @@ fn shown(history: &History, txn: &Txn) -> String {
         }
     };
 
-    match text.char_indices().nth(LENGTH_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
-    }
-}
-
-/// Joins items as `a, b and c`.
-pub(super) fn listed(items: impl Iterator<Item = String>) -> String {
-    let items: Vec<_> = items.collect();
-    match &items[..] {
-        [] => String::new(),
-        [one] => one.clone(),
-        [first @ .., last] => format!("{} and {last}", first.join(", ")),
-    }
+    short(&text)
 }

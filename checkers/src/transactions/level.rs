@@ -53,14 +53,14 @@ pub static LEVELS: [LevelInfo; 9] = [
     LevelInfo {
         level: ReadUncommitted,
         name: "read-uncommitted",
-        about: "There is an order of all writes.",
+        about: "Writes are totally ordered.",
         aliases: &["pl-1", "ru"],
         implies: &[],
     },
     LevelInfo {
         level: ReadCommitted,
         name: "read-committed",
-        about: "No transaction reads a value that was aborted, or that its own writer overwrote.",
+        about: "No transaction reads an aborted or intermediate value.",
         aliases: &["pl-2", "rc"],
         implies: &[ReadUncommitted],
     },
@@ -94,7 +94,7 @@ pub static LEVELS: [LevelInfo; 9] = [
     LevelInfo {
         level: Prefix,
         name: "prefix",
-        about: "All transactions see the same order of writes, each up to some point.",
+        about: "Every transaction sees a prefix of one order of all writes.",
         aliases: &["prefix-consistency", "consistent-prefix", "pc"],
         implies: &[Causal],
     },
@@ -115,7 +115,7 @@ pub static LEVELS: [LevelInfo; 9] = [
     LevelInfo {
         level: Serializable,
         name: "serializable",
-        about: "Some order of the transactions, one after another, explains all reads.",
+        about: "Some serial order of the transactions explains all reads.",
         aliases: &[
             "ser",
             "pl-3",
@@ -277,13 +277,13 @@ impl FromStr for Isolation {
         // These are known levels that no checker here supports, such as cursor stability.
         if let Some((_, below, above)) = BETWEEN.iter().find(|(names, ..)| names.contains(&rest)) {
             return Err(format!(
-                "`{text}` is not judged; it lies between {below} and {above}, which are"
+                "level `{text}` is not supported; use the weaker {below} or the stronger {above}"
             ));
         }
         let names: Vec<_> = LEVELS.iter().map(|info| info.name).collect();
         Err(format!(
-            "no level is called `{text}`; the levels are {}, each also as strong-session-… (the order of each process) \
-             and strong-… (real time), and strict-serializable",
+            "unknown level `{text}`; the levels are {}, each also as strong-session-… (client order) and strong-… \
+             (real-time order), and strict-serializable",
             names.join(", ")
         ))
     }
@@ -330,7 +330,7 @@ impl FromStr for RequiredLevels {
         let names = text.split(',').filter(|name| !name.trim().is_empty());
         let levels: Vec<_> = names.map(str::parse).collect::<Result<_, _>>()?;
         match levels.is_empty() {
-            true => Err("name a level, or several with commas between them".to_owned()),
+            true => Err("expected a level, or several separated by commas".to_owned()),
             false => Ok(Self(levels)),
         }
     }
@@ -374,7 +374,7 @@ mod tests {
         ] {
             assert_eq!(parsed(text).as_deref(), Ok(meant));
         }
-        insta::assert_snapshot!(parsed("serializable,cursor-stability").unwrap_err(), @"`cursor-stability` is not judged; it lies between read-committed and parallel-snapshot-isolation, which are");
+        insta::assert_snapshot!(parsed("serializable,cursor-stability").unwrap_err(), @"level `cursor-stability` is not supported; use the weaker read-committed or the stronger parallel-snapshot-isolation");
         assert!(parsed("eventual").is_err() && parsed(" , ").is_err());
     }
 

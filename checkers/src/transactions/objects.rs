@@ -11,12 +11,12 @@ pub const REGISTERS: &str = "txn-rw-register";
 pub(super) const LIST_OPERATIONS: &[Shape] = &[Shape::new(
     &["txn"],
     "[[append key element] [r key nil] …]",
-    "the same with the lists that were read",
+    "the same, with the lists read",
 )];
 pub(super) const REGISTER_OPERATIONS: &[Shape] = &[Shape::new(
     &["txn"],
     "[[w key value] [r key nil] …]",
-    "the same with what was read",
+    "the same, with the values read",
 )];
 
 /// The kind of objects that transactions read and write.

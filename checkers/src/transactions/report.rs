@@ -7,7 +7,7 @@ use tribunal_histories::{History, Process, Value};
 
 use super::anomaly::Explained;
 use super::excerpt::Excerpt;
-use super::explanation::{explain, listed, lost_update};
+use super::explanation::{explain, lost_update};
 use super::graph::TxnId;
 use super::level::{Isolation, LEVELS, Level, Precedence};
 use super::objects::{LIST_OPERATIONS, LISTS, Objects, REGISTER_OPERATIONS, REGISTERS};
@@ -20,6 +20,7 @@ use super::verification;
 use super::weak::{Guarantee, Weak};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Evidence, Judgement, Statistics, Verdict};
+use crate::wording::{all, capitalized, listed};
 
 /// Judges transactions over one kind of objects.
 pub(super) fn check(
@@ -45,11 +46,11 @@ pub(super) fn check(
 /// Returns the verdict for a history whose transactions could not be parsed.
 pub(super) fn not_judged(name: &str, why: &NotJudged) -> Verdict {
     let why = match why {
-        NotJudged::NotUnique { key, value } => format!(
-            "{value} is written to key {key} twice, so that a read of it does not tell what it saw"
-        ),
+        NotJudged::NotUnique { key, value } => {
+            format!("{value} is written to key {key} twice, so reads of it are ambiguous")
+        }
         NotJudged::NotPlain | NotJudged::Misfit(..) => {
-            "an operation does more than read or write a value".to_owned()
+            "an operation is neither a read nor a write".to_owned()
         }
         NotJudged::Stopped => "the check was stopped".to_owned(),
     };
@@ -84,7 +85,7 @@ pub(super) fn judge(
 }
 
 /// What the report says about a history without times.
-const NO_REAL_TIME: &str = "the file does not tell what ended before what began";
+const NO_REAL_TIME: &str = "the file has no real-time order";
 
 /// What is known about a level with a certain order.
 #[derive(Clone, Debug, PartialEq)]
@@ -306,10 +307,7 @@ impl<'a> Levels<'a> {
             }
         };
         if !verification::explains(self.whole, level, &order) {
-            return Err(
-                "the order that was found does not explain the reads: a mistake of this checker"
-                    .to_owned(),
-            );
+            return Err("internal error: the order of transactions failed verification".to_owned());
         }
 
         if self.evidence.is_none() {
@@ -384,7 +382,7 @@ impl<'a> Levels<'a> {
         if let Some((_, state)) = open.clone().next() {
             let why = match state {
                 LevelState::Undecided(why) => why,
-                _ => "not judged",
+                _ => "not checked",
             };
             return Verdict::unknown(name, why, left);
         }
@@ -404,9 +402,9 @@ impl<'a> Levels<'a> {
             },
         };
         let mut sentence = format!(
-            "{}: an order explains what each of the {} transactions read",
+            "{}: an order explains the reads of {}",
             listed(asked.iter().map(ToString::to_string)),
-            self.whole.txns.len()
+            all(self.whole.txns.len(), "transaction")
         );
         if self.strongest_held() != asked {
             sentence = format!("{sentence}; {}", self.summary());
@@ -454,18 +452,16 @@ impl<'a> Levels<'a> {
             cycles,
         } = explained;
         sentences.insert(0, format!("not {asked}: {headline} ({kind})"));
-        let mut summary = self.summary();
-        if let Some(first) = summary.get_mut(..1) {
-            first.make_ascii_uppercase();
-        }
+        let summary = capitalized(self.summary());
         if weakest != asked {
-            sentences.push(format!("The weakest level that is broken: {weakest}."));
+            sentences.push(format!("Weakest violated level: {weakest}."));
         }
         sentences.push(format!("{summary}."));
         if self.is_untimed() {
-            let mut why = NO_REAL_TIME.to_owned();
-            why.replace_range(..1, "T");
-            sentences.push(format!("{why}: sessions alone were judged."));
+            let why = capitalized(NO_REAL_TIME.to_owned());
+            sentences.push(format!(
+                "{why}, so only the order within each client was checked."
+            ));
         }
 
         let counterexample = Counterexample::Transactions {
@@ -497,14 +493,14 @@ impl<'a> Levels<'a> {
             .collect()
     }
 
-    /// Returns a summary: `the strongest that holds: strong-prefix; open: strict-serializable`.
+    /// Returns a summary: `strongest level that holds: strong-prefix; undecided: strict-serializable`.
     fn summary(&self) -> String {
         let held = self.strongest_held();
         let mut text = match held.is_empty() {
             true => "no level holds".to_owned(),
             false => {
                 let names = held.iter().map(ToString::to_string);
-                format!("the strongest that holds: {}", listed(names))
+                format!("strongest level that holds: {}", listed(names))
             }
         };
 
@@ -515,7 +511,7 @@ impl<'a> Levels<'a> {
         });
         let is_undecided = |one: &Isolation| matches!(self.state(*one), LevelState::Undecided(_));
         if let Some(open) = open.clone().find(is_undecided) {
-            text = format!("{text}; open: {open}");
+            text = format!("{text}; undecided: {open}");
         }
         match self.guarantees() {
             Some(guarantees) => format!("{text}; {guarantees}"),
@@ -537,8 +533,8 @@ impl<'a> Levels<'a> {
             .filter(|(guarantee, _)| self.has(*guarantee) == Some(false));
         let broken: Vec<_> = broken.map(|(_, name)| name.to_owned()).collect();
         Some(match broken.is_empty() {
-            true => "every session guarantee holds".to_owned(),
-            false => format!("broken for sessions: {}", listed(broken.into_iter())),
+            true => "all session guarantees hold".to_owned(),
+            false => format!("violated session guarantees: {}", listed(broken)),
         })
     }
 

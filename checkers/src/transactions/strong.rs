@@ -325,7 +325,7 @@ pub(super) fn judge(
         }
     }
     LevelOutcome::Undecided(format!(
-        "{ROUNDS_MAX} orders of the writes were tried, and {} pairs of writes were in question",
+        "the search reached its limit of {ROUNDS_MAX} write orders, with {} pairs of writes undecided",
         guesses.len()
     ))
 }

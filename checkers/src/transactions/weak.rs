@@ -324,7 +324,7 @@ impl Weak<'_> {
             let reader = self.store.reads[place].txn;
             visible.last_layer * self.txns() + reader
         };
-        let mut reach = Reachability::new(&graph).ok_or("sessions and reads have a cycle")?;
+        let mut reach = Reachability::new(&graph).ok_or("session order and reads form a cycle")?;
         // Writers with similar positions are followed together, and only as far as there are readers of their keys.
         writers.order_fast_by_key(|writer| reach.place(*writer));
         let mut of_key = vec![Sources::default(); self.store.keys.len()];
@@ -358,7 +358,9 @@ impl Weak<'_> {
             keys.into_iter()
                 .for_each(|key| of_key[key] = Sources::default());
             if demands.known.len() > DEMANDS_MAX {
-                return Err(format!("more than {DEMANDS_MAX} pairs of writes are bound"));
+                return Err(format!(
+                    "the search reached its limit of {DEMANDS_MAX} constraints between writes"
+                ));
             }
         }
         Ok(())

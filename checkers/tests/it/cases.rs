@@ -22,7 +22,7 @@
 use std::fs;
 use std::path::Path;
 
-use tribunal_checkers::{CheckError, CheckRequest, check_history, with_turn};
+use tribunal_checkers::{CheckError, CheckRequest, check_history, deciding_option};
 use tribunal_histories::{Format, History};
 
 use crate::script::{history, json};
@@ -130,7 +130,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Checks that the headline ends with the option that would change the answer.
+    /// Checks the option that would change the verdict.
     fn check_turn(
         &self,
         but: &str,
@@ -138,13 +138,15 @@ impl<'a> Case<'a> {
         request: &CheckRequest,
     ) -> Result<(), String> {
         let verdict = check_history(history, request, &|| false).unwrap();
-        let plain = verdict.sentences[0].clone();
-        let verdict = with_turn(history, request, verdict, &|| false);
-        let turn = match verdict.sentences[0].strip_prefix(&plain) {
-            Some("") => "nothing",
-            Some(turn) => turn.trim_start_matches("; "),
-            None => return Err("the headline has changed".to_owned()),
-        };
+        let turn = deciding_option(history, request, &verdict, &|| false);
+        let turn = turn.map_or("nothing".to_owned(), |turn| {
+            format!(
+                "{} with `--{} {}`",
+                turn.answer.name(),
+                turn.option,
+                turn.value
+            )
+        });
 
         if turn == but {
             Ok(())

@@ -15,13 +15,13 @@ fn a_full_set_may_be_behind_until_the_end() {
     // Final reads are marked, so the others may lack elements.
     let named = format!("{ADDS}; 5 read -> [1]; 6 read -> []; 8 final-read -> [1,2]");
     insta::assert_snapshot!(sentences("set-full", named), @"
-    each of the 1 reads at the end has all 2 elements, none twice
-    2 elements were stale: a read lacked them up to 0.0 ms (half of them), 0.0 ms (the longest) after they were known
+    the only final read returned all 2 elements, without duplicates
+    2 elements were stale, for 0.0 ms (median) and 0.0 ms (maximum)
     ");
     let twice = format!("{ADDS}; 5 read -> [1,2,2]");
     insta::assert_snapshot!(sentences("set-full", &twice), @"
-    a read (process 5) duplicated 1 element
-    Because 2 is in the read more than once: an element of a set is in it once.
+    client 5's read contains 1 duplicated element
+    Returned more than once: 2.
     ");
     let Counterexample::Elements { duplicated, .. } = counterexample("set-full", twice) else {
         panic!("an element is there twice");
@@ -40,8 +40,8 @@ fn a_counter_at_the_end_is_a_sum_of_what_may_have_happened() {
         expect(answer, "pn-counter", read(value));
     }
     insta::assert_snapshot!(sentences("pn-counter", read(6)), @"
-    a read (process 7) returned 6, which no choice of additions comes to
-    Because no choice among the additions of unknown outcome, added to what was acknowledged, comes to 6.
+    client 7's read returned 6, which is not a possible sum of the additions
+    No subset of the indeterminate additions, together with the acknowledged ones, sums to 6.
     ");
     expect(Unknown, "pn-counter", adds);
 }
@@ -50,12 +50,12 @@ fn a_counter_at_the_end_is_a_sum_of_what_may_have_happened() {
 fn identifiers_are_given_once_and_echoes_are_what_was_sent() {
     let twice = "0 invoke generate; 1 generate -> 7; 0 ok generate 7";
     insta::assert_snapshot!(sentences("unique-ids", twice), @"
-    the identifier 7 was given twice
-    Because process 0 and later process 1 were both given 7: an identifier is given once.
+    the ID 7 was generated twice
+    Client 0 and later client 1 both received 7, but IDs must be unique.
     ");
     insta::assert_snapshot!(sentences("echo", r#"echo "hm" -> null"#), @r#"
-    process 0 sent "hm" and got nil back
-    Because an echo of "hm" is "hm".
+    client 0 sent "hm" but received nil
+    The reply must equal the request, "hm".
     "#);
 }
 
@@ -314,8 +314,8 @@ fn a_lost_message_of_a_log_is_explained() {
         12 send [["send","a",3]] -> [["send","a",[5,3]]]
         1 poll [["poll"]] -> [["poll",{"a":[[0,1],[5,3]]}]]"#;
     insta::assert_snapshot!(sentences("kafka", script), @r#"
-    lost-write: 2 is lost, which process 11 had sent to log "a"
-    Because it was acknowledged at offset 2, process 1 has polled as far as 5, and nobody was ever given it.
-    The history also has: int-poll-skip.
+    lost-write: message 2, which client 11 sent to log "a", was lost
+    It was committed at offset 2, and client 1 polled up to offset 5, but no poll returned it.
+    Other anomalies in this history: int-poll-skip.
     "#);
 }

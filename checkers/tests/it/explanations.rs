@@ -8,9 +8,9 @@ use crate::script::{counterexample, history, sentences};
 fn stale_read() {
     let script = "0 write 1; 4 read -> 1; 0 write 2; 1 read -> 1; 2 write 9";
     insta::assert_snapshot!(sentences("register", script), @"
-    not linearizable: read → 1 (process 1) saw 1, which write 2 (process 0) had overwritten
-    Because write 2 (process 0) had returned before read → 1 (process 1) began, no order of the two explains both.
-    No other operation helps, whether it took effect or not; take away what is known of any one of these 2, and an order exists.
+    not linearizable: client 1's read returned 1 after client 0's write 2 had overwritten it
+    Client 0's write 2 finished before client 1's read → 1 began. No such order explains both.
+    These 2 operations are a minimal counterexample.
     ");
     let Counterexample::Core(core) = counterexample("register", script) else {
         panic!("a search found it");
@@ -24,15 +24,15 @@ fn stale_read() {
 fn values_from_nowhere_and_from_the_future() {
     let nowhere = "0 write 1; 1 read -> 5";
     insta::assert_snapshot!(sentences("register", nowhere), @"
-    not linearizable: read → 5 (process 1) saw 5, which nothing before it can have produced
-    Because no order of the operations before it leads to read → 5 (process 1).
-    No other operation helps, whether it took effect or not.
+    not linearizable: client 1's read returned 5, which no earlier operation can have produced
+    No linearization includes this operation.
+    This operation alone is a counterexample.
     ");
     let future = nowhere.to_owned() + "; 0 write 5";
     insta::assert_snapshot!(sentences("register", &future), @"
-    not linearizable: read → 5 (process 1) saw 5 from the future: write 5 (process 0) began only later
-    Because no order of the operations before it leads to read → 5 (process 1).
-    No other operation helps, whether it took effect or not.
+    not linearizable: client 1's read returned 5 before client 0's write 5 began
+    No linearization includes this operation.
+    This operation alone is a counterexample.
     ");
 }
 
@@ -40,9 +40,9 @@ fn values_from_nowhere_and_from_the_future() {
 fn missed_write() {
     let script = "0 write key=\"x\" 1; 1 read key=\"x\" -> 0";
     insta::assert_snapshot!(sentences("register 0", script), @r#"
-    not linearizable (key "x"): read → 0 (process 1) saw 0 although write 1 (process 0) had returned
-    Because write 1 (process 0) had returned before read → 0 (process 1) began, no order of the two explains both.
-    No other operation helps, whether it took effect or not; take away what is known of any one of these 2, and an order exists.
+    not linearizable (key "x"): client 1's read returned 0 after client 0's write 1 had completed
+    Client 0's write 1 finished before client 1's read → 0 began. No such order explains both.
+    These 2 operations are a minimal counterexample.
     "#);
 }
 
@@ -50,9 +50,9 @@ fn missed_write() {
 fn reads_that_go_back() {
     let script = "0 invoke write 1; 1 read -> 1; 2 read -> 0; 0 ok write 1";
     insta::assert_snapshot!(sentences("register 0", script), @"
-    not linearizable: read → 0 (process 2) saw 0 after read → 1 (process 1)
-    Because read → 1 (process 1) had returned before read → 0 (process 2) began, no order of the two explains both.
-    No other operation helps, whether it took effect or not; take away what is known of any one of these 2, and an order exists.
+    not linearizable: client 2's read returned 0 after client 1's read returned 1
+    Client 1's read → 1 finished before client 2's read → 0 began. No such order explains both.
+    These 2 operations are a minimal counterexample.
     ");
 }
 
@@ -60,9 +60,9 @@ fn reads_that_go_back() {
 fn two_cas_from_one_value() {
     let script = "0 invoke cas [0,1]; 1 invoke cas [0,2]; 0 ok cas [0,1]; 1 ok cas [0,2]";
     insta::assert_snapshot!(sentences("cas-register 0", script), @"
-    not linearizable: cas [0 1] (process 0) and cas [0 2] (process 1) both found 0
-    Because cas [0 1] (process 0) and cas [0 2] (process 1) exclude each other in every order, and as they overlap in time each could be first, no order of the two explains both.
-    No other operation helps, whether it took effect or not; take away what is known of any one of these 2, and an order exists.
+    not linearizable: client 0's cas [0 1] and client 1's cas [0 2] both found 0
+    Client 0's cas [0 1] and client 1's cas [0 2] are concurrent, but no order of them explains both.
+    These 2 operations are a minimal counterexample.
     ");
 }
 
@@ -70,9 +70,9 @@ fn two_cas_from_one_value() {
 fn lock_held_by_two() {
     let script = "0 invoke acquire; 1 invoke acquire; 0 ok acquire; 1 ok acquire";
     insta::assert_snapshot!(sentences("mutex", script), @"
-    not linearizable: acquire (process 0) and acquire (process 1) cannot both have succeeded
-    Because acquire (process 0) and acquire (process 1) exclude each other in every order, and as they overlap in time each could be first, no order of the two explains both.
-    No other operation helps, whether it took effect or not; take away what is known of any one of these 2, and an order exists.
+    not linearizable: client 0's acquire and client 1's acquire cannot both have succeeded
+    Client 0's acquire and client 1's acquire are concurrent, but no order of them explains both.
+    These 2 operations are a minimal counterexample.
     ");
 }
 
@@ -80,9 +80,9 @@ fn lock_held_by_two() {
 fn forked_list() {
     let script = "0 invoke append 1; 1 invoke append 2; 0 ok append 1; 1 ok append 2; 2 read -> [1,2]; 3 read -> [2,1]";
     insta::assert_snapshot!(sentences("list-append", script), @"
-    not linearizable: read → [2 1] (process 3) saw [2 1] after read → [1 2] (process 2)
-    Because read → [1 2] (process 2) had returned before read → [2 1] (process 3) began, no order of the two explains both.
-    No other operation helps, whether it took effect or not; take away what is known of any one of these 2, and an order exists.
+    not linearizable: client 3's read returned [2 1] after client 2's read returned [1 2]
+    Client 2's read → [1 2] finished before client 3's read → [2 1] began. No such order explains both.
+    These 2 operations are a minimal counterexample.
     ");
 }
 
@@ -91,12 +91,14 @@ fn a_writer_before_and_after_another() {
     let script = r#"0 invoke txn [["append",0,1],["append",0,2]]; 1 invoke txn [["append",0,3]];
         2 txn [["r",0,null]] -> [["r",0,[1,3]]]; 0 ok txn [["append",0,1],["append",0,2]]; 1 ok txn [["append",0,3]]"#;
     insta::assert_snapshot!(sentences("txn-list-append", script), @r#"
-    not strict-serializable: two transactions each came before the other (G0)
-    T1 is [["append" 0 1] ["append" 0 2]] (process 0) and T2 is [["append" 0 3]] (process 1).
-    Because T1 wrote key 0 before T2 and T2 wrote key 0 before T1, each came before itself.
-    The weakest level that is broken: read-uncommitted.
+    not strict-serializable: two transactions must each precede the other (G0)
+    T1 is [["append" 0 1] ["append" 0 2]] (client 0) and T2 is [["append" 0 3]] (client 1).
+    T2 overwrote T1's write to key 0, so T1 precedes T2. T1 overwrote T2's write to key 0, so T2 precedes T1: a cycle.
+    Weakest violated level: read-uncommitted.
     No level holds.
     "#);
+    let name = counterexample("txn-list-append", script).anomaly_name();
+    assert_eq!(name.as_deref(), Some("G0"));
 }
 
 #[test]

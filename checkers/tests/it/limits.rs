@@ -36,7 +36,7 @@ fn a_search_that_meets_its_limit_says_what_it_did_not_decide() {
     insta::assert_snapshot!(why, @"the search reached its limit of 20 states");
     assert_eq!(
         not_searched,
-        ["key 2: from event 12 on; before, it is linearizable"]
+        ["key 2: linearizable before event 12, not checked from there on"]
     );
     let unlimited = CheckRequest {
         limits: Limits::default(),

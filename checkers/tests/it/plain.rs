@@ -20,9 +20,9 @@ fn the_last_read_of_a_set_has_what_was_acknowledged_and_nothing_else() {
     assert_eq!((lost, unexpected), (vec![json("1")], vec![json("9")]));
     assert_eq!(read, 6);
     insta::assert_snapshot!(sentences("set", script), @"
-    the last read (process 2) lost 1 and has 1 unexpected elements
-    Because 1 had been acknowledged before the read began, and the read does not have that.
-    Because the read has 9, and nobody had added that.
+    client 2's read is missing 1 acknowledged element and contains 1 unexpected element
+    Acknowledged or seen before the read began, but lost: 1.
+    Returned, but never added: 9.
     ");
 }
 
@@ -30,8 +30,8 @@ fn the_last_read_of_a_set_has_what_was_acknowledged_and_nothing_else() {
 fn a_read_of_a_counter_is_within_what_may_have_been_added() {
     let script = "0 add 3; 1 invoke dec 2; 2 invoke add 4; 5 add 90 -> fail; 3 read -> 8";
     insta::assert_snapshot!(sentences("counter", script), @"
-    a read (process 3) returned 8, which is not within 1 and 7
-    Because what had been acknowledged before the read began, and all increments that may have happened, amount to 7, it cannot return more.
+    client 3's read returned 8, not between 1 and 7
+    The additions acknowledged before the read, with all increments that may have taken effect, sum to 7, so it cannot return more.
     ");
 }
 
@@ -44,13 +44,13 @@ fn a_read_of_a_bank_has_the_total_and_what_the_transfers_allow() {
         1 transfer {"from":"a","to":"b","amount":9} -> fail"#;
     let seen = |balances: &str| sentences("bank", format!("{transfers}; 2 read -> {balances}"));
     insta::assert_snapshot!(seen(r#"{"a":88,"b":105}"#), @"
-    a read (process 2) has a total of 193, not 200
-    Because transfers move money and make none, all accounts together have 200 at any time; a read with another total saw some transfer by half, or saw money that was lost or made.
+    client 2's read returned a total of 193, not 200
+    Transfers only move money, so the total is always 200. The read saw part of a transfer, or money was lost or created.
     ");
     insta::assert_snapshot!(seen(r#"{"a":79,"b":121}"#), @r#"
-    a read (process 2) shows 79 in account "a"
-    Because of the transfers that had succeeded before the read began, and those that may have happened by its end, the account has at least 88 and at most 95; a transfer that failed does not count.
-    transfer {"amount" 9, "from" "a", "to" "b"} (process 1) was answered `fail`. Had it taken effect, an order would exist.
+    client 2's read returned a balance of 79 for account "a"
+    Given the transfers that completed before the read and those that may have taken effect during it, the balance must be between 88 and 95. Failed transfers do not count.
+    Client 1's transfer {"amount" 9, "from" "a", "to" "b"} ended in `fail`. Had it taken effect, a linearization would exist.
     "#);
 }
 

@@ -1,9 +1,7 @@
 //! Tests requests: options, their meanings, and invalid ones.
 
 use tribunal_checkers::Answer::{Invalid, Valid};
-use tribunal_checkers::{
-    CheckError, CheckRequest, FailedCas, NilRead, check_history, registry, with_turn,
-};
+use tribunal_checkers::{CheckError, CheckRequest, FailedCas, NilRead, check_history, registry};
 use tribunal_histories::Format;
 
 use crate::script::{history, json};
@@ -36,13 +34,14 @@ fn the_meanings_that_tools_disagree_about_can_be_chosen() {
 }
 
 #[test]
-fn where_nil_may_say_nothing_the_headline_names_the_option() {
+#[expect(deprecated, reason = "tests the adapter")]
+fn the_deprecated_adapter_appends_the_option_to_the_headline() {
     let lost = history("0 write 6; 1 read");
     let request = CheckRequest::new("register").of_format(Format::Edn);
     let verdict = check_history(&lost, &request, &|| false).unwrap();
     assert_eq!(verdict.answer(), Valid);
 
-    let verdict = with_turn(&lost, &request, verdict, &|| false);
+    let verdict = tribunal_checkers::with_turn(&lost, &request, verdict, &|| false);
     assert!(verdict.sentences[0].ends_with("INVALID with `--nil-read absent`"));
 }
 
@@ -55,12 +54,12 @@ fn a_wrong_question_is_an_error_that_names_the_place() {
             .to_string()
     };
     let script = "0 write 1; 3 invoke txn [[\"r\",\"x\",null]]; 4 invoke cas 7";
-    insta::assert_snapshot!(ask("cas-register", "", script), @"event 3: process 3's `txn` does not fit cas-register, which has read → value, write value, cas [from to] → false if it found another value");
+    insta::assert_snapshot!(ask("cas-register", "", script), @"event 3: model cas-register does not support client 3's `txn`; its operations are read → value, write value, cas [from to] → false if it found another value");
     let script = script.replace("txn", "read");
-    insta::assert_snapshot!(ask("cas-register", "", &script), @"event 4: process 4's `cas` of 7 does not fit cas-register, which has read → value, write value, cas [from to] → false if it found another value");
-    insta::assert_snapshot!(ask("list-append", "", "0 read -> 3"), @"event 2: process 0's `read` returning 3 does not fit list-append, which has append element, read → [element …]");
-    insta::assert_snapshot!(ask("mutex", "3", "0 invoke acquire"), @"mutex cannot begin with 3: its initial value is true (held) or false (free)");
-    insta::assert_snapshot!(ask("abacus", "", "0 invoke read"), @"there is no checker `abacus`; there are register, cas-register, multi-register, kv, versioned-register, list-append, log, mutex, fenced-lock, reentrant-lock, semaphore, fifo-queue, stack, deque, priority-queue, unordered-queue, linearizable-set, multiset, linearizable-counter, consensus, linearizable-bank, etcd, bank, set, counter, convergence, membership, total-order, set-full, pn-counter, unique-ids, echo, long-fork, causal-reverse, monotonic, g2, total-queue, kafka, txn-list-append, txn-rw-register");
+    insta::assert_snapshot!(ask("cas-register", "", &script), @"event 4: model cas-register does not support client 4's `cas` of 7; its operations are read → value, write value, cas [from to] → false if it found another value");
+    insta::assert_snapshot!(ask("list-append", "", "0 read -> 3"), @"event 2: model list-append does not support client 0's `read` returning 3; its operations are append element, read → [element …]");
+    insta::assert_snapshot!(ask("mutex", "3", "0 invoke acquire"), @"model mutex does not accept the initial value 3; expected true (held) or false (free)");
+    insta::assert_snapshot!(ask("abacus", "", "0 invoke read"), @"unknown model `abacus`; the models are register, cas-register, multi-register, kv, versioned-register, list-append, log, mutex, fenced-lock, reentrant-lock, semaphore, fifo-queue, stack, deque, priority-queue, unordered-queue, linearizable-set, multiset, linearizable-counter, consensus, linearizable-bank, etcd, bank, set, counter, convergence, membership, total-order, set-full, pn-counter, unique-ids, echo, long-fork, causal-reverse, monotonic, g2, total-queue, kafka, txn-list-append, txn-rw-register");
 }
 
 #[test]

@@ -16,9 +16,9 @@ fn sentences(reads: &str) -> String {
 #[test]
 fn delivering_in_another_order_is_found() {
     let reads = "5 local-read -> [1,2,3]; 6 local-read -> [1,3,2]";
-    insta::assert_snapshot!(sentences(reads), @r"
-    a read (process 5) and a read (process 6) delivered in different orders
-    Because after the same 1 messages the first has 2 and the second has 3: of any two sequences one must be the beginning of the other.
+    insta::assert_snapshot!(sentences(reads), @"
+    client 5's read and client 6's read returned messages in different orders
+    After a common prefix of 1 message, the first has 2 and the second has 3. One sequence must be a prefix of the other.
     ");
     let found = counterexample("total-order", BROADCASTS.to_owned() + reads);
     let Counterexample::Orders { reads, agreed, .. } = found else {
@@ -29,38 +29,38 @@ fn delivering_in_another_order_is_found() {
 
 #[test]
 fn delivering_twice_or_what_was_not_broadcast_is_found() {
-    insta::assert_snapshot!(sentences("5 local-read -> [1,2,1]"), @r"
-    a read (process 5) delivered 1, which it must not
-    Because 1 is in it twice: a message is delivered at most once.
+    insta::assert_snapshot!(sentences("5 local-read -> [1,2,1]"), @"
+    client 5's read returned the unexpected message 1
+    It contains 1 twice, but a message must be delivered at most once.
     ");
-    insta::assert_snapshot!(sentences("5 local-read -> [1,2,9]"), @r"
-    a read (process 5) delivered 9, which it must not
-    Because nobody broadcast 9: only what was broadcast is delivered.
+    insta::assert_snapshot!(sentences("5 local-read -> [1,2,9]"), @"
+    client 5's read returned the unexpected message 9
+    No client broadcast 9.
     ");
-    insta::assert_snapshot!(sentences("5 local-read -> [1,2,4]"), @r"
-    a read (process 5) delivered 4, which it must not
-    Because the broadcast of 4 (process 1) failed: it must not be delivered.
+    insta::assert_snapshot!(sentences("5 local-read -> [1,2,4]"), @"
+    client 5's read returned the unexpected message 4
+    Client 1's broadcast of 4 failed, so it must not be delivered.
     ");
     let later = "5 local-read -> [1,2,7]; 7 invoke append 7";
-    insta::assert_snapshot!(sentences(later), @r"
-    a read (process 5) delivered 7, which it must not
-    Because 7 was broadcast only later (by process 7): only what was broadcast is delivered.
+    insta::assert_snapshot!(sentences(later), @"
+    client 5's read returned the unexpected message 7
+    Client 7 broadcast 7 only after the read had completed.
     ");
 }
 
 #[test]
 fn a_sequence_that_shrinks_is_found() {
-    insta::assert_snapshot!(sentences("5 local-read -> [1,2]; 5 local-read -> [1]"), @r"
-    a read (process 5) delivered less than before
-    Because it had told of 2 messages, 2 the last of them, and now tells of 1: what a node has delivered only grows.
+    insta::assert_snapshot!(sentences("5 local-read -> [1,2]; 5 local-read -> [1]"), @"
+    client 5's read returned fewer messages than before
+    It returned 2 messages before, ending with 2, and now returns 1. Delivered messages must not disappear.
     ");
 }
 
 #[test]
 fn an_acknowledged_message_that_is_never_delivered_is_found() {
-    insta::assert_snapshot!(sentences("5 local-read -> [1,2]; 6 local-read -> [1]"), @r"
-    a read (process 6) lost 1 messages
-    Because the broadcast of 2 (process 0) had been acknowledged before this last read began, and the read does not have it.
+    insta::assert_snapshot!(sentences("5 local-read -> [1,2]; 6 local-read -> [1]"), @"
+    client 6's read is missing 1 acknowledged message
+    Client 0's broadcast of 2 was acknowledged before this final read began.
     ");
 }
 
@@ -69,7 +69,7 @@ fn messages_are_told_apart() {
     let twice = history("append 1; append 1");
     let request = CheckRequest::new("total-order");
     let refused = check_history(&twice, &request, &|| false).unwrap_err();
-    insta::assert_snapshot!(refused, @"event 3: process 0's `append` of 1 does not fit total-order, which has append message, local-read → [message …]");
+    insta::assert_snapshot!(refused, @"event 3: model total-order does not support client 0's `append` of 1; its operations are append message, local-read → [message …]");
     let begins = CheckRequest::new("total-order").with_initial(json("[1]"));
     assert!(check_history(&twice, &begins, &|| false).is_err());
 }

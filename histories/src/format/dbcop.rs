@@ -45,7 +45,7 @@ pub fn read(mut input: impl BufRead) -> impl Iterator<Item = Result<EventRecord,
             let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
             ReadError::Malformed {
                 line: 1 + valid.iter().filter(|byte| **byte == b'\n').count() as u64,
-                format: "a history of dbcop",
+                format: "a dbcop history",
                 problem: error.utf8_error().to_string(),
             }
         })?;
@@ -97,9 +97,7 @@ fn of_json(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
             let steps = events.iter().map(|event| {
                 step_of_json(event).ok_or_else(|| ReadError::NotAnEvent {
                     line,
-                    problem: format!(
-                        "{event} is no event of a transaction: dbcop has Read and Write"
-                    ),
+                    problem: format!("{event} is not a dbcop event; expected Read or Write"),
                 })
             });
             all.push(SessionTransaction {
@@ -260,7 +258,7 @@ mod tests {
             ("[x:=1]\n[x==1", "line 2: this is not a transaction like"),
             (
                 "[[{\"events\":[{\"Scan\":{}}],\"committed\":true}]]",
-                "is no event of a transaction",
+                "is not a dbcop event",
             ),
         ] {
             let error = shown(text).unwrap_err();

@@ -10,14 +10,13 @@ use crate::order::{NoOrder, NoOrderOrRule};
 use crate::rule::RuleBroken;
 
 /// An example of an event, for messages about something that is not one.
-const EXAMPLE: &str =
-    r#"an event is, in JSON, {"process":0,"type":"invoke","f":"write","value":1}"#;
+const EXAMPLE: &str = r#"an event looks like {"process":0,"type":"invoke","f":"write","value":1}"#;
 
 /// Why the next event cannot be read. A reader ends after its first error.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The file could not be read.
-    #[error("cannot read beyond line {line}: {source}")]
+    #[error("cannot read past line {line}: {source}")]
     Io {
         /// The line that was being read.
         line: u64,
@@ -25,9 +24,7 @@ pub enum ReadError {
         source: io::Error,
     },
     /// The text is not of the format.
-    #[error(
-        "line {line}: this is not {format}: {problem} (name the format with --from if it is another)"
-    )]
+    #[error("line {line}: this is not {format}: {problem} (for another format, use `--format`)")]
     Malformed {
         /// The number of the line, from 1.
         line: u64,
@@ -46,7 +43,7 @@ pub enum ReadError {
     },
     /// A record of a whole operation lacks a field, or has a wrong one.
     #[error(
-        "line {line}: {problem}; an operation is, in JSON, \
+        "line {line}: {problem}; an operation looks like \
          {{\"client\":0,\"op\":\"write\",\"value\":1,\"start\":100,\"end\":200}}"
     )]
     NotAnOperation {
@@ -57,14 +54,13 @@ pub enum ReadError {
     },
     /// A table does not name its columns.
     #[error(
-        "no line has the names of the columns: put one above the others, as in `client,op,key,value,start,end` for \
-         operations or `process,type,f,value,time` for events"
+        "the table has no header; add one, such as `client,op,key,value,start,end` for operations or \
+         `process,type,f,value,time` for events"
     )]
     NoColumns,
     /// The file ends inside something that needs an end, such as a list.
     #[error(
-        "line {line}: the file ends inside the {what} that begins here; it is cut off, and nothing says how much is \
-         missing: get the whole file"
+        "line {line}: the file is truncated inside the {what} that starts here; use the complete file"
     )]
     CutOff {
         /// The line where it begins.
@@ -74,7 +70,7 @@ pub enum ReadError {
     },
     /// The last line of a native history is incomplete, because its writer died. [`load`](super::load) keeps the lines
     /// before it.
-    #[error("line {line}: the last line is torn; {events} whole events precede it")]
+    #[error("line {line}: the last line is incomplete (complete events before it: {events})")]
     TornLine {
         /// The number of the line, from 1.
         line: u64,
@@ -83,7 +79,7 @@ pub enum ReadError {
     },
     /// A value is nested so deeply that reading it would overflow the stack.
     #[error(
-        "line {line}: nested more than {DEPTH_MAX} deep; no operation's value is: is this a history?"
+        "line {line}: values are nested more than {DEPTH_MAX} levels deep; is this file a history?"
     )]
     TooDeep {
         /// The line where the limit is exceeded.
@@ -91,7 +87,7 @@ pub enum ReadError {
     },
     /// A single event is larger than any reader accepts.
     #[error(
-        "line {line}: the event that begins here is longer than {} MiB; is a quote or a bracket never closed?",
+        "line {line}: the event that starts here is longer than {} MiB; check for an unclosed quote or bracket",
         EVENT_BYTES_MAX >> 20
     )]
     TooLong {
@@ -99,15 +95,14 @@ pub enum ReadError {
         line: u64,
     },
     /// The format is optional, and this build does not have it.
-    #[error("this build does not read {format}: {NOT_BUILT}")]
+    #[error("this build cannot read {format}; {NOT_BUILT}")]
     NotBuilt {
         /// The requested format.
         format: Format,
     },
     /// The history was written by a later version of this tool.
     #[error(
-        "line 1: the history has format version {found}, this build reads versions up to {known}; use the build of \
-         tribunal that wrote it, or a later one"
+        "line 1: the history has format version {found}, but this build reads versions up to {known}; upgrade tribunal"
     )]
     NewerVersion {
         /// The version in the file.
@@ -116,7 +111,7 @@ pub enum ReadError {
         known: u64,
     },
     /// The file was written by this tool, but is not a history.
-    #[error("line 1: this is a {kind} of tribunal's, not a history; give it to `tribunal replay`")]
+    #[error("line 1: this file is a {kind}, not a history; use `tribunal replay`")]
     OtherKind {
         /// What its header says that it is.
         kind: String,
@@ -127,11 +122,11 @@ pub enum ReadError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotGuessed {
     /// The file is empty, or has only white space.
-    #[error("the file is empty; a history has at least one event")]
+    #[error("the file is empty; a history needs at least one event")]
     Empty,
     /// The file is not text.
     #[error(
-        "the file is binary, from its byte {offset} on; histories are text (unpack it first if it is packed)"
+        "the file has binary data at byte {offset}, but histories are text; if it is compressed, decompress it first"
     )]
     Binary {
         /// The position of the first byte that is not text, from 0.
@@ -139,8 +134,7 @@ pub enum NotGuessed {
     },
     /// The text is in an encoding that cannot be detected.
     #[error(
-        "line {line} has bytes that are not UTF-8: is the file in an older code page? Save it as UTF-8, or convert it \
-         (`iconv -f WINDOWS-1252 -t UTF-8`)"
+        "line {line} is not valid UTF-8; save the file as UTF-8, or convert it (`iconv -f WINDOWS-1252 -t UTF-8`)"
     )]
     NotUtf8 {
         /// The line of the first such byte.
@@ -148,8 +142,7 @@ pub enum NotGuessed {
     },
     /// The text is not in a known format.
     #[error(
-        "the file is no history in a known format: it begins with `{beginning}`; the formats are {} (name one with \
-         --from)",
+        "unknown history format (the file starts with `{beginning}`); use `--format` with one of {}",
         Format::names()
     )]
     Unknown {
@@ -182,7 +175,7 @@ pub enum LoadError {
     #[error(transparent)]
     NoOrder(#[from] NoOrder),
     /// The history is empty.
-    #[error("there is not one whole event in the file; a history without events proves nothing")]
+    #[error("the file has no complete event, so there is nothing to check")]
     NoEvents,
 }
 
@@ -217,9 +210,10 @@ pub struct Truncation {
 impl fmt::Display for Truncation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { line, events } = self;
+        let plural = if *events == 1 { "" } else { "s" };
         write!(
             f,
-            "the file was cut off in line {line} while it was written; the {events} events before it were kept"
+            "the file is truncated in line {line}; kept the {events} event{plural} before it"
         )
     }
 }

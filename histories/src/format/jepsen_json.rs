@@ -182,12 +182,12 @@ impl<R: BufRead> Items<R> {
             JsonPosition::Stream | JsonPosition::Next { .. } => "an object",
             JsonPosition::First { .. } => "an object or `]`",
             JsonPosition::Between { .. } => "`,` or `]`",
-            JsonPosition::After => "nothing more",
+            JsonPosition::After => "the end of the file",
         };
         ReadError::Malformed {
             line: self.source.line(),
             format: "JSON",
-            problem: format!("`{}` where {expected} should be", byte.escape_ascii()),
+            problem: format!("expected {expected}, found `{}`", byte.escape_ascii()),
         }
     }
 
@@ -261,7 +261,7 @@ mod tests {
         let text = format!("[{INVOKE},\n{OK}]");
         for end in 1..text.len() {
             let error = lines(&text[..end]).unwrap_err();
-            assert!(error.contains("it is cut off"), "{}: {error}", &text[..end]);
+            assert!(error.contains("is truncated"), "{}: {error}", &text[..end]);
         }
     }
 
@@ -269,15 +269,15 @@ mod tests {
     fn what_is_not_an_event_is_said() {
         let deep = format!("[{{\"a\":{}", "[".repeat(1_000_000));
         for (text, part) in [
-            ("[1]", "line 1: an event must have `f`"),
-            ("[{}\n{}]", "line 1: an event must have `process`"),
+            ("[1]", "line 1: the event has no `f` field"),
+            ("[{}\n{}]", "line 1: the event has no `process` field"),
             (
                 "\n\n{\n\"type\": true}",
                 "line 4: `type` is true; expected invoke",
             ),
             ("[{\"a\" 1}]", "line 1: this is not JSON: expected `:`"),
-            ("[] []", "`[` where nothing more should be"),
-            (&deep, "line 1: nested more than 127 deep"),
+            ("[] []", "expected the end of the file, found `[`"),
+            (&deep, "line 1: values are nested more than 127 levels deep"),
         ] {
             let error = lines(text).unwrap_err();
             assert!(error.contains(part), "{error}");
@@ -285,7 +285,7 @@ mod tests {
 
         let comma = lines(&format!("[{INVOKE}\n{INVOKE}]")).unwrap_err();
         assert!(
-            comma.contains("line 2: this is not JSON: `{` where `,` or `]`"),
+            comma.contains("line 2: this is not JSON: expected `,` or `]`, found `{`"),
             "{comma}"
         );
     }

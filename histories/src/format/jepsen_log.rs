@@ -43,7 +43,7 @@ pub fn read(input: impl BufRead) -> impl Iterator<Item = Result<EventRecord, Rea
         while let Some(line) = lines.next()? {
             let number = line.number;
             let text = str::from_utf8(line.bytes)
-                .map_err(|_| malformed(number, "bytes that are not UTF-8".to_owned()))?;
+                .map_err(|_| malformed(number, "invalid UTF-8".to_owned()))?;
             let Some(columns) = columns(text) else {
                 continue;
             };
@@ -52,7 +52,7 @@ pub fn read(input: impl BufRead) -> impl Iterator<Item = Result<EventRecord, Rea
             match *all_are_logged.get_or_insert(columns.is_logged) {
                 true if !columns.is_logged => continue,
                 false if columns.is_logged => {
-                    let problem = "an operation with the logger's name after some without: are these two logs in one?";
+                    let problem = "this operation has a logger name, but earlier ones do not; are two logs concatenated?";
                     return Err(malformed(number, problem.to_owned()));
                 }
                 _ => {}
@@ -196,7 +196,7 @@ fn edn_or_text(line: u64, column: &[u8]) -> Value {
 fn malformed(line: u64, problem: String) -> ReadError {
     ReadError::Malformed {
         line,
-        format: "a log of Jepsen",
+        format: "a Jepsen log",
         problem,
     }
 }
@@ -293,7 +293,7 @@ mod tests {
         assert_eq!(read_all(&format!("{logged}{report}")).unwrap().len(), 2);
         let error = read_all(&format!("0\t:invoke\t:write\t1\n{logged}")).unwrap_err();
         assert!(
-            error.starts_with("line 2") && error.contains("two logs in one"),
+            error.starts_with("line 2") && error.contains("two logs concatenated"),
             "{error}"
         );
     }
@@ -316,13 +316,16 @@ mod tests {
             ("INFO  jepsen.util - 3\t:o\t:read\t4\n", "the type is `:o`"),
             (
                 "\n3\t:ok\t4\t5\n",
-                "line 2: this is not a log of Jepsen: the function is 4",
+                "line 2: this is not a Jepsen log: the function is 4",
             ),
             (
                 "3\t:ok\t:read\t[4\n",
-                "line 1: the file ends inside the event",
+                "line 1: the file is truncated inside the event",
             ),
-            ("3\t:ok\t:read", "line 1: the file ends inside the event"),
+            (
+                "3\t:ok\t:read",
+                "line 1: the file is truncated inside the event",
+            ),
         ] {
             let error = read_all(line).unwrap_err();
             assert!(error.contains(part), "{line:?}: {error}");

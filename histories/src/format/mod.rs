@@ -18,23 +18,32 @@
 //! [`load`] reads a file into a validated [`History`]; a new format is a file beside these, a variant of [`Format`]
 //! and a line in its table.
 
+#[doc(hidden)]
 pub mod dbcop;
+#[doc(hidden)]
 pub mod decode;
 mod decorated;
+#[doc(hidden)]
 pub mod edn;
 mod error;
 mod guess;
+#[doc(hidden)]
 pub mod jepsen_json;
+#[doc(hidden)]
 pub mod jepsen_log;
+#[doc(hidden)]
 pub mod jsonl;
 mod limits;
 mod names;
+#[doc(hidden)]
 pub mod operations;
 mod origin;
 #[cfg(feature = "columnar")]
+#[doc(hidden)]
 pub mod parquet;
 mod scan;
 mod source;
+#[doc(hidden)]
 pub mod transactions;
 mod write;
 
@@ -101,6 +110,7 @@ fn unmarked(event: EventRecord) -> EventRecord {
 }
 
 /// A history that is still being written.
+#[doc(hidden)]
 pub struct Growing<'a> {
     /// The text, without what a terminal added.
     pub text: Box<dyn BufRead + 'a>,
@@ -114,6 +124,7 @@ pub struct Growing<'a> {
 ///
 /// # Errors
 /// When nothing can be read, or what has come tells no format.
+#[doc(hidden)]
 pub fn open_growing<'a>(
     input: impl BufRead + 'a,
     format: Option<Format>,

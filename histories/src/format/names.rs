@@ -29,7 +29,7 @@ pub enum Format {
 }
 
 /// What to do about a format that this build does not have.
-pub(super) const NOT_BUILT: &str = "build tribunal with `--features columnar` for it";
+pub(super) const NOT_BUILT: &str = "rebuild tribunal with `--features columnar`";
 
 /// The description of a format: a row of [`Format::info`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,7 +66,7 @@ impl Format {
                 "jsonl",
                 &["native", "tribunal", "ndjson"],
                 &["jsonl", "ndjson"],
-                "the native format: a JSON object on each line",
+                "the native format: one JSON object per line",
             ),
             Self::Edn => (
                 "edn",
@@ -90,37 +90,37 @@ impl Format {
                 "operations",
                 &["intervals", "porcupine-json"],
                 &[],
-                "a JSON object for each operation, with its start and end, as for Porcupine",
+                "one JSON object per operation, with its start and end, as for Porcupine",
             ),
             Self::Table => (
                 "table",
                 &["csv", "tsv"],
                 &["csv", "tsv"],
-                "a line for each operation or event, with columns separated by commas, tabs or spaces",
+                "one line per operation or event, with columns separated by commas, tabs or spaces",
             ),
             Self::Plume => (
                 "plume",
                 &["plume-text", "polysi", "isovista"],
                 &["txt"],
-                "transactions of Plume, PolySI and IsoVista: w(key,value,session,transaction) for each step",
+                "Plume, PolySI and IsoVista transactions: one w(key,value,session,transaction) per step",
             ),
             Self::Awdit => (
                 "awdit",
                 &["awdit-text"],
                 &["txt"],
-                "transactions of AWDIT: `r key value` for each step, and lines between transactions",
+                "AWDIT transactions: one `r key value` per step, with separator lines between transactions",
             ),
             Self::Dbcop => (
                 "dbcop",
                 &[],
                 &["hist"],
-                "transactions of dbcop, in JSON or as text: [x:=1 y==2]",
+                "dbcop transactions, as JSON or text: [x:=1 y==2]",
             ),
             Self::Parquet => (
                 "parquet",
                 &["columnar"],
                 &["parquet"],
-                "columns for DuckDB, pandas and Polars, in builds with the feature columnar",
+                "columnar files for DuckDB, pandas and Polars (needs the `columnar` feature)",
             ),
         };
 
@@ -156,7 +156,7 @@ impl fmt::Display for Format {
 
 /// There is no format with this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no format is called `{0}`; the formats are {names}", names = Format::names())]
+#[error("unknown format `{0}`; the formats are {names}", names = Format::names())]
 pub struct UnknownFormat(pub String);
 
 impl FromStr for Format {
@@ -190,7 +190,7 @@ mod tests {
         }
         insta::assert_snapshot!(
             "word".parse::<Format>().unwrap_err(),
-            @"no format is called `word`; the formats are jsonl, edn, jepsen-json, jepsen-log, operations, table, plume, awdit, dbcop, parquet"
+            @"unknown format `word`; the formats are jsonl, edn, jepsen-json, jepsen-log, operations, table, plume, awdit, dbcop, parquet"
         );
     }
 }

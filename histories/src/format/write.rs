@@ -46,10 +46,10 @@ impl<W: Write> EventWriter for edn::Writer<W> {
 #[derive(Debug, thiserror::Error)]
 pub enum CannotWrite {
     /// The format can only be read.
-    #[error("{0} is read and not written; the formats that are written are {names}", names = written_names())]
+    #[error("{0} is a read-only format; the output formats are {names}", names = written_names())]
     OnlyRead(Format),
     /// This build does not have the format.
-    #[error("this build does not write {0}: {NOT_BUILT}")]
+    #[error("this build cannot write {0}; {NOT_BUILT}")]
     NotBuilt(Format),
     /// Writing failed.
     #[error(transparent)]

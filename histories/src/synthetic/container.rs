@@ -11,28 +11,28 @@ use crate::value::Value;
 pub(super) const FIFO_QUEUE: SyntheticModel = SyntheticModel {
     name: "fifo-queue",
     aliases: &["queue"],
-    about: "enqueue and dequeue; a dequeue that finds nothing returns nil",
+    about: "enqueue and dequeue, which returns nil if the queue is empty",
     make: |setting| SimulatedContainer::boxed(setting, TakenFirst::Oldest),
 };
 
 pub(super) const STACK: SyntheticModel = SyntheticModel {
     name: "stack",
     aliases: &[],
-    about: "push and pop; a pop that finds nothing returns nil",
+    about: "push and pop, which returns nil if the stack is empty",
     make: |setting| SimulatedContainer::boxed(setting, TakenFirst::Newest),
 };
 
 pub(super) const PRIORITY_QUEUE: SyntheticModel = SyntheticModel {
     name: "priority-queue",
     aliases: &["pq"],
-    about: "insert and delete-min; a delete-min that finds nothing returns nil",
+    about: "insert and delete-min, which returns nil if the queue is empty",
     make: |setting| SimulatedContainer::boxed(setting, TakenFirst::Least),
 };
 
 pub(super) const UNORDERED_QUEUE: SyntheticModel = SyntheticModel {
     name: "unordered-queue",
     aliases: &["pool"],
-    about: "enqueue and dequeue, which returns any element, or nil when there is none",
+    about: "enqueue and dequeue, which returns any element, or nil if the queue is empty",
     make: |setting| SimulatedContainer::boxed(setting, TakenFirst::Any),
 };
 

@@ -9,8 +9,8 @@ use crate::value::Value;
 pub(super) const FENCED_LOCK: SyntheticModel = SyntheticModel {
     name: "fenced-lock",
     aliases: &[],
-    about: "acquire, which returns a token or fails while the lock is held, and release with the token; now and then \
-            with nil, by anybody",
+    about: "acquire, which returns a token or fails while the lock is held, and release, with the token or occasionally \
+         with nil by any client",
     make: |setting| {
         Box::new(SimulatedFencedLock {
             setting,

@@ -10,7 +10,7 @@ use crate::value::Value;
 pub(super) const LIST_APPEND: SyntheticModel = SyntheticModel {
     name: "list-append",
     aliases: &["append"],
-    about: "append and read, half of each; a list of 64 elements gives way to one with another key",
+    about: "append and read, half of each; a key is retired after 64 appends",
     make: |setting| {
         Box::new(SimulatedList {
             setting,

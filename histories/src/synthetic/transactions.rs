@@ -12,7 +12,7 @@ use crate::value::Value;
 pub(super) const TXN_LIST_APPEND: SyntheticModel = SyntheticModel {
     name: "txn-list-append",
     aliases: &[],
-    about: "txn: one to four steps, each an append or a read; a list of 64 elements gives way to another",
+    about: "txn: one to four steps, each an append or a read; a key is retired after 64 appends",
     make: |setting| Box::new(SimulatedStore::new(setting, "append")),
 };
 
@@ -20,7 +20,7 @@ pub(super) const TXN_LIST_APPEND: SyntheticModel = SyntheticModel {
 pub(super) const TXN_RW_REGISTER: SyntheticModel = SyntheticModel {
     name: "txn-rw-register",
     aliases: &[],
-    about: "txn: one to four steps, each a write or a read; a register that was written 64 times gives way to another",
+    about: "txn: one to four steps, each a write or a read; a key is retired after 64 writes",
     make: |setting| Box::new(SimulatedStore::new(setting, "w")),
 };
 

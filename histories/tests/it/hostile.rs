@@ -55,7 +55,7 @@ fn a_history_that_is_cut_in_the_middle_gives_no_verdict() {
             }
             Err(error) => {
                 assert_ne!(format, Format::Jsonl);
-                assert!(error.to_string().contains("cut off"), "{error}");
+                assert!(error.to_string().contains("truncated"), "{error}");
             }
         }
     }

@@ -77,7 +77,7 @@ pub(super) enum Lost {
     )]
     TooManyInFlight,
     /// The result of a call is unknown, and the model has no operation for that.
-    #[error("an operation that has a meaning only together with its result did not end")]
+    #[error("an operation that cannot be checked without its result never completed")]
     Meaningless,
     /// There are too many configurations at one return.
     #[error("the search reached its limit of {0} states at one event")]

@@ -27,6 +27,7 @@ use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Misfit, Model, ObjectKind, Recorded};
 use crate::request::{CheckError, CheckRequest, Limits, describe, returning};
 use crate::verdict::{Evidence, Judgement, Statistics, Verdict};
+use crate::wording::count;
 use frontier::{Frontier, Lost};
 use whole::Whole;
 
@@ -541,12 +542,12 @@ impl Follow for Follower {
         };
         let not_judged = self.not_judged();
         if self.calls == 0 {
-            let why = "no client operation came, so there was nothing to check";
+            let why = "the history has no client operations";
             return Ok(Verdict::unknown(self.model.name(), why, Vec::new()));
         }
 
         if !not_judged.is_empty() {
-            let why = "not all of the history could be judged while it grew";
+            let why = "part of the history could not be checked incrementally";
             let verdict = Verdict::unknown(self.model.name(), why, not_judged);
             return Ok(verdict.with_statistics(statistics));
         }
@@ -555,8 +556,8 @@ impl Follow for Follower {
             count: usize::try_from(self.returned).unwrap_or(usize::MAX),
         };
         let sentence = format!(
-            "linearizable: at each of {} returns an order was left (no order was kept: judge the whole file for one)",
-            self.returned
+            "linearizable: checked {} incrementally (check the complete file to get a linearization)",
+            count(self.returned, "completion")
         );
         let verdict = Verdict::new(
             self.model.name(),

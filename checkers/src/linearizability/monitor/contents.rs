@@ -222,7 +222,7 @@ fn settle(
 const LOOKED_MAX: usize = 100_000_000;
 
 /// Why a monitor does not know.
-const UNSURE: &str = "crashed operations may have taken out one element or another";
+const UNSURE: &str = "crashed operations may have removed any of several elements";
 
 /// Returns the answer for a conflict that no unassigned crashed removal can resolve.
 fn unresolved(
@@ -412,7 +412,7 @@ fn collect(records: OpRecords<'_>) -> Result<(Contents, Vec<u32>), MonitorAnswer
             RecordKind::TakeSome => unknown.push(op_record.invoked),
             _ => {
                 return Err(MonitorAnswer::Undecided(
-                    "there are operations that the monitor does not know",
+                    "the monitor does not support some operations",
                 ));
             }
         }
@@ -472,7 +472,7 @@ impl Contents {
     /// Records that an element was put in, and its index.
     fn put(&mut self, op_record: &OpRecord, place: &mut u32) -> Result<(), MonitorAnswer> {
         if *place != NEVER {
-            return Err(MonitorAnswer::Undecided("an element is put in twice"));
+            return Err(MonitorAnswer::Undecided("an element is inserted twice"));
         }
         *place = u32::try_from(self.elements.len()).expect("fewer than events");
         self.elements.push(ElementTimes {

@@ -198,7 +198,7 @@ impl<'a> RegisterMonitor<'a> {
             }
             RecordKind::Write => self.store(value, ValueOrigin::Write, op_record),
             _ => Err(MonitorAnswer::Undecided(
-                "there are operations that zones do not know",
+                "the zone algorithm does not support some operations",
             )),
         }
     }
@@ -211,7 +211,7 @@ impl<'a> RegisterMonitor<'a> {
     ) -> Result<(), MonitorAnswer> {
         let slot = &mut self.slots[value];
         if slot.kind != ValueOrigin::Absent {
-            return Err(MonitorAnswer::Undecided("a value is stored twice"));
+            return Err(MonitorAnswer::Undecided("a value is written twice"));
         }
         slot.invoked = op_record.invoked;
         slot.returned = op_record.returned;

@@ -107,7 +107,7 @@ pub(super) fn check_model(model: &AnyModel, history: &History) -> Verdict {
         request: &CheckRequest::new(model.name()),
         stop: &|| false,
     };
-    judge.verdict()
+    judge.verdict(&|operation| explanation::describe(history, operation))
 }
 
 /// Checks by brute force everything that a core claims.
@@ -144,7 +144,9 @@ fn core_is_right(model: &AnyModel, history: &History, all: &Calls<AnyOp>, core: 
             text_of(history)
         );
     }
-    let sentences = explanation::sentences(history, core, &[]);
+    let sentences = explanation::sentences(history, core, &[], &|operation| {
+        explanation::describe(history, operation)
+    });
     assert!(sentences.iter().all(|sentence| !sentence.is_empty()));
 }
 

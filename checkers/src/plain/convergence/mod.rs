@@ -18,15 +18,16 @@ use crate::model::{Misfit, Shape, acknowledged};
 use crate::plain::by_key::walk;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording::{self, count, range};
 use causality::{Past, pasts};
 use changes::RegisterChanges;
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
 pub(crate) const NAME: &str = "convergence";
-const ABOUT: &str = "Registers in which the last writer wins, and counters, replicated without agreement. All final \
-                     reads must be equal. A counter must have the sum of all additions. A register must have a value \
-                     that was written, and that no acknowledged change overwrote whose process had seen it. No process \
-                     may read a value that it knows to be overwritten. Much weaker than linearizability.";
+const ABOUT: &str = "Last-writer-wins registers and counters, replicated without consensus. All final reads must \
+                     agree. A counter must equal the sum of all additions. A register must hold a written value that \
+                     was not overwritten by an acknowledged update from a client that had seen it. No client may read \
+                     a value that it knows was overwritten. Much weaker than linearizability.";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["read"], "", "value"),
     Shape::new(&["write"], "value", ""),
@@ -90,7 +91,7 @@ struct Contradiction {
 /// Judges all registers and counters.
 fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Verdict, CheckError> {
     if !request.initial().is_nil() {
-        return Err(request.wrong_initial(NAME, "left out: objects begin absent"));
+        return Err(request.wrong_initial(NAME, "none: objects start absent"));
     }
     let is_add = |operation: &Operation| history.function(operation.function) == "add";
     let adds = history.operations().filter(is_add);
@@ -122,7 +123,7 @@ fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Ve
     if verdicts.is_empty() {
         return Ok(Verdict::unknown(
             NAME,
-            "nothing was read or changed",
+            "the history has no reads or updates",
             Vec::new(),
         ));
     }
@@ -201,12 +202,13 @@ fn judge(is_counter: bool, key: &Value, ops: &[&Op], pasts: &SortedMap<usize, Pa
         return Verdict::refuted(NAME, counterexample, vec![found.headline, found.because]);
     }
     if finals.is_empty() {
-        let why = format!("{named} was never read at the end, so nobody knows whether all agree");
+        let why = format!("{named} has no final read, so convergence cannot be checked");
         return Verdict::unknown(NAME, why, vec![named]);
     }
     let count = finals.len();
     let sentence = format!(
-        "all final reads of {named} agree, {count} in number{}",
+        "{named} converged ({}){}",
+        wording::count(count, "final read"),
         lost(ops, &finals, pasts)
     );
     Verdict::observed(NAME, count, vec![sentence])
@@ -226,7 +228,10 @@ fn lost(ops: &[&Op], finals: &[&Op], pasts: &SortedMap<usize, Past>) -> String {
     let gone = changes().filter(|change| change.gives() != Some(value) && !overwritten(change));
     match gone.count() {
         0 => String::new(),
-        gone => format!("; lost to concurrent writes, as last-writer-wins has it: {gone}"),
+        gone => format!(
+            "; last-writer-wins discarded {}",
+            count(gone, "concurrent write")
+        ),
     }
 }
 
@@ -242,10 +247,10 @@ fn disagreement(named: &str, finals: &[&Op]) -> Option<Contradiction> {
 
     let process = |op: &Op| op.operation.process;
     Some(Contradiction {
-        headline: format!("the nodes do not agree on {named}"),
+        headline: format!("the replicas of {named} did not converge"),
         because: format!(
-            "Because writes had stopped and the nodes had had time to gossip, process {} and process {} had to read \
-             the same of {named} at the end; they read {} and {}.",
+            "Writes had stopped and the nodes had time to gossip, so clients {} and {} had to read the same value of \
+             {named}. They read {} and {}.",
             process(first),
             process(other),
             text(first),
@@ -346,28 +351,26 @@ fn wrong_value(
             let by = change.operation.process;
             let to = change.gives().unwrap_or(NIL);
             let because = format!(
-                "Because process {by} knew of {value} when it made {named} {to}, {to} is the newer of the two \
-                 wherever both are known, and process {process} had to be shown {to} or what came after it."
+                "Client {by} had seen {value} when it set {named} to {to}, so {to} is newer, and client {process} had \
+                 to read {to} or a later value."
             );
             (because, Some(*change))
         }
         None if value.is_nil() => {
             let change = visible().next().copied();
             let because = format!(
-                "Because {named} had been written and never deleted when process {process} read it, it cannot be absent."
+                "When client {process} read {named}, it had been written and never deleted, so it cannot be absent."
             );
             (because, change)
         }
         None => {
-            let because = format!(
-                "Because nobody had written {value}, process {process} cannot read it of {named}."
-            );
+            let because = format!("No client wrote {value} to {named}.");
             (because, None)
         }
     };
     let operations = other.into_iter().chain([read]);
     Some(Contradiction {
-        headline: format!("process {process} read {value} of {named}, which it may not return"),
+        headline: format!("client {process} read an impossible value from {named}: {value}"),
         because,
         operations: operations.map(|op| op.operation.invoked).collect(),
     })
@@ -394,10 +397,9 @@ fn wrong_sum(named: &str, ops: &[&Op], finals: &[&Op]) -> Option<Contradiction> 
         }
         let process = read.operation.process;
         Some(Contradiction {
-            headline: format!("process {process} read {sum} of {named}, which is not within {least} and {most}"),
+            headline: format!("client {process} read {sum} from {named}, not {}", range(least, most)),
             because: format!(
-                "Because what was added and acknowledged, with what may have been added, amounts to between {least} \
-                 and {most}, and a counter loses and repeats nothing, {named} cannot be {sum} at the end."
+                "A counter neither loses nor repeats additions, so the final value of {named} must be {}.", range(least, most)
             ),
             operations: vec![read.operation.invoked],
         })

@@ -11,7 +11,7 @@ use super::reading::{KafkaOp, KafkaOpKind, SentMessage};
 pub(super) struct LogAnomaly {
     /// What is wrong, in a few words.
     pub(super) headline: String,
-    /// Why that is wrong, as the end of a sentence that begins with "Because".
+    /// Why that is wrong, as a sentence without its full stop.
     pub(super) because: String,
     /// The log.
     pub(super) key: Value,
@@ -67,7 +67,7 @@ fn inconsistent_offsets(logs: &LogHistory) -> Option<LogAnomaly> {
     let (one, other) = (messages.first()?, messages.last()?);
     Some(LogAnomaly {
         headline: format!("log {key} has both {one} and {other} at offset {offset}"),
-        because: "a message is alone at its offset, whoever asks".to_owned(),
+        because: "Each offset must hold exactly one message".to_owned(),
         key: key.clone(),
         operations: [one, other]
             .into_iter()
@@ -86,8 +86,8 @@ fn duplicate(logs: &LogHistory) -> Option<LogAnomaly> {
                     continue;
                 };
                 return Some(LogAnomaly {
-                    headline: format!("log {key} has {message} at offset {before} and at {offset}"),
-                    because: format!("{message} was sent once, so it is there once"),
+                    headline: format!("log {key} has {message} at offsets {before} and {offset}"),
+                    because: format!("Message {message} was sent once, so it must appear once"),
                     key: key.clone(),
                     operations: logs.witness(key, message).into_iter().collect(),
                 });
@@ -105,23 +105,17 @@ fn aborted_read(logs: &LogHistory) -> Option<LogAnomaly> {
         let sender = sender.map(|sender| &logs.ops[*sender]);
         let why = match sender {
             Some(sender) if sender.outcome == Outcome::Fail => {
-                format!(
-                    "process {} was told that {message} was not sent",
-                    sender.process
-                )
+                format!("Client {}'s send of {message} failed", sender.process)
             }
             // If a history has only polls, the logs were filled before.
-            None if !logs.sent.is_empty() => format!("nobody had sent {message}"),
+            None if !logs.sent.is_empty() => format!("No client sent {message}"),
             _ => return None,
         };
         Some(LogAnomaly::of(
             key,
             sender.into_iter().chain([reader]),
-            format!(
-                "process {} was given {message} in log {key}",
-                reader.process
-            ),
-            format!("{why}, it can be in no log"),
+            format!("client {} polled {message} from log {key}", reader.process),
+            format!("{why}, so it must not be in any log"),
         ))
     })
 }
@@ -137,10 +131,10 @@ fn precommitted_read(logs: &LogHistory) -> Option<LogAnomaly> {
         let sent = exchange.sent.iter().find(is_seen)?;
         Some(LogAnomaly {
             headline: format!(
-                "process {} was given {} in log {} by the transaction that sent it",
+                "client {} polled {} from log {} in the transaction that sent it",
                 op.process, sent.message, sent.key
             ),
-            because: "nobody is given a message before its transaction has ended".to_owned(),
+            because: "A message must not be visible before its transaction commits".to_owned(),
             key: sent.key.clone(),
             operations: vec![op.invoked],
         })
@@ -200,10 +194,10 @@ fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
         .collect();
     Some(LogAnomaly {
         headline: format!(
-            "transactions of processes {} were given messages of each other in a circle",
+            "transactions of clients {} polled each other's messages in a cycle",
             processes.join(", ")
         ),
-        because: "a message is given to others when its transaction has ended, and none can have ended first".to_owned(),
+        because: "A message becomes visible when its transaction commits, so none of them can have committed first".to_owned(),
         key: Value::Nil,
         operations: circle.iter().map(|place| logs.ops[*place].invoked).collect(),
     })
@@ -232,11 +226,12 @@ fn lost_write(logs: &LogHistory) -> Option<LogAnomaly> {
         let is_lost = offset < *last && !logs.is_polled(key, message);
         is_lost.then(|| {
             let because = format!(
-                "it was acknowledged at offset {offset}, process {} has polled as far as {last}, and nobody was ever given it",
+                "It was committed at offset {offset}, and client {} polled up to offset {last}, but no poll returned \
+                 it",
                 reader.process
             );
             let headline =
-                format!("{message} is lost, which process {} had sent to log {key}", op.process);
+                format!("message {message}, which client {} sent to log {key}, was lost", op.process);
             LogAnomaly::of(key, [op, *reader], headline, because)
         })
     })
@@ -324,9 +319,9 @@ fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
             operations.dedup();
             return Some(LogAnomaly {
                 headline: format!(
-                    "log {key} has {message} at offset {offset}, and {earlier} at {before}"
+                    "log {key} has {message} at offset {offset} and {earlier} at offset {before}"
                 ),
-                because: format!("process {} had sent {earlier} first", op.process),
+                because: format!("Client {} sent {earlier} first", op.process),
                 key: key.clone(),
                 operations,
             });
@@ -366,11 +361,11 @@ fn unseen(logs: &LogHistory) -> Option<LogAnomaly> {
         let is_unseen = is_later && !logs.is_polled(key, message);
         is_unseen.then(|| {
             let because = format!(
-                "it was acknowledged, and in the end process {} was told that the log has nothing more",
+                "It was committed, but client {} later reached the end of the log without seeing it",
                 reader.process
             );
             let headline = format!(
-                "nobody was given {message}, which process {} had sent to log {key}",
+                "message {message}, which client {} sent to log {key}, was never polled",
                 op.process
             );
             LogAnomaly::of(key, [op, *reader], headline, because)
@@ -422,18 +417,16 @@ impl LogHistory {
                 // Offsets may have gaps, for example where a transaction ended. Only a message in between shows that
                 // something was skipped.
                 let (offset, message) = self.between(key, from, to)?;
-                format!("the log has {message} at offset {offset}")
+                format!("The log has {message} at offset {offset}, which was skipped")
             }
-            false if to <= from => {
-                "who polls a log is given each message once, in order".to_owned()
-            }
+            false if to <= from => "A consumer must receive each message once, in order".to_owned(),
             false => return None,
         };
         let mut operations = vec![earlier.invoked, later.invoked];
         operations.dedup();
         Some(LogAnomaly {
             headline: format!(
-                "process {process} was given offset {from} of log {key}, and then {to}"
+                "client {process} polled offset {from} of log {key}, and then offset {to}"
             ),
             because,
             key: key.clone(),

@@ -17,6 +17,7 @@ use crate::model::Shape;
 use crate::plain::final_reads::MARKS;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Counterexample, Statistics, Verdict};
+use crate::wording;
 
 use anomalies::{ALL, LogAnomaly};
 use reading::{KafkaOp, KafkaOpKind, REBALANCE_LOG, SEEK_TO_BEGINNING, read};
@@ -25,10 +26,9 @@ pub(crate) const ENTRY: CheckerEntry =
     CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check).reading(FIELDS);
 const FIELDS: &[&str] = &[MARKS[0], MARKS[1], REBALANCE_LOG, SEEK_TO_BEGINNING];
 pub(crate) const NAME: &str = "kafka";
-const ABOUT: &str = "Logs of messages, as in Kafka. Each message has its own offset. A client that polls a log must \
-                     get every message in order, none twice, and none may be skipped. In the end, some client must \
-                     have got each acknowledged message. A transaction sends and polls several times. (After Jepsen's \
-                     kafka workload.)";
+const ABOUT: &str = "Logs of messages, as in Kafka. Each message has its own offset. A consumer must receive every \
+                     message in order, without duplicates or gaps. Every acknowledged message must eventually be \
+                     polled. A transaction may send and poll several times. (After Jepsen's kafka workload.)";
 const OPERATIONS: &[Shape] = &[
     Shape::new(
         &["send"],
@@ -43,7 +43,7 @@ const OPERATIONS: &[Shape] = &[
     Shape::new(
         &["txn"],
         "[[send key message] [poll] …]",
-        "the same with offsets and what was polled",
+        "the same, with offsets and polled messages",
     ),
     Shape::new(&["assign", "subscribe"], "[key …]", ""),
     Shape::new(&["commit", "crash", "debug-topic-partitions"], "", ""),
@@ -138,12 +138,13 @@ fn check(
         let (sent, polled) = (logs.acknowledged().count(), logs.polled.len());
         match polled {
             0 => {
-                let why = "nobody was given any message, so there is no order to look at";
+                let why = "no poll returned a message, so there is no order to check";
                 Verdict::unknown(NAME, why, Vec::new())
             }
             count => {
                 let sentence = format!(
-                    "{sent} messages were acknowledged and {polled} polled, each at one offset, in order and without gaps"
+                    "{} acknowledged and {polled} polled, each at one offset, in order and without gaps",
+                    wording::count(sent, "message")
                 );
                 Verdict::observed(NAME, count, vec![sentence])
             }
@@ -155,11 +156,14 @@ fn check(
 fn refuted(name: &str, anomaly: &LogAnomaly, others: &[(&str, LogAnomaly)]) -> Verdict {
     let mut sentences = vec![
         format!("{name}: {}", anomaly.headline),
-        format!("Because {}.", anomaly.because),
+        format!("{}.", anomaly.because),
     ];
     if !others.is_empty() {
         let names: Vec<_> = others.iter().map(|(name, _)| *name).collect();
-        sentences.push(format!("The history also has: {}.", names.join(", ")));
+        sentences.push(format!(
+            "Other anomalies in this history: {}.",
+            names.join(", ")
+        ));
     }
     let counterexample = Counterexample::Contradiction {
         key: anomaly.key.clone(),

@@ -14,8 +14,8 @@ use std::cmp::Ordering;
 use tribunal_histories::{SortByIndex, SortedMap, Value};
 
 use super::seen::{NAME, Seen, order, refuted};
-use crate::plain::by_key::of_key;
 use crate::verdict::Verdict;
+use crate::wording::{all, of_key};
 
 /// A graph of answers. Auxiliary nodes stand for many edges.
 #[derive(Debug, Default)]
@@ -113,11 +113,11 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         answers.dedup_by_key(|one| one.operation.invoked);
         let shown: Vec<_> = answers.iter().map(|one| one.value.to_string()).collect();
         let headline = format!(
-            "no order has every counter{place} grow: {}",
+            "the counters{place} are not monotonic: {}",
             shown.join(", then ")
         );
-        let because = "Because each of these comes before the next, by a counter that grew or by the clock, and the last \
-                       before the first.";
+        let because = "Each of these precedes the next, by a counter value or in real time, and the last precedes the first: a \
+             cycle.";
         let operations = answers.iter().map(|one| one.operation.invoked).collect();
         return refuted(key, operations, headline, because);
     }
@@ -130,7 +130,10 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         let why = format!("the counters{place} were never read");
         return Verdict::unknown(NAME, why, vec![format!("the counters{place}")]);
     }
-    let sentence = format!("an order of the {reads} reads{place} has every counter grow");
+    let sentence = format!(
+        "the counters{place} are monotonic in {}",
+        all(reads, "read")
+    );
     Verdict::observed(NAME, reads, vec![sentence])
 }
 

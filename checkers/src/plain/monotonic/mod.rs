@@ -21,9 +21,9 @@ use crate::verdict::{Statistics, Verdict};
 use seen::{NAME, Observation, Seen};
 
 pub(crate) const ENTRY: CheckerEntry = CheckerEntry::plain(NAME, ABOUT, OPERATIONS, check);
-const ABOUT: &str = "Numbers that only grow: rows whose values grow with their times, counters that are read in \
-                     groups, or a register that is read with its time. No process may see a number decrease. (After \
-                     the monotonic workloads of Jepsen's tests of CockroachDB, TiDB and FaunaDB.)";
+const ABOUT: &str = "Numbers that only increase: rows whose values increase with their timestamps, counters that are \
+                     read in groups, or a register that is read with its timestamp. No client may see a number \
+                     decrease. (After the monotonic workloads of Jepsen's CockroachDB, TiDB and FaunaDB tests.)";
 const OPERATIONS: &[Shape] = &[
     Shape::new(&["add"], "", "{val integer, sts time}"),
     Shape::new(
@@ -110,7 +110,7 @@ fn judge(key: &Value, seen: &Seen) -> Verdict {
         Some(Shaped::Rows) => rows::judge(key, seen),
         None => {
             let why = "no operation succeeded";
-            Verdict::unknown(NAME, why, vec!["what was read".to_owned()])
+            Verdict::unknown(NAME, why, vec!["the reads".to_owned()])
         }
     }
 }

@@ -8,8 +8,8 @@ use std::cmp::Ordering;
 use tribunal_histories::{Process, SortByIndex, SortedMap, Value};
 
 use super::seen::{NAME, Observation, Seen, order, refuted};
-use crate::plain::by_key::of_key;
 use crate::verdict::Verdict;
+use crate::wording::{all, of_key};
 
 fn moment(one: &Observation) -> Option<(&Value, &Value)> {
     match one.value.as_items()? {
@@ -32,10 +32,10 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         let goes_back = |before: &Value, now: &Value| order(before, now) == Ordering::Greater;
         if goes_back(time_before, time) || goes_back(value_before, value) {
             let headline = format!(
-                "process {} saw {value} at {time}{place}, after {value_before} at {time_before}",
+                "client {} saw {value} at time {time}{place}, after {value_before} at time {time_before}",
                 one.operation.process
             );
-            let because = "Because the register is only incremented, neither its value nor the time goes back for a client.";
+            let because = "The register is only incremented, so a client must never see its value or its timestamp decrease.";
             let operations = vec![before.operation.invoked, one.operation.invoked];
             return refuted(key, operations, headline, because);
         }
@@ -53,14 +53,19 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
             continue;
         };
         if order(before, time) == Ordering::Less && order(earlier, later) == Ordering::Greater {
-            let headline =
-                format!("the register{place} had {earlier} at {before}, and {later} at {time}");
-            let because = "Because it is only incremented, it has no less at a later time.";
+            let headline = format!(
+                "the register{place} was {earlier} at time {before}, but {later} at time {time}"
+            );
+            let because =
+                "The register is only incremented, so it cannot be smaller at a later time.";
             let operations = vec![one.operation.invoked, other.operation.invoked];
             return refuted(key, operations, headline, because);
         }
     }
     let count = seen.answered.len();
-    let sentence = format!("time and value grow in each of the {count} answers{place}");
+    let sentence = format!(
+        "timestamp and value are monotonic in {}{place}",
+        all(count, "operation")
+    );
     Verdict::observed(NAME, count, vec![sentence])
 }

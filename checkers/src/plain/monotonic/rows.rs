@@ -8,9 +8,9 @@ use std::cmp::Ordering;
 use tribunal_histories::{SortByIndex, Value};
 
 use super::seen::{NAME, Seen, field, order, refuted};
-use crate::plain::by_key::of_key;
 use crate::plain::wrong_elements::listed;
 use crate::verdict::Verdict;
+use crate::wording::{count, of_key};
 
 pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
     let place = of_key(key);
@@ -40,9 +40,10 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         {
             continue;
         }
-        let headline =
-            format!("the last read{place} has {later} at time {time}, and {earlier} at {before}");
-        let because = "Because every row has a greater value than all that there were, values grow with their times.";
+        let headline = format!(
+            "the final read{place} has {later} at time {time}, but {earlier} at time {before}"
+        );
+        let because = "Each new row has a greater value than all existing rows, so values must increase with their timestamps.";
         return refuted(key, vec![at], headline, because);
     }
 
@@ -56,20 +57,20 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         .filter(|value| !has(value))
         .collect();
     if !lost.is_empty() {
-        let headline = format!("the last read{place} lacks {}", listed(&lost));
-        let because = "Because these rows had been acknowledged before the read began.";
+        let headline = format!("the final read{place} is missing {}", listed(&lost));
+        let because = "These rows were acknowledged before the read began.";
         return refuted(key, vec![at], headline, because);
     }
     let failed = seen.failed.iter().filter_map(|row| field(row, "val"));
     let revived: Vec<Value> = failed.filter(has).collect();
     if !revived.is_empty() {
-        let headline = format!("the last read{place} has {}", listed(&revived));
-        let because = "Because these rows were refused, nobody may see them.";
+        let headline = format!("the final read{place} contains {}", listed(&revived));
+        let because = "The inserts of these rows failed, so they must not be visible.";
         return refuted(key, vec![at], headline, because);
     }
     let sentence = format!(
-        "the values of the {} rows of the last read{place} grow with their times",
-        rows.len()
+        "values increase with timestamps in the final read{place} ({})",
+        count(rows.len(), "row")
     );
     Verdict::observed(NAME, rows.len(), vec![sentence])
 }

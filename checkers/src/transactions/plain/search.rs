@@ -14,6 +14,7 @@ use crate::model::any::{AnyModel, AnyOp, AnyState};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::transactions::level::{Isolation, Precedence};
 use crate::verdict::{Counterexample, Evidence, Judgement, Statistics, Verdict};
+use crate::wording::all;
 
 /// An operation, with its key and the position of its invocation.
 struct Call {
@@ -82,7 +83,8 @@ pub(super) fn check(
         if search.is_complete() {
             let evidence = Evidence::Observations { count: required };
             let sentence = format!(
-                "{asked}: an order that keeps each process's own explains all {required} operations"
+                "{asked}: an order that respects each client's own order explains {}",
+                all(required, "operation")
             );
             break Verdict::new(name, Judgement::Valid { evidence }, vec![sentence]);
         }
@@ -113,7 +115,7 @@ pub(super) fn check(
         let is_beyond = dead.len() as u64 > request.limits.states_max
             || bytes > request.limits.memory_bytes_max;
         if is_beyond || dead.len().is_multiple_of(1_024) && stop() {
-            let why = format!("{} points of the search led nowhere", dead.len());
+            let why = format!("the search stopped after {} states", dead.len());
             break Verdict::unknown(name, why, vec![asked.to_string()]);
         }
         let Some(choice) = choices.pop() else {
@@ -136,8 +138,8 @@ fn refuted(name: &str, asked: Isolation, operations: Vec<usize>) -> Verdict {
         operations,
     };
     let sentences = vec![
-        format!("not {asked}: no order that keeps each process's own explains what was read"),
-        "Because every order was tried, and the longest ended before these operations.".to_owned(),
+        format!("not {asked}: no order that respects each client's own order explains the reads"),
+        "All orders were tried; the longest one ends before these operations.".to_owned(),
     ];
     Verdict::refuted(name, counterexample, sentences)
 }

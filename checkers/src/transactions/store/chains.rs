@@ -66,12 +66,12 @@ impl TransactionReader<'_> {
         let written = match writes.get_mut(&element) {
             Some(written) if !written.is_listed => written,
             None if unwritten.insert(element) => {
-                let why = format!("nobody appended {}", named());
+                let why = format!("no transaction appended {}", named());
                 report(AnomalyKind::UnwrittenRead, None, why);
                 return None;
             }
             _ => {
-                let why = format!("{} is in the list twice", named());
+                let why = format!("{} appears twice in the list", named());
                 report(AnomalyKind::DuplicateElements, None, why);
                 return None;
             }
@@ -82,12 +82,12 @@ impl TransactionReader<'_> {
         if before != NIL && !writes[&before].is_listed {
             let (element, before) = (named(), self.values.numbered(before));
             let why = format!(
-                "{element} was read without {before}, which its transaction had appended before it"
+                "{element} was read without {before}, which the same transaction appended earlier"
             );
             report(AnomalyKind::IncompatibleOrder, Some(writer), why);
         }
         if ids[writer as usize] == NIL {
-            let why = format!("{} was aborted, and was read", named());
+            let why = format!("{} was read, but its transaction aborted", named());
             report(AnomalyKind::AbortedRead, Some(writer), why);
             return None;
         }

@@ -106,11 +106,11 @@ impl<'a, 'h> ReadSources<'a, 'h> {
                 OwnPart::Right => None,
                 OwnPart::Missing => Some((
                     AnomalyKind::Internal,
-                    format!("a read of key {name} misses the transaction's own write"),
+                    format!("a read of key {name} missed the transaction's own write"),
                 )),
                 OwnPart::Future => Some((
                     AnomalyKind::FutureRead,
-                    format!("a transaction read of key {name} what it wrote only later"),
+                    format!("a transaction read a value of key {name} that it wrote only later"),
                 )),
             };
             if let Some((kind, why)) = wrong {
@@ -129,7 +129,8 @@ impl<'a, 'h> ReadSources<'a, 'h> {
         let is_again = reads.len() + 1 > count;
         if is_again && first != source {
             let name = &self.reader.keys.names[key as usize];
-            let why = format!("two reads of key {name} found different states");
+            let why =
+                format!("two reads of key {name} in one transaction returned different values");
             let anomaly = (AnomalyKind::Internal, key, vec![me], why);
             self.reader.anomalies.push(anomaly);
         }
@@ -199,8 +200,9 @@ impl<'a, 'h> ReadSources<'a, 'h> {
         // ends with 1.
         if let Some(written) = written.filter(|written| written.is_intermediate) {
             let value = reader.values.numbered(last);
-            let why =
-                format!("{value} of key {name} was read, which its own writer had overwritten");
+            let why = format!(
+                "a read of key {name} returned {value}, which its writer overwrote before committing"
+            );
             let anomaly = (
                 AnomalyKind::IntermediateRead,
                 key,
@@ -218,7 +220,10 @@ impl<'a, 'h> ReadSources<'a, 'h> {
         match written.map(|written| written.by) {
             Some(raw) => match self.seen.ids[raw as usize] {
                 NIL => {
-                    let why = format!("{} of key {name} was aborted, and was read", value());
+                    let why = format!(
+                        "a read returned {} for key {name}, but its writer aborted",
+                        value()
+                    );
                     let anomaly = (AnomalyKind::AbortedRead, key, vec![raw, me], why);
                     reader.anomalies.push(anomaly);
                     None
@@ -227,7 +232,7 @@ impl<'a, 'h> ReadSources<'a, 'h> {
             },
             None if self.seen.initial == Some(last) => Some(Source::Chain(0)),
             None => {
-                let why = format!("nobody wrote {} to key {name}", value());
+                let why = format!("no transaction wrote {} to key {name}", value());
                 let anomaly = (AnomalyKind::UnwrittenRead, key, vec![me], why);
                 reader.anomalies.push(anomaly);
                 None

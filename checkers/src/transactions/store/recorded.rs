@@ -342,7 +342,7 @@ impl<'a> TransactionReader<'a> {
             }
         } else if !longest.bytes.starts_with(bytes) {
             let name = &self.keys.names[key as usize];
-            let why = format!("neither of two reads of key {name} goes on where the other ends");
+            let why = format!("two reads of key {name} conflict: neither is a prefix of the other");
             let both = vec![longest.reader, raw];
             self.anomalies
                 .push((AnomalyKind::IncompatibleOrder, key, both, why));

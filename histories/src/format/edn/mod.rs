@@ -157,7 +157,7 @@ fn next_event(
             }
             (_, EdnForm::Close(bracket)) => {
                 let bracket = char::from(bracket);
-                return Err(parser.malformed(format!("`{bracket}`, which closes nothing")));
+                return Err(parser.malformed(format!("unmatched `{bracket}`")));
             }
         }
     }
@@ -238,7 +238,7 @@ mod tests {
         for end in INVOKE.len() + 2..stream.len() {
             let error = lines(&stream[..end]).unwrap_err();
             assert!(
-                error.starts_with("line 2: the file ends inside the event"),
+                error.starts_with("line 2: the file is truncated inside the event"),
                 "{error}"
             );
         }
@@ -247,17 +247,17 @@ mod tests {
     #[test]
     fn what_is_not_an_event_is_said() {
         for (text, part) in [
-            ("[1]", "line 1: an event must have `f`"),
-            ("[[0 :ok :read 1 nil 2]]", "a list of 6 values"),
-            ("[{} 1]", "line 1: an event must have `process`"),
-            ("\n{:type :ok}", "line 2: an event must have `process`"),
+            ("[1]", "line 1: the event has no `f` field"),
+            ("[[0 :ok :read 1 nil 2]]", "the list has 6 values"),
+            ("[{} 1]", "line 1: the event has no `process` field"),
+            ("\n{:type :ok}", "line 2: the event has no `process` field"),
             (
                 "{:process 0 :type :done}",
                 "`type` is :done; expected invoke",
             ),
             ("[] []", "a value after the end of the history"),
-            ("[)", "`)`, which closes nothing"),
-            ("}", "`}`, which closes nothing"),
+            ("[)", "unmatched `)`"),
+            ("}", "unmatched `}`"),
         ] {
             let error = lines(text).unwrap_err();
             assert!(error.contains(part), "{text}: {error}");

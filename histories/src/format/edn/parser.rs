@@ -79,7 +79,7 @@ impl<R: BufRead> Parser<R> {
                 EdnForm::Discarded => {}
                 EdnForm::Close(bracket) => {
                     let bracket = char::from(bracket);
-                    return Err(self.malformed(format!("`{bracket}` where a value should be")));
+                    return Err(self.malformed(format!("expected a value, found `{bracket}`")));
                 }
                 EdnForm::End => return Err(self.cut_off()),
             }
@@ -135,7 +135,7 @@ impl<R: BufRead> Parser<R> {
                     EdnForm::Close(bracket) => {
                         let (bracket, close) = (char::from(bracket), char::from(close));
                         return Err(
-                            parser.malformed(format!("`{bracket}` where `{close}` should be"))
+                            parser.malformed(format!("expected `{close}`, found `{bracket}`"))
                         );
                     }
                     EdnForm::End => return Err(parser.cut_off()),
@@ -148,7 +148,7 @@ impl<R: BufRead> Parser<R> {
         let mut items = self.items(b'}')?;
         if items.len() % 2 == 1 {
             let last = items.pop().unwrap_or_default();
-            return Err(self.malformed(format!("a map whose last key, {last}, has no value")));
+            return Err(self.malformed(format!("the last key of a map, {last}, has no value")));
         }
         let mut entries = Vec::with_capacity(items.len() / 2);
         let mut items = items.into_iter();
@@ -204,9 +204,7 @@ impl<R: BufRead> Parser<R> {
             }
             Some(byte) => {
                 let byte = byte.escape_ascii();
-                Err(self.malformed(format!(
-                    "`#{byte}`, which nothing but Clojure's printer writes"
-                )))
+                Err(self.malformed(format!("unsupported Clojure syntax `#{byte}`")))
             }
         }
     }
@@ -276,9 +274,7 @@ impl<R: BufRead> Parser<R> {
         let raw = str::from_utf8(&raw).map_err(|_| not_utf8(self.source.line()))?;
         match unescaped(raw) {
             Ok(text) => Ok(Value::Text(text.into())),
-            Err(escape) => {
-                Err(self.malformed(format!("`\\{escape}` in a string, which is no escape")))
-            }
+            Err(escape) => Err(self.malformed(format!("invalid escape `\\{escape}` in a string"))),
         }
     }
 
@@ -333,7 +329,7 @@ fn not_utf8(line: u64) -> ReadError {
     ReadError::Malformed {
         line,
         format: "EDN",
-        problem: "bytes that are not UTF-8".to_owned(),
+        problem: "invalid UTF-8".to_owned(),
     }
 }
 
@@ -476,13 +472,13 @@ mod tests {
     fn what_is_not_edn_is_said() {
         for (text, part) in [
             ("1x", "`1x` is not a number"),
-            ("[1 }", "`}` where `]` should be"),
+            ("[1 }", "expected `]`, found `}`"),
             ("{:a}", "last key, :a, has no value"),
             (r#""\q""#, r"`\q` in a string"),
             (r#""\ud800""#, r"`\u` in a string"),
             (r"\word", r"`\word` is not a character"),
             ("#<Object>", "`#<`"),
-            ("]", "`]` where a value should be"),
+            ("]", "expected a value, found `]`"),
             (":", "a keyword without a name"),
         ] {
             let error = parse(text).unwrap_err();
@@ -494,7 +490,10 @@ mod tests {
     fn depth_has_a_limit_and_not_the_stack() {
         for open in ["[", "{", "#_", "#a ", "#{"] {
             let error = parse(&open.repeat(1_000_000)).unwrap_err();
-            assert!(error.contains("nested more than 127 deep"), "{error}");
+            assert!(
+                error.contains("nested more than 127 levels deep"),
+                "{error}"
+            );
         }
         assert!(parse(&format!("{}{}", "[".repeat(127), "]".repeat(127))).is_ok());
     }

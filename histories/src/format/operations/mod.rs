@@ -146,30 +146,30 @@ mod tests {
         for (text, part) in [
             (
                 r#"{"op":"write","end":1}"#,
-                "line 1: an operation must have a start",
+                "line 1: the operation has no start time",
             ),
-            (r#"{"start":1,"end":2}"#, "an operation must have a name"),
+            (r#"{"start":1,"end":2}"#, "the operation has no name"),
             (
                 r#"{"op":[0],"start":1,"end":2}"#,
-                "its name is [0]; expected a word",
+                "the operation's name is [0]; expected a word",
             ),
             (
                 r#"{"op":null,"start":1,"end":2}"#,
-                "it names no operation; take out rows that have none",
+                "the row has no operation",
             ),
             (
                 r#"{"op":"write","start":"1.2E+09","end":2}"#,
-                "a time is \"1.2E+09\"; expected all its digits",
+                "cannot read the time \"1.2E+09\"; expected all digits",
             ),
             (
                 r#"{"op":"write","start":3,"end":2}"#,
-                "it ends at 2, before it starts at 3",
+                "the operation ends at 2, before it starts at 3",
             ),
             (
                 r#"{"op":"write","start":3,"end":4,"status":"so-so"}"#,
-                "its outcome is \"so-so\"",
+                "the outcome is \"so-so\"",
             ),
-            ("[[1]]", "[1] is no object"),
+            ("[[1]]", "[1] is not an object"),
         ] {
             let error = shown(text).unwrap_err();
             assert!(error.contains(part), "{text}: {error}");

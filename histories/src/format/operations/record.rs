@@ -34,7 +34,7 @@ impl OperationFields {
     /// When it is no object.
     pub(super) fn of_object(object: &Value) -> Result<Self, String> {
         let Value::Map(fields) = object else {
-            return Err(format!("{object} is no object"));
+            return Err(format!("{object} is not an object"));
         };
         let mut record = Self::default();
         for (name, value) in fields.iter() {
@@ -168,13 +168,14 @@ impl OperationFields {
             .and_then(|kind| Kind::from_name(kind.as_name()?));
         let named = kind.filter(|_| outcome.is_none());
         let function = self.take(FieldRole::Function).or(named);
-        let function = function.ok_or("an operation must have a name: `op`, or `f`")?;
+        let function = function.ok_or("the operation has no name (`op` or `f`)")?;
         let name = function_of(&function).map_err(|_| match function {
             Value::Nil => {
-                "it names no operation; take out rows that have none, such as units or totals"
-                    .to_owned()
+                "the row has no operation; remove rows such as units or totals".to_owned()
             }
-            function => format!("its name is {function}; expected a word, as in \"op\": \"write\""),
+            function => format!(
+                "the operation's name is {function}; expected a word, as in \"op\": \"write\""
+            ),
         })?;
         let name = spelled(&name);
         let process = match self.take(FieldRole::Process) {
@@ -184,12 +185,18 @@ impl OperationFields {
         let start = self.take(FieldRole::Start).unwrap_or_default();
         let end = self.take(FieldRole::End).unwrap_or_default();
         let [began, ended] = [&start, &end].map(|time| {
-            timestamp::read(time)
-                .map_err(|()| format!("a time is {time}; expected {}", timestamp::expected(time)))
+            timestamp::read(time).map_err(|()| {
+                format!(
+                    "cannot read the time {time}; expected {}",
+                    timestamp::expected(time)
+                )
+            })
         });
-        let (began, ended) = (began?.ok_or("an operation must have a start")?, ended?);
+        let (began, ended) = (began?.ok_or("the operation has no start time")?, ended?);
         if ended.is_some_and(|ended| timestamp::is_earlier(ended, began)) {
-            return Err(format!("it ends at {end}, before it starts at {start}"));
+            return Err(format!(
+                "the operation ends at {end}, before it starts at {start}"
+            ));
         }
 
         let error = self
@@ -311,7 +318,7 @@ fn outcome_of(outcome: &Value) -> Result<Kind, String> {
         Some("fail" | "failed" | "failure" | "false") => Ok(Kind::Fail),
         Some("info" | "unknown" | "timeout" | "timed-out" | "crashed") => Ok(Kind::Info),
         _ => Err(format!(
-            "its outcome is {outcome}; expected ok, fail or info"
+            "the outcome is {outcome}; expected ok, fail or info"
         )),
     }
 }

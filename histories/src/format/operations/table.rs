@@ -252,7 +252,8 @@ impl TableColumns {
             || (self.separator.is_none() && cells.len() < self.columns.len())
         {
             let problem = format!(
-                "{} columns, and the table has {}: what is empty is `nil`, and a text with blanks or commas needs quotes",
+                "the row has {} columns, but the header has {}; write `nil` for an empty cell, and quote text that \
+                 contains spaces or commas",
                 cells.len(),
                 self.columns.len()
             );
@@ -309,7 +310,7 @@ fn utf8(line: u64, bytes: &[u8]) -> Result<&str, ReadError> {
     str::from_utf8(bytes).map_err(|_| ReadError::Malformed {
         line,
         format: "a table",
-        problem: "bytes that are not UTF-8".to_owned(),
+        problem: "invalid UTF-8".to_owned(),
     })
 }
 
@@ -430,20 +431,19 @@ mod tests {
     #[test]
     fn a_line_that_does_not_fit_is_named() {
         for (line, part) in [
-            ("0 get a 150 300", "line 2: 5 columns, and the table has 6"),
-            ("0 get a x 1.7E+18 300", "a time is \"1.7E+18\""),
+            (
+                "0 get a 150 300",
+                "line 2: the row has 5 columns, but the header has 6",
+            ),
+            ("0 get a x 1.7E+18 300", "cannot read the time \"1.7E+18\""),
             (
                 "0 get a x 400 300",
-                "it ends at 300, before it starts at 400",
+                "the operation ends at 300, before it starts at 400",
             ),
         ] {
             let error = shown(&format!("client op key value start end\n{line}\n")).unwrap_err();
             assert!(error.contains(part), "{error}");
         }
-        assert!(
-            shown("a,b\n1,2\n")
-                .unwrap_err()
-                .contains("names of the columns")
-        );
+        assert!(shown("a,b\n1,2\n").unwrap_err().contains("has no header"));
     }
 }

@@ -141,7 +141,7 @@ impl RowGroupColumns {
         for name in ["process", "type", "f"] {
             if place(group, name).is_none() {
                 return Err(ParquetError::General(format!(
-                    "no column is called `{name}`"
+                    "there is no column `{name}`"
                 )));
             }
         }
@@ -173,14 +173,13 @@ impl RowGroupColumns {
             names.push(name.into());
             name.into()
         });
-        let process = match self.process[at] {
-            None => Process::Nemesis,
-            Some(number) => Process::Client(
-                number
-                    .try_into()
-                    .map_err(|_| format!("`process` is {number}; expected a number from 0"))?,
-            ),
-        };
+        let process =
+            match self.process[at] {
+                None => Process::Nemesis,
+                Some(number) => Process::Client(number.try_into().map_err(|_| {
+                    format!("`process` is {number}; expected a non-negative integer")
+                })?),
+            };
 
         let time_ns = self.time_ns[at].map(u64::try_from).transpose();
         Ok(EventRecord {
@@ -233,7 +232,7 @@ fn ints(group: &dyn RowGroupReader, name: &str) -> Result<Ints, ParquetError> {
     match group.get_column_reader(place)? {
         ColumnReader::Int64ColumnReader(reader) => cells(reader, group, place, rows),
         _ => Err(ParquetError::General(format!(
-            "`{name}` is not a column of INT64"
+            "`{name}` is not an INT64 column"
         ))),
     }
 }
@@ -247,7 +246,7 @@ fn texts(group: &dyn RowGroupReader, name: &str) -> Result<Texts, ParquetError> 
     match group.get_column_reader(place)? {
         ColumnReader::ByteArrayColumnReader(reader) => cells(reader, group, place, rows),
         _ => Err(ParquetError::General(format!(
-            "`{name}` is not a column of texts"
+            "`{name}` is not a string column"
         ))),
     }
 }
@@ -284,7 +283,7 @@ fn cells<T: DataType>(
         let (records, ..) =
             reader.read_records(rows - read, Some(&mut levels), None, &mut values)?;
         if records == 0 {
-            return Err(problem("is shorter than its group"));
+            return Err(problem("is shorter than its row group"));
         }
         read += records;
     }

@@ -142,7 +142,7 @@ impl<W: Write + Send> EventWriter for Writer<W> {
             Process::Client(number) if number < Process::NAMED => Some(i64::from(number)),
             Process::Client(_) => {
                 let problem = format!(
-                    "process `{}` has a name, and Parquet's column has numbers: write JSON Lines or EDN",
+                    "client `{}` has a name, but Parquet stores only client numbers; write JSON Lines or EDN instead",
                     event.process
                 );
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, problem));
