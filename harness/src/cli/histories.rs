@@ -35,7 +35,7 @@ pub(crate) fn load(
     };
     match (loaded.truncated, torn) {
         (Some(truncation), Torn::Reject) => {
-            let why = format!("{truncation}: --torn allow takes these");
+            let why = format!("{truncation}; use `--torn allow` to check them");
             Err(Failure::usage(why))
         }
         _ => Ok(loaded),
@@ -74,7 +74,7 @@ fn located(path: &Path) -> Result<Vec<PathBuf>, Failure> {
         if files.len() > 1 {
             let (path, count) = (path.display(), files.len());
             note(&format!(
-                "{path}: judged with the reports of the {count} clients of its test, which share their keys"
+                "{path}: checking it together with the reports of all {count} clients of its test"
             ));
             return Ok(files);
         }
@@ -99,20 +99,15 @@ fn located(path: &Path) -> Result<Vec<PathBuf>, Failure> {
 
     let Some(first) = files.first() else {
         return Err(match path.is_dir() {
-            true => {
-                Failure::io("is a directory without a history.edn, and without reports of clients")
-            }
+            true => Failure::io("the directory has neither a history.edn nor etcd client reports"),
             false => Failure::usage(
-                "has no events in text, and the history.edn of its test is not beside it",
+                "the file has no readable events, and there is no history.edn next to it",
             ),
         });
     };
     note(&match files.len() {
-        1 => format!("{}: the history is {}", path.display(), first.display()),
-        count => format!(
-            "{}: the history is in the reports of {count} clients",
-            path.display()
-        ),
+        1 => format!("{}: reading {}", path.display(), first.display()),
+        count => format!("{}: reading the reports of {count} clients", path.display()),
     });
     Ok(files)
 }

@@ -473,7 +473,7 @@ mod tests {
         for (text, part) in [
             ("1x", "`1x` is not a number"),
             ("[1 }", "expected `]`, found `}`"),
-            ("{:a}", "last key, :a, has no value"),
+            ("{:a}", "last key of a map, :a, has no value"),
             (r#""\q""#, r"`\q` in a string"),
             (r#""\ud800""#, r"`\u` in a string"),
             (r"\word", r"`\word` is not a character"),
