@@ -62,7 +62,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     ("uses-a-timer", uses_a_timer),
 ];
 
-/// Reports on standard error that the violation happens now. `ci/audit.sh` measures how long it takes until it is
+/// Reports on standard error that the violation happens now. `ci/bench/audit.sh` measures how long it takes until it is
 /// noticed.
 fn say_when() {
     eprintln!("it happens at {} ms", since_1970().as_millis());

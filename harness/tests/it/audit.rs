@@ -3,6 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use tribunal_test_needs::needs;
+
 use crate::invocation::{Ended, Place};
 
 /// Returns the path of an example. A plain `cargo test` builds it next to the tested program, but `cargo test` with
@@ -24,19 +26,14 @@ pub(crate) fn rust(program: &str) -> String {
     format!("{} {program}", example("maelstrom"))
 }
 
-/// Returns the command for an example program in Python, if this machine has Python.
-#[expect(
-    clippy::print_stderr,
-    reason = "a test that cannot be made here says so"
-)]
-fn python(program: &str) -> Option<String> {
+/// Returns the command for an example program in Python.
+fn python(program: &str) -> String {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("examples/maelstrom/python");
-    let mut interpreters = ["/usr/bin/python3", "/usr/local/bin/python3"].into_iter();
-    let interpreter = interpreters.find(|path| Path::new(path).exists());
-    if interpreter.is_none() {
-        eprintln!("there is no Python 3 here: its examples were not audited");
-    }
-    interpreter.map(|interpreter| format!("{interpreter} -B {}", folder.join(program).display()))
+    // The one on the path may be a version manager's shell script, which starts slowly.
+    let mut system = ["/usr/bin/python3", "/usr/local/bin/python3"].into_iter();
+    let interpreter = system.find(|path| Path::new(path).exists());
+    let interpreter = interpreter.unwrap_or("python3");
+    format!("{interpreter} -B {}", folder.join(program).display())
 }
 
 /// Audits a program, with the complete output.
@@ -70,6 +67,7 @@ fn correct_programs_in_rust_pass_for_every_workload() {
     }
 }
 
+#[needs(python3)]
 #[test]
 fn correct_programs_in_python_pass_for_every_workload() {
     for (workload, program) in [
@@ -81,9 +79,7 @@ fn correct_programs_in_python_pass_for_every_workload() {
         ("pn-counter", "counter.py"),
         ("lin-kv", "lin_kv.py"),
     ] {
-        if let Some(program) = python(program) {
-            passes(workload, &program, 1);
-        }
+        passes(workload, &python(program), 1);
     }
 }
 

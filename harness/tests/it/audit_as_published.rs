@@ -3,6 +3,8 @@
 
 use std::process::Command;
 
+use tribunal_test_needs::needs;
+
 use crate::audit::{audit, rust, says};
 use crate::invocation::{Ended, Place};
 
@@ -99,11 +101,8 @@ fn the_flags_of_maelstrom_are_known() {
     says(&place.file("trace.jsonl"), &["start n2"]);
 }
 
+#[needs(namespaces)]
 #[test]
-#[expect(
-    clippy::print_stderr,
-    reason = "a test that cannot be made here says so"
-)]
 fn where_programs_cannot_be_watched_that_is_said_at_once() {
     let hidden = |command: &str| {
         let script = format!("mount -t tmpfs none /proc && {command}");
@@ -111,10 +110,6 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
         shell.args(["--user", "--map-root-user", "--mount", "sh", "-c", &script]);
         shell.output()
     };
-    if !hidden("true").is_ok_and(|output| output.status.success()) {
-        eprintln!("nothing can be mounted here: no audit was made without /proc");
-        return;
-    }
 
     let place = Place::new();
     let tribunal = env!("CARGO_BIN_EXE_tribunal");
@@ -123,7 +118,7 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
         let program = rust("echo");
         let flags = format!("--workload echo --nemesis none --out {folder} {flags}");
         let output = hidden(&format!("{tribunal} audit maelstrom {flags} -- {program}"));
-        Ended::from(output.expect("it ran a moment ago"))
+        Ended::from(output.expect("unshare starts"))
     };
     says(&run("").with(69).err, &["add --wall-clock"]);
     run("--wall-clock --time-limit 1").with(0);

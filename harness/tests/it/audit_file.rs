@@ -4,6 +4,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use tribunal_test_needs::needs;
+
 use crate::audit::says;
 use crate::failures::kept;
 use crate::invocation::{Ended, Place};
@@ -75,6 +77,7 @@ pub(crate) fn apart() -> String {
         .replace("\"{port}\"", "\"{host}:{port}\"")
 }
 
+#[needs(namespaces)]
 #[test]
 fn nodes_may_have_addresses_of_their_own() {
     let place = Place::new();
@@ -89,23 +92,16 @@ fn nodes_may_have_addresses_of_their_own() {
         format!(r#"command = ["sh", "-c", "getent hosts n3 && {users} && exec \"$@\"", "sh", "#);
     let tried = apart.replacen("command = [", &tries, 1);
     let flags = "--network namespaces --nemesis partition --time-limit 4";
-    let ended = audit(&place, &tried, flags);
-    if ended.code == Some(69) {
-        says(&ended.err, &["--network namespaces: "]);
-        skipped(&ended.err);
-    } else {
-        let parts = ["3 nodes with addresses of their own", "partition "];
-        says(&ended.with(0).says("   VALID  linearizable").out, &parts);
-    }
-
-    // If the machine lacks what the file asks for, the audit still runs.
-    let wish = format!("network = \"namespaces\"\n{apart}");
-    audit(&place, &wish, "--nemesis none --time-limit 2").with(0);
+    let ended = audit(&place, &tried, flags).with(0);
+    let parts = ["3 nodes with addresses of their own", "partition "];
+    says(&ended.says("   VALID  linearizable").out, &parts);
 }
 
-#[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-fn skipped(why: &str) {
-    eprintln!("skipped: {why}");
+#[test]
+fn a_file_that_asks_for_namespaces_is_audited_on_any_machine() {
+    let (place, apart) = (Place::new(), apart());
+    let wish = format!("network = \"namespaces\"\n{apart}");
+    audit(&place, &wish, "--nemesis none --time-limit 2").with(0);
 }
 
 /// Requires that a broken variant of the store fails with this explanation.

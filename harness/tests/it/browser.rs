@@ -2,14 +2,14 @@
 
 use std::process::Command;
 
-/// Returns a page after its script has run. If there is no browser, prints a note and returns `None`.
-pub(crate) fn shown(address: &str) -> Option<String> {
+/// Returns a page after its script has run.
+pub(crate) fn shown(address: &str) -> String {
     shown_in(false, address)
 }
 
 /// Shows a page in a frame of this size, because Chromium has no window as narrow as a phone. The result contains what
 /// the page adds to its parent.
-pub(crate) fn shown_in_frame((width, height): (u32, u32), page: &str) -> Option<String> {
+pub(crate) fn shown_in_frame((width, height): (u32, u32), page: &str) -> String {
     let page = page.replace('&', "&amp;").replace('"', "&quot;");
     let frame = format!(
         "<!DOCTYPE html><body style='margin:0'><iframe style='border:0;width:{width}px;height:{height}px' \
@@ -22,7 +22,7 @@ pub(crate) fn shown_in_frame((width, height): (u32, u32), page: &str) -> Option<
 }
 
 /// Returns the same as [`shown`], with dark colours if requested.
-pub(crate) fn shown_in(is_dark: bool, address: &str) -> Option<String> {
+pub(crate) fn shown_in(is_dark: bool, address: &str) -> String {
     let profile = tempfile::tempdir().unwrap();
     let browser = Command::new("chromium")
         .args(["--headless", "--no-sandbox", "--disable-gpu", "--dump-dom"])
@@ -36,18 +36,7 @@ pub(crate) fn shown_in(is_dark: bool, address: &str) -> Option<String> {
         ])
         .arg(format!("--user-data-dir={}", profile.path().display()))
         .arg(address)
-        .output();
-
-    match browser {
-        Ok(output) => Some(String::from_utf8(output.stdout).unwrap()),
-        Err(error) => {
-            #[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-            {
-                eprintln!(
-                    "skipped: no browser opens the page: chromium: {error} (ci/install-chromium.sh)"
-                );
-            }
-            None
-        }
-    }
+        .output()
+        .expect("chromium is missing: run `ci/install.sh chromium`");
+    String::from_utf8(browser.stdout).unwrap()
 }

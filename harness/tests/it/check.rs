@@ -204,28 +204,17 @@ fn ctrl_c_keeps_what_was_found() {
 }
 
 #[test]
-#[expect(
-    clippy::print_stderr,
-    reason = "who runs the tests should know what was skipped"
-)]
-fn recorded_histories_are_judged_as_expected() {
-    const MODELS: [&str; 5] = ["cas-register", "kv", "multi-register", "counter", "set"];
-    let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories");
-    let Ok(table) = fs::read_to_string(shared.join("EXPECTED.tsv")) else {
-        eprintln!("skipped: there are no shared histories beside this repository");
-        return;
-    };
+fn the_histories_of_the_corpus_are_judged_as_expected() {
+    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../histories/corpus");
+    let table = fs::read_to_string(corpus.join("EXPECTED.tsv")).unwrap();
     let (place, mut judged) = (Place::new(), 0);
     for row in table.lines().skip(1) {
         let fields: Vec<_> = row.split('\t').collect();
-        let [file, _format, model, initial, expected, ..] = fields[..] else {
+        let [file, model, initial, expected] = fields[..] else {
             panic!("{row}")
         };
-        if !MODELS.contains(&model) {
-            continue;
-        }
         let mut command = place.command("check --quiet");
-        command.arg(shared.join(file)).args(["--model", model]);
+        command.arg(corpus.join(file)).args(["--model", model]);
         if initial != "-" {
             command.args(["--initial", initial]);
         }
@@ -234,7 +223,7 @@ fn recorded_histories_are_judged_as_expected() {
         assert_eq!(ended.code, Some(code), "{file}: {ended:?}");
         judged += 1;
     }
-    assert!(judged > 50, "only {judged} histories were judged");
+    assert!(judged > 30, "only {judged} histories were judged");
 }
 
 #[test]

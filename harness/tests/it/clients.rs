@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use std::thread;
 
 use serde_json::{Value, json};
+use tribunal_test_needs::needs;
 
 /// Runs a client of the examples with these operations, and returns its results.
 fn results(client: &str, arguments: &[String], operations: &[Value]) -> Vec<Value> {
@@ -52,6 +53,7 @@ fn refuse(stream: &TcpStream, error: &Value) -> Option<()> {
     }
 }
 
+#[needs(python3)]
 #[test]
 fn a_stream_that_is_gone_is_not_one_without_messages() {
     for (code, text, ending) in [

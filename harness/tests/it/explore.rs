@@ -5,6 +5,8 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 use std::thread;
 
+use tribunal_test_needs::needs;
+
 use super::browser::shown;
 use super::invocation::Place;
 use super::serve::get;
@@ -64,6 +66,7 @@ fn explorer(flags: &str) -> (Child, String, impl Iterator<Item = String>) {
 }
 
 /// While people look at states, a search runs and says where the violation is. The explorer names the property there.
+#[needs(chromium)]
 #[test]
 fn a_violation_is_linked() {
     let (mut explorer, _, mut lines) = explorer("raft --bugs RF1");
@@ -73,13 +76,12 @@ fn a_violation_is_linked() {
     let page = shown(link);
     explorer.kill().unwrap();
     explorer.wait().unwrap();
-    if let Some(page) = page {
-        assert!(page.contains(&format!("VIOLATED: {property}")), "{page}");
-        assert!(page.contains("election-safety"), "{page}");
-    }
+    assert!(page.contains(&format!("VIOLATED: {property}")), "{page}");
+    assert!(page.contains("election-safety"), "{page}");
 }
 
 /// stateright's explorer shows each state in a form that people can read.
+#[needs(chromium)]
 #[test]
 fn states_are_served_for_people() {
     let (mut explorer, address, _lines) = explorer("raft");
@@ -100,8 +102,6 @@ fn states_are_served_for_people() {
     assert!(answer.len() < 4_000, "{} bytes", answer.len());
     // The steps that lead to the state, as in reports.
     assert!(next.contains("asks for votes in term 1</text>"), "{next}");
-    if let Some(page) = page {
-        assert!(page.contains("n2  follower"), "{page}");
-        assert!(page.contains("<svg class=\"way\""), "{page}");
-    }
+    assert!(page.contains("n2  follower"), "{page}");
+    assert!(page.contains("<svg class=\"way\""), "{page}");
 }

@@ -1,4 +1,4 @@
-//! Nodes on other machines. `ci/hosts.sh` has machines with addresses, firewalls and `ssh`.
+//! Nodes on other machines. `ci/tests/hosts.sh` has machines with addresses, firewalls and `ssh`.
 
 use std::process::{Child, Command};
 

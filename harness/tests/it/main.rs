@@ -12,6 +12,8 @@ mod conformance;
 mod coverage;
 mod cross_replay;
 mod doctor;
+#[cfg(target_os = "linux")]
+mod documented_commands;
 mod exploration;
 mod explore;
 mod failures;

@@ -1,5 +1,5 @@
-//! Tests the examples on the pages in `docs/`: files can be read, commands are valid, and commands in `console` blocks
-//! print what the page says.
+//! Tests the examples on the pages in `docs/`: files can be read, and commands in `console` blocks print
+//! what the page says.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -17,7 +17,7 @@ const TRANSACTIONS: &str = include_str!("../../../docs/transactions.md");
 const TESTING: &str = include_str!("../../../docs/testing.md");
 const EXPLORATION: &str = include_str!("../../../docs/exploration.md");
 const CI: &str = include_str!("../../../docs/ci.md");
-const SERVERS: &str = include_str!("../../../docs/audit-servers.md");
+pub(crate) const SERVERS: &str = include_str!("../../../docs/audit-servers.md");
 const SUBJECTS: &str = include_str!("../../../docs/audit-reference.md");
 
 /// A fenced block: its language, the name after it, and its text.
@@ -48,7 +48,7 @@ fn blocks(page: &str) -> Vec<Block<'_>> {
 }
 
 /// Writes the files of a page into a folder.
-fn write_files(page: &str, folder: &Path) {
+pub(crate) fn write_files(page: &str, folder: &Path) {
     for block in blocks(page) {
         if let Some(name) = block.name {
             fs::write(folder.join(name), block.text).unwrap();
@@ -199,30 +199,6 @@ fn the_operations_on_the_page_are_understood() {
     assert!(tried >= 6, "{tried}");
 }
 
-/// Checks that the tool has every command on every page. Commands with names of scenarios or with `tribunal list` are
-/// really run. The others may take minutes, so only their arguments are parsed.
-#[test]
-fn the_tool_has_every_command_of_the_pages() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut commands = commands();
-    commands.retain(|command| command.starts_with("tribunal "));
-    for command in &commands {
-        let is_quick = ["tribunal list ", "tribunal replay S-"]
-            .iter()
-            .any(|start| command.starts_with(start));
-        let tried = match command.split_once(" -- ") {
-            _ if is_quick => command.clone(),
-            Some((ours, _)) => format!("{ours} --help"),
-            None => format!("{command} --help"),
-        };
-        // Some examples show an invalid result, which has the exit code 1.
-        let tried = format!("{tried}; test $? -lt 2 || echo refused");
-        let output = printed(&tried, folder.path());
-        assert!(!output.ends_with("refused\n"), "{command}:\n{output}");
-    }
-    assert!(commands.len() > 100, "{}", commands.len());
-}
-
 /// Checks that every script named on a page exists, and every package that cargo should test or build.
 #[test]
 fn there_is_every_script_and_package_of_the_pages() {
@@ -310,7 +286,7 @@ fn the_first_command_of_the_readme_has_one_program_to_run() {
 }
 
 /// Returns every command of all pages, once.
-fn commands() -> BTreeSet<String> {
+pub(crate) fn commands() -> BTreeSet<String> {
     let pages = pages().into_iter();
     let texts = pages.map(|page| fs::read_to_string(page).unwrap());
     texts.flat_map(|text| commands_of(&text)).collect()
@@ -321,7 +297,7 @@ fn root() -> &'static Path {
 }
 
 /// Returns the paths of the pages in `docs/`, of the page that links to them, and of the page about the code.
-fn pages() -> Vec<PathBuf> {
+pub(crate) fn pages() -> Vec<PathBuf> {
     let mut pages = ["README.md", "ARCHITECTURE.md"]
         .map(|page| root().join(page))
         .to_vec();

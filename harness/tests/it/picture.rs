@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use tribunal_test_needs::needs;
+
 use crate::browser::shown;
 use crate::invocation::Place;
 
@@ -18,8 +20,8 @@ fn with_page(invalid: &str, ops: u32) -> (Place, String) {
     (place, page)
 }
 
-/// Returns the page after its script has run, if there is a browser.
-fn drawn(place: &Place) -> Option<String> {
+/// Returns the page after its script has run.
+fn drawn(place: &Place) -> String {
     shown(&format!("file://{}/page.html", place.path().display()))
 }
 
@@ -27,6 +29,7 @@ fn count(text: &str, part: &str) -> usize {
     text.matches(part).count()
 }
 
+#[needs(chromium)]
 #[test]
 fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
     let (place, page) = with_page("late", 100_000);
@@ -38,9 +41,7 @@ fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
 
     assert!(page.contains("not linearizable"), "no headline");
     assert!(page.contains("<p>Because "), "no explanation");
-    let Some(drawn) = drawn(&place) else {
-        return;
-    };
+    let drawn = drawn(&place);
     assert!(count(&drawn, "class=\"lane-name\"") >= 6, "no lanes");
     assert!(count(&drawn, "class=\"operation ok") >= 10, "no operations");
     let impossible = [&drawn, &page].map(|page| count(page, " impossible"));
@@ -51,6 +52,7 @@ fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
 }
 
 /// In a history that is too long to be drawn, every operation can be reached by clicking or searching.
+#[needs(chromium)]
 #[test]
 fn all_of_a_long_history_is_reached() {
     let (place, page) = with_page("late", 50_000);
@@ -62,9 +64,7 @@ fn all_of_a_long_history_is_reached() {
     for (does, sentence) in [(click, "Operations 4,9"), (look, "Operations ")] {
         let script = format!("<script>{{{does}}}</script></body>");
         place.write("page.html", page.replace("</body>", &script));
-        let Some(drawn) = drawn(&place) else {
-            return;
-        };
+        let drawn = drawn(&place);
         let (_, shown) = drawn.split_once("<p class=\"whole\">").unwrap();
         assert!(shown.starts_with(sentence), "{}", &shown[..200]);
         let shown = shown.split("</p>").next().unwrap();
@@ -76,14 +76,13 @@ fn all_of_a_long_history_is_reached() {
     }
 }
 
+#[needs(chromium)]
 #[test]
 fn a_valid_history_has_its_order_drawn_through_every_operation() {
     let (place, page) = with_page("none", 12);
     assert!(page.contains("All 12 operations are drawn."));
     assert!(page.contains("an order that explains all"));
-    let Some(drawn) = drawn(&place) else {
-        return;
-    };
+    let drawn = drawn(&place);
     assert_eq!(count(&drawn, "data-operation="), 12);
     // Operations that took effect have a point. Crashed operations that did not have none.
     let points = count(&drawn, "class=\"point\"");
@@ -92,6 +91,7 @@ fn a_valid_history_has_its_order_drawn_through_every_operation() {
 }
 
 /// In the report of a failing run, what is wrong comes first. Steps and operations are linked to each other.
+#[needs(chromium)]
 #[test]
 fn a_report_leads_from_operations_to_steps_and_back() {
     let place = Place::new();
@@ -108,9 +108,7 @@ fn a_report_leads_from_operations_to_steps_and_back() {
 
     // The violation is selected at first, and with it the step in which the client was answered.
     let step = "document.querySelector('.steps li').click()";
-    let (Some(first), Some(clicked)) = (whole(""), whole(step)) else {
-        return;
-    };
+    let (first, clicked) = (whole(""), whole(step));
     let operations = [&first, &page].map(|page| count(page, "data-operation="));
     assert_eq!(operations[0], 2 + operations[1]);
     assert!(first.contains("It cannot be placed"), "{first}");
@@ -134,6 +132,7 @@ fn a_failing_run_leaves_a_picture_of_its_history() {
 }
 
 /// If there are many keys, each can be found by its name.
+#[needs(chromium)]
 #[test]
 fn a_key_is_found_by_its_name() {
     let operation = |key: usize, kind: &str| {
@@ -150,9 +149,7 @@ fn a_key_is_found_by_its_name() {
         field.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }));";
     let script = format!("<script>{typed}</script></body>");
     place.write("page.html", page.replace("</body>", &script));
-    let Some(drawn) = drawn(&place) else {
-        return;
-    };
+    let drawn = drawn(&place);
 
     assert_eq!(count(&drawn, "<details class=\"key\" hidden=\"\">"), 38);
     let (_, open) = drawn
@@ -164,6 +161,7 @@ fn a_key_is_found_by_its_name() {
     );
 }
 
+#[needs(chromium)]
 #[test]
 fn a_cycle_of_transactions_is_drawn() {
     let history = r#"

@@ -5,6 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use tribunal_test_needs::needs;
+
 use crate::browser::{shown_in, shown_in_frame};
 use crate::invocation::Place;
 use crate::simulation::on_two_threads;
@@ -64,6 +66,7 @@ const FAILURES: [&str; 5] = [
 /// A screen, a screen whose page is shown at 200 %, and a phone.
 const SIZES: [(u32, u32); 3] = [(1440, 900), (720, 450), (390, 844)];
 
+#[needs(chromium)]
 #[test]
 fn a_report_shows_what_is_wrong_at_once() {
     let script = format!("<script>{{{QUESTIONS}}}</script></body>");
@@ -72,9 +75,7 @@ fn a_report_shows_what_is_wrong_at_once() {
         place.run(&format!("simulate --quiet {failure}")).with(1);
         let page = place.file("index.html").replace("</body>", &script);
         for size in SIZES {
-            let Some(shown) = shown_in_frame(size, &page) else {
-                return;
-            };
+            let shown = shown_in_frame(size, &page);
             let (_, told) = shown.rsplit_once("<pre>").expect("the script ran");
             assert!(
                 told.contains("all was asked"),
@@ -88,8 +89,8 @@ fn a_report_shows_what_is_wrong_at_once() {
 /// Returns the script that looks for accessibility problems, such as too little contrast or fields without names.
 fn axe() -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let script = root.join("ci/install-axe.sh");
-    let output = Command::new(&script).output().unwrap();
+    let script = root.join("ci/install.sh");
+    let output = Command::new(&script).arg("axe").output().unwrap();
     let why = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{}: {why}", script.display());
     let path = root.join("target/axe/node_modules/axe-core/axe.min.js");
@@ -106,6 +107,7 @@ axe.run({ resultTypes: ["violations"] }).then((found) => {
 });
 "#;
 
+#[needs(chromium, npm)]
 #[test]
 fn nothing_keeps_people_from_reading_a_page() {
     let place = Place::new();
@@ -123,9 +125,7 @@ fn nothing_keeps_people_from_reading_a_page() {
         place.write("page.html", page.replace("</body>", &script));
         for is_dark in [false, true] {
             let address = format!("file://{}/page.html", place.path().display());
-            let Some(shown) = shown_in(is_dark, &address) else {
-                return;
-            };
+            let shown = shown_in(is_dark, &address);
             let (_, told) = shown.rsplit_once("<pre>").expect("the script ran");
             let (found, _) = told.split_once("\nall was looked at").expect(told);
             let (name, _) = found.split_once(':').unwrap_or((found, ""));

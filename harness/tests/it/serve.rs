@@ -5,6 +5,8 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 use std::thread;
 
+use tribunal_test_needs::needs;
+
 use crate::browser::shown;
 use crate::invocation::Place;
 
@@ -30,6 +32,7 @@ fn serve(place: &Place) -> (Child, String) {
 }
 
 /// While a run is going on, the list can be searched, and the run's link leads to its progress.
+#[needs(chromium)]
 #[test]
 fn a_run_that_goes_on_is_followed() {
     let place = Place::new();
@@ -59,7 +62,7 @@ fn a_run_that_goes_on_is_followed() {
 
     assert!(progress.contains("a run goes on"), "{progress}");
     assert!(progress.contains("seeds so far"), "{progress}");
-    assert!(shown.is_none_or(|page| page.contains("seeds so far")));
+    assert!(shown.contains("seeds so far"), "{shown}");
     assert!(list.contains("<img class=\"thumbnail\""), "{list}");
 
     // Runs the page's own script, and simulates typing.
@@ -67,15 +70,15 @@ fn a_run_that_goes_on_is_followed() {
     let (_, page) = list.split_once("\r\n\r\n").unwrap();
     place.write("page.html", page.replace("</body>", typed));
     let address = format!("file://{}/page.html", place.path().display());
-    if let Some(page) = crate::browser::shown(&address) {
-        assert!(
-            page.contains("<tr class=\"running\" hidden=\"\">"),
-            "{page}"
-        );
-        assert!(page.contains("<tr class=\"invalid\">"), "{page}");
-    }
+    let page = crate::browser::shown(&address);
+    assert!(
+        page.contains("<tr class=\"running\" hidden=\"\">"),
+        "{page}"
+    );
+    assert!(page.contains("<tr class=\"invalid\">"), "{page}");
 }
 
+#[needs(chromium)]
 #[test]
 fn runs_are_listed_opened_and_compared() {
     let place = Place::new();
@@ -99,9 +102,8 @@ fn runs_are_listed_opened_and_compared() {
     let compared = get(&format!("/compare?run={one}&run={other}"), address);
     let runs = "<tr class=\"differs\"><td>runs</td><td>6</td><td>3</td></tr>";
     assert!(compared.contains(runs), "{compared}");
-    if let Some(page) = shown(&format!("http://{address}/")) {
-        assert_eq!(page.matches("<tr class=\"valid\">").count(), 2, "{page}");
-    }
+    let page = shown(&format!("http://{address}/"));
+    assert_eq!(page.matches("<tr class=\"valid\">").count(), 2, "{page}");
     assert!(get("/", "evil.example").starts_with("HTTP/1.1 403"));
     server.kill().unwrap();
     server.wait().unwrap();

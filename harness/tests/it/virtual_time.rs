@@ -1,34 +1,19 @@
 //! Virtual time: runs of programs that use timers can be repeated exactly.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
+
+use tribunal_test_needs::needs;
 
 use crate::audit::{audit, rust, says};
 use crate::audit_file;
 use crate::invocation::{Ended, Place};
 
-/// Returns whether this machine does not support virtual time, and prints why.
-fn is_skipped(place: &Place) -> bool {
-    is_without(place, "world")
-}
-
-/// Returns whether this machine cannot run such a small world, and prints why.
-#[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-fn is_without(place: &Place, world: &str) -> bool {
-    let tried = place.run(world);
-    if tried.code != Some(0) {
-        eprintln!("skipped, because {}", tried.err.trim());
-    }
-    tried.code != Some(0)
-}
-
+#[needs(ptrace)]
 #[test]
 fn a_program_with_a_timer_replays() {
     let place = Place::new();
-    if is_skipped(&place) {
-        return;
-    }
     let flags = "--virtual --workload echo --node-count 2 --time-limit 2 --seeds 3..4 --check-determinism 3";
     let ended = audit(&place, flags, &rust("uses-a-timer")).with(0);
     says(
@@ -40,17 +25,10 @@ fn a_program_with_a_timer_replays() {
     says(&again.out, &["   VALID  ", "identical: ", " system calls"]);
 }
 
+#[needs(ptrace, etcd)]
 #[test]
-#[expect(clippy::print_stderr, reason = "a skipped test must say so")]
 fn a_stale_read_of_etcd_is_found_and_replays() {
     let place = Place::new();
-    if is_skipped(&place) {
-        return;
-    }
-    if Command::new("etcd").arg("--version").output().is_err() {
-        eprintln!("skipped, because there is no etcd");
-        return;
-    }
     // Which seed shows the error depends on the machine.
     let flags = "--seeds 0..20 --expect invalid --nemesis partition --time-limit 8 --shrink off";
     let ended = place.run(&format!("audit etcd/serializable -v --virtual {flags}"));
@@ -69,17 +47,16 @@ fn a_stale_read_of_etcd_is_found_and_replays() {
     says(&again.with(1).out, &told);
 }
 
+#[needs(ptrace)]
 #[test]
 fn a_program_that_cannot_start_has_no_answer() {
     let place = Place::with("late.sh", "exit 1");
-    if !is_skipped(&place) {
-        let ended = audit(
-            &place,
-            "--virtual --workload echo --seeds 0..1",
-            "sh late.sh",
-        );
-        assert!(ended.code.is_some_and(|code| code >= 2), "{ended:?}");
-    }
+    let ended = audit(
+        &place,
+        "--virtual --workload echo --seeds 0..1",
+        "sh late.sh",
+    );
+    assert!(ended.code.is_some_and(|code| code >= 2), "{ended:?}");
 }
 
 /// Finds a failure, and shrinks it as far as it goes: on a busy machine, the usual minute can end before that.
@@ -90,12 +67,10 @@ fn store(place: &Place, fault: &str, flags: &str) -> Ended {
     audit_file::audit(place, &audit_file::file(fault, ""), flags)
 }
 
+#[needs(ptrace)]
 #[test]
 fn a_server_that_forgets_is_found_and_replays() {
     let place = Place::new();
-    if is_skipped(&place) {
-        return;
-    }
     let flags = "--nemesis kill --time-limit 3 --rate 100 --seeds 0..5";
     let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
     let told = [
@@ -115,12 +90,10 @@ fn a_server_that_forgets_is_found_and_replays() {
     }
 }
 
+#[needs(ptrace, fuse)]
 #[test]
 fn a_power_failure_takes_back_what_was_not_synced() {
     let place = Place::new();
-    if is_without(&place, "world --disk") {
-        return;
-    }
     let flags = "--nemesis disk --time-limit 3 --rate 100 --seeds 0..5";
     let sound = store(&place, "syncs", flags).with(0);
     says(
@@ -137,12 +110,10 @@ fn a_power_failure_takes_back_what_was_not_synced() {
     }
 }
 
+#[needs(ptrace)]
 #[test]
 fn nodes_with_addresses_of_their_own_replay() {
     let place = Place::new();
-    if is_skipped(&place) {
-        return;
-    }
     let flags = "--virtual --network namespaces --nemesis partition --time-limit 3 --seeds 2..3";
     let ended = audit_file::audit(&place, &audit_file::apart(), flags).with(0);
     let parts = ["3 nodes with addresses of their own", "partition "];
@@ -170,12 +141,10 @@ fn has_processes(place: &Place, is_enough: impl Fn(usize) -> bool) -> bool {
     })
 }
 
+#[needs(ptrace, fuse)]
 #[test]
 fn nothing_is_left_of_an_audit_that_was_killed() {
     let place = Place::new();
-    if is_without(&place, "world --disk") {
-        return;
-    }
     place.write("subject.toml", audit_file::file("syncs", ""));
     let flags = "--virtual --nemesis disk --time-limit 600";
     let mut audit = place.command(&format!("audit file subject.toml {flags}"));
@@ -190,28 +159,25 @@ fn nothing_is_left_of_an_audit_that_was_killed() {
     assert!(has_processes(&place, |count| count == 0), "all of them end");
 }
 
+#[needs(ptrace)]
 #[test]
 fn nobody_goes_past_a_cut() {
     let place = Place::new();
-    if !is_skipped(&place) {
-        let flags = "--nemesis partition --time-limit 3 --seed 2";
-        let ended = store(&place, "goes-past", flags).with(0);
-        says(&ended.out, &["virtual time", "partition "]);
-    }
+    let flags = "--nemesis partition --time-limit 3 --seed 2";
+    let ended = store(&place, "goes-past", flags).with(0);
+    says(&ended.out, &["virtual time", "partition "]);
 }
 
+#[needs(ptrace)]
 #[test]
 fn what_worlds_cannot_run_goes_on_in_real_time() {
     let place = Place::new();
-    if !is_skipped(&place) {
-        let elsewhere =
-            r#"command = ["sh", "-c", "test $(uname -n) != world && exec \"$@\"", "sh", "#;
-        let file = audit_file::file("", "");
-        let file = file.replacen("command = [", elsewhere, 1);
-        let ended = audit_file::audit(&place, &file, "--nemesis none --time-limit 1");
-        says(
-            &ended.with(0).out,
-            &["real time (n1 ended before it served"],
-        );
-    }
+    let elsewhere = r#"command = ["sh", "-c", "test $(uname -n) != world && exec \"$@\"", "sh", "#;
+    let file = audit_file::file("", "");
+    let file = file.replacen("command = [", elsewhere, 1);
+    let ended = audit_file::audit(&place, &file, "--nemesis none --time-limit 1");
+    says(
+        &ended.with(0).out,
+        &["real time (n1 ended before it served"],
+    );
 }

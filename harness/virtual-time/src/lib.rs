@@ -4,18 +4,12 @@
 //! thread runs at a time, chosen by the seed. This crate answers their system calls: those about the clock, random
 //! numbers, sockets, locks and timers. When all threads wait, the clock jumps to the next event.
 //!
-//! ```standalone_crate
+//! ```no_run
 //! use tribunal_virtual_time::{Ending, World};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let world = World::new("bash").args(["-c", "sleep 3600; date -u +%T; echo $RANDOM"]).seed(7);
-//! let outcome = match world.run() {
-//!     Err(error) if error.is_obstacle() => {
-//!         println!("skipped, because {error}");
-//!         return Ok(());
-//!     }
-//!     outcome => outcome?,
-//! };
+//! let outcome = world.run()?;
 //!
 //! // An hour after the beginning, at once; the second line is the same in each run.
 //! assert_eq!(outcome.ending, Ending::Exited { code: 0, signal: 0 });

@@ -1,31 +1,17 @@
-//! Runs programs in their own worlds. If the machine does not allow that, each test is skipped and says why.
+//! Runs programs in their own worlds.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use tribunal_test_needs::needs;
+
 /// Runs a program in virtual time.
 fn run(seed: u32, program: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_virtual-time"));
     command.args(["--seed", &seed.to_string()]).args(program);
     command.output().expect("a program that was built")
-}
-
-/// Returns whether something is missing, and prints what it is.
-#[expect(clippy::print_stdout, reason = "a test that is skipped says why")]
-fn is_skipped(needed: &[&str]) -> bool {
-    let missing = needed
-        .iter()
-        .find(|program| Command::new(program).arg("--version").output().is_err());
-    let world = run(0, &["true"]);
-    let reason = match missing {
-        Some(program) => format!("there is no {program}"),
-        None if world.status.success() => return false,
-        None => text(&world.stderr),
-    };
-    println!("skipped, because {reason}");
-    true
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -66,11 +52,9 @@ fn run_twice(program: &[&str]) -> Output {
     first
 }
 
+#[needs(ptrace, cc)]
 #[test]
 fn threads_in_c_replay_whether_libraries_are_loaded_or_built_in() {
-    if is_skipped(&["cc"]) {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     for flags in [&[][..], &["-static"]] {
         let binary = compiled(folder.path(), "threads.c", flags);
@@ -78,11 +62,9 @@ fn threads_in_c_replay_whether_libraries_are_loaded_or_built_in() {
     }
 }
 
+#[needs(ptrace, cc)]
 #[test]
 fn signals_are_read_from_a_descriptor() {
-    if is_skipped(&["cc"]) {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let binary = compiled(folder.path(), "signals.c", &[]);
     let output = run(1, &[&binary.display().to_string()]);
@@ -94,29 +76,24 @@ fn signals_are_read_from_a_descriptor() {
     );
 }
 
+#[needs(ptrace, cc)]
 #[test]
 fn processes_that_wait_in_loops_replay() {
-    if is_skipped(&["cc"]) {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let binary = compiled(folder.path(), "spin.c", &[]);
     let output = run_twice(&[&binary.display().to_string()]);
     assert!(text(&output.stdout).ends_with("turn 7 of process 3\n"));
 }
 
+#[needs(ptrace, python3)]
 #[test]
 fn a_server_in_python_replays() {
-    if !is_skipped(&["python3"]) {
-        assert_replays(&["python3", &program("server.py")]);
-    }
+    assert_replays(&["python3", &program("server.py")]);
 }
 
+#[needs(ptrace)]
 #[test]
 fn descriptors_that_were_left_open_change_nothing() {
-    if is_skipped(&["bash"]) {
-        return;
-    }
     let run_after = |opens: &str| {
         let command = Command::new("bash")
             // Bash stores in `_` what it ran before, and programs see that.
@@ -130,11 +107,9 @@ fn descriptors_that_were_left_open_change_nothing() {
     assert_eq!(usual, run_after("exec 3<&0 4<&0;"));
 }
 
+#[needs(ptrace)]
 #[test]
 fn what_the_kernel_tells_is_the_same_in_each_run() {
-    if is_skipped(&["cat"]) {
-        return;
-    }
     let program = [
         "cat",
         "/proc/sys/kernel/random/uuid",
@@ -144,11 +119,9 @@ fn what_the_kernel_tells_is_the_same_in_each_run() {
     assert_ne!(first.stdout, run(2, &program).stdout);
 }
 
+#[needs(ptrace, python3)]
 #[test]
 fn clients_hear_that_a_server_closed_their_connection() {
-    if is_skipped(&["python3"]) {
-        return;
-    }
     let output = run(1, &["python3", &program("refusing.py")]);
     assert_eq!(
         text(&output.stdout),
@@ -158,11 +131,9 @@ fn clients_hear_that_a_server_closed_their_connection() {
     );
 }
 
+#[needs(ptrace)]
 #[test]
 fn shells_wait_for_children_signals_and_pipes() {
-    if is_skipped(&["bash"]) {
-        return;
-    }
     let script = "trap 'echo term' TERM
         (sleep 5; kill -TERM $$) &
         sleep 100 & child=$!
@@ -178,11 +149,9 @@ fn shells_wait_for_children_signals_and_pipes() {
     );
 }
 
+#[needs(ptrace, python3)]
 #[test]
 fn an_unknown_call_is_refused_by_its_name() {
-    if is_skipped(&["python3"]) {
-        return;
-    }
     // Call 300 is fanotify_init.
     let output = run(
         1,
@@ -199,11 +168,9 @@ fn an_unknown_call_is_refused_by_its_name() {
     );
 }
 
+#[needs(ptrace)]
 #[test]
 fn nothing_outside_the_world_is_written() {
-    if is_skipped(&["bash"]) {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("file").display().to_string();
     let output = run(
@@ -218,11 +185,9 @@ fn nothing_outside_the_world_is_written() {
     assert!(!Path::new(&path).exists());
 }
 
+#[needs(ptrace, python3)]
 #[test]
 fn what_others_do_does_not_depend_on_how_much_the_first_program_watches() {
-    if is_skipped(&["python3"]) {
-        return;
-    }
     let told = |looks: u32| {
         let script = program("watcher.py");
         let output = run(

@@ -154,13 +154,14 @@ mod tests {
     };
     use rustix::io::Errno;
     use tempfile::TempDir;
+    use tribunal_test_needs::needs;
 
     use super::*;
 
-    /// Returns an empty disk and its folder, if the machine has such disks.
-    #[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-    fn mounted() -> Option<(MountedDisk, TempDir)> {
+    /// Returns an empty disk and its folder.
+    fn mounted() -> (MountedDisk, TempDir) {
         let place = tempfile::tempdir().unwrap();
+<<<<<<< HEAD:harness/audit/src/server/disk/mod.rs
         match MountedDisk::mount(place.path(), DiskBackend::Local) {
             Ok(disk) => Some((disk, place)),
             Err(error) => {
@@ -168,13 +169,15 @@ mod tests {
                 None
             }
         }
+=======
+        (MountedDisk::mount(place.path()).unwrap(), place)
+>>>>>>> 27a3b1ef (tests: ask the machine whether a test can run):harness/audit/src/server/disk.rs
     }
 
+    #[needs(fuse, root)]
     #[test]
     fn files_keep_what_was_synced_wherever_they_are_moved() {
-        let Some((disk, place)) = mounted() else {
-            return;
-        };
+        let (disk, place) = mounted();
         let at = |name: &str| place.path().join(name);
         fs::create_dir(at("old")).unwrap();
         fs::write(at("old/file"), "synced").unwrap();
@@ -192,11 +195,10 @@ mod tests {
     }
 
     /// This is what `std::filesystem::remove_all` does. Linux asks for the entries of this folder in several parts.
+    #[needs(fuse, root)]
     #[test]
     fn a_folder_can_be_emptied_while_it_is_read() {
-        let Some((_disk, place)) = mounted() else {
-            return;
-        };
+        let (_disk, place) = mounted();
         for number in 0..600 {
             let name = format!("{number:0100}");
             fs::write(place.path().join(name), "").unwrap();
@@ -209,11 +211,10 @@ mod tests {
     }
 
     /// `O_PATH` makes Linux remember the removed folder, but our disk does not.
+    #[needs(fuse, root)]
     #[test]
     fn a_folder_that_takes_the_place_of_another_is_not_that_one() {
-        let Some((_disk, place)) = mounted() else {
-            return;
-        };
+        let (_disk, place) = mounted();
         let at = |name: &str| place.path().join(name);
         for flags in [OFlags::RDONLY, OFlags::PATH] {
             fs::create_dir(at("wal")).unwrap();
@@ -228,11 +229,10 @@ mod tests {
         }
     }
 
+    #[needs(fuse, root)]
     #[test]
     fn files_change_places_and_links_have_times() {
-        let Some((_disk, place)) = mounted() else {
-            return;
-        };
+        let (_disk, place) = mounted();
         let at = |name: &str| place.path().join(name);
         fs::write(at("one"), "1").unwrap();
         fs::write(at("two"), "2").unwrap();
@@ -256,11 +256,10 @@ mod tests {
         assert_eq!(fs::symlink_metadata(at("link")).unwrap().mtime(), 7);
     }
 
+    #[needs(fuse, root)]
     #[test]
     fn an_open_file_can_be_changed_when_its_name_is_gone() {
-        let Some((_disk, place)) = mounted() else {
-            return;
-        };
+        let (_disk, place) = mounted();
         let path = place.path().join("file");
         fs::write(&path, "").unwrap();
         let file = File::options().write(true).open(&path).unwrap();

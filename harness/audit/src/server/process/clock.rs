@@ -244,11 +244,14 @@ mod tests {
     use std::io::{BufRead, BufReader};
     use std::process::{Command, Stdio};
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
     /// A program that writes the time again and again, as three functions report it.
     const TELLS: &str = "import time\nwhile True: print(time.time(), flush=True); time.sleep(0.01)";
 
+    #[needs(python3)]
     #[test]
     fn a_clock_is_set_while_its_process_runs() {
         let mut process = Command::new("python3")

@@ -1,0 +1,62 @@
+//! Asks the machine what it has, and passes the answers to the macro. Nothing here runs Tribunal's own code.
+
+use std::env;
+use std::fs::{self, File};
+use std::process::Command;
+
+fn main() {
+    let has_namespaces = succeeds("unshare -Urnmpf --mount-proc true");
+    let required_in_ci = [
+        ("cc", succeeds("cc --version")),
+        ("chromium", is_on_path("chromium")),
+        ("etcd", is_on_path("etcd")),
+        ("namespaces", has_namespaces),
+        ("npm", is_on_path("npm")),
+        ("ptrace", has_namespaces && can_trace()),
+        ("python3", succeeds("python3 --version")),
+    ];
+    // A CI job cannot give itself these.
+    let fuse = File::options().read(true).write(true).open("/dev/fuse");
+    let optional = [
+        ("fuse", fuse.is_ok()),
+        ("root", succeeds("unshare --mount true")),
+    ];
+
+    println!("cargo::rerun-if-changed=build.rs");
+    if required_in_ci.iter().any(|(_, is_there)| !is_there) {
+        println!("cargo::rerun-if-env-changed=CI");
+        println!("cargo::rerun-if-changed=/usr/bin");
+    }
+
+    let is_ci = env::var("CI").is_ok_and(|value| !matches!(&*value, "" | "0" | "false"));
+    let required = required_in_ci.map(|(name, is_there)| (name, is_there || is_ci));
+    for (variable, wanted) in [("NEEDS_MET", true), ("NEEDS_UNMET", false)] {
+        let needs = required.iter().chain(&optional);
+        let needs = needs.filter(|(_, is_met)| *is_met == wanted);
+        let names: Vec<_> = needs.map(|(name, _)| *name).collect();
+        println!("cargo::rustc-env={variable}={}", names.join(","));
+    }
+}
+
+fn succeeds(command: &str) -> bool {
+    let output = Command::new("sh").args(["-c", command]).output();
+    output.is_ok_and(|output| output.status.success())
+}
+
+fn is_on_path(program: &str) -> bool {
+    succeeds(&format!("command -v {program}"))
+}
+
+/// Returns whether this is Linux 5.12 or later on x86-64, and a process may trace its children through seccomp.
+fn can_trace() -> bool {
+    let setting = |name| fs::read_to_string(format!("/proc/sys/kernel/{name}")).unwrap_or_default();
+    let release = setting("osrelease");
+    let version = release
+        .split(['.', '-'])
+        .map_while(|part| part.parse::<u32>().ok());
+
+    cfg!(target_arch = "x86_64")
+        && version.ge([5, 12])
+        && setting("seccomp/actions_avail").contains("trace")
+        && setting("yama/ptrace_scope").trim() != "3"
+}
