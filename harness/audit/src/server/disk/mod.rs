@@ -161,17 +161,8 @@ mod tests {
     /// Returns an empty disk and its folder.
     fn mounted() -> (MountedDisk, TempDir) {
         let place = tempfile::tempdir().unwrap();
-<<<<<<< HEAD:harness/audit/src/server/disk/mod.rs
-        match MountedDisk::mount(place.path(), DiskBackend::Local) {
-            Ok(disk) => Some((disk, place)),
-            Err(error) => {
-                eprintln!("skipped, for there are no disks here: {error}");
-                None
-            }
-        }
-=======
-        (MountedDisk::mount(place.path()).unwrap(), place)
->>>>>>> 27a3b1ef (tests: ask the machine whether a test can run):harness/audit/src/server/disk.rs
+        let disk = MountedDisk::mount(place.path(), DiskBackend::Local);
+        (disk.unwrap(), place)
     }
 
     #[needs(fuse, root)]
