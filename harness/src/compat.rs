@@ -1,5 +1,6 @@
 //! Paths of earlier releases, for items that have moved to other crates.
 
+pub use crate::cli::mutation;
 pub use tribunal_audit::live::cross_replay;
 pub use tribunal_audit::relay;
 pub use tribunal_simulator::{

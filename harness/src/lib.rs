@@ -5,7 +5,5 @@
 pub mod cli;
 mod compat;
 pub mod engine;
-pub mod mutation;
-mod spread;
 
 pub use compat::*;

@@ -20,6 +20,20 @@ pub(super) fn names(arg: &Arg) -> impl Iterator<Item = &str> {
     aliases.into_iter().chain(arg.get_long())
 }
 
+/// Returns a command line with the current names of its flags.
+pub(super) fn with_current_names(command: &Command, line: &str) -> String {
+    let current = |word: &str| {
+        let name = word.strip_prefix("--")?;
+        let mut flags = command.get_arguments();
+        let flag = flags.find(|flag| names(flag).any(|own| own == name))?;
+        Some(format!("--{}", flag.get_long()?))
+    };
+    let words = line
+        .split(' ')
+        .map(|word| current(word).unwrap_or_else(|| word.to_owned()));
+    words.collect::<Vec<_>>().join(" ")
+}
+
 /// Makes each flag read the environment variable of an old name, if that is set.
 pub(super) fn with_old_variables(command: Command) -> Command {
     let command = command.mut_args(|arg| {

@@ -3,8 +3,11 @@
 //! To add a new kind of thing, add a line to [`SECTIONS`] and a function. A new thing of an existing kind only needs a
 //! line in its own registry.
 
+use std::sync::LazyLock;
+
+use clap::{Args as _, Command};
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
-use tribunal_audit::server::operations;
+use tribunal_audit::server::{operations, shipped};
 use tribunal_checkers::model::Shape;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_checkers::transactions::level::{LEVELS, LevelInfo};
@@ -15,6 +18,14 @@ use tribunal_protocols::registry::{Protocol, protocols};
 use tribunal_protocols::scenario::{SCENARIOS, Scenario};
 use tribunal_simulator::plan::{SCHEDULES, Schedule};
 use tribunal_simulator::runner::runner;
+
+use super::aliases::with_current_names;
+use super::explore;
+use super::plan::shown_name;
+
+/// The flags of `tribunal explore`.
+static EXPLORE: LazyLock<Command> =
+    LazyLock::new(|| explore::Args::augment_args(Command::new("explore")));
 
 /// All things of one kind.
 #[derive(Debug)]
@@ -37,10 +48,20 @@ impl Section {
         ["properties", "bugs", "scenarios", "searches"].contains(&self.name)
     }
 
-    /// Returns the kind with this name. `checkers` is another name for models.
+    /// Returns the kind with this name.
     pub(super) fn named(name: &str) -> Option<&'static Self> {
-        let name = if name == "checkers" { "models" } else { name };
-        SECTIONS.iter().find(|section| section.name == name)
+        SECTIONS
+            .iter()
+            .find(|section| section.name == name || section.alias() == Some(name))
+    }
+
+    /// Returns its other name, if it has one.
+    pub(super) fn alias(&self) -> Option<&'static str> {
+        match self.name {
+            "models" => Some("checkers"),
+            "faults" => Some("nemeses"),
+            _ => None,
+        }
     }
 }
 
@@ -70,13 +91,18 @@ pub struct Fact {
 pub const SECTIONS: &[Section] = &[
     Section {
         name: "protocols",
-        about: "Protocols that run as a cluster (--protocol). `tribunal list properties raft` prints the properties of \
-                one, and `tribunal list bugs raft` its planted bugs.",
+        about: "Built-in protocols for `tribunal simulate` and `tribunal explore`. `tribunal list properties raft` and \
+                `tribunal list bugs raft` give the details of one.",
         entries: known_protocols,
     },
     Section {
+        name: "servers",
+        about: "Built-in servers for `tribunal audit`. The server itself must be installed.",
+        entries: servers,
+    },
+    Section {
         name: "workloads",
-        about: "What clients do, and how their history is judged (--workload).",
+        about: "What clients do, and how their history is checked (--workload).",
         entries: || workloads(System::Cluster, |_| Vec::new()),
     },
     Section {
@@ -91,14 +117,14 @@ pub const SECTIONS: &[Section] = &[
     },
     Section {
         name: "file-workloads",
-        about: "Workloads for servers that a file describes, with the operations that a client reads and what it \
-                answers (tribunal audit file --workload).",
+        about: "Workloads for servers that a subject file describes, with the operations that the client receives and \
+                its replies (tribunal audit file --workload).",
         entries: || workloads(System::Program, operations),
     },
     Section {
-        name: "nemeses",
-        about: "Faults (--nemesis). Several are separated by commas, and a colon selects a variant: partition:halves.",
-        entries: nemeses,
+        name: "faults",
+        about: "Faults to inject (--faults). Separate several with commas, and select a variant with a colon: partition:halves.",
+        entries: faults,
     },
     Section {
         name: "schedules",
@@ -110,14 +136,13 @@ pub const SECTIONS: &[Section] = &[
     },
     Section {
         name: "models",
-        about: "What a history is checked against (tribunal check --model). Queues, stacks, lists and logs are empty \
-                at the start, or have the elements of the initial value, which is a list: the top of a stack comes \
-                last, and the front of a deque first.",
+        about: "What a history is checked against (tribunal check --model). Queues, stacks, lists and logs start empty, \
+                or with the list given by --initial: the top of a stack comes last, and the front of a deque first.",
         entries: models,
     },
     Section {
         name: "levels",
-        about: "Isolation levels of transactions, the weakest first (tribunal check --level). See \
+        about: "Isolation levels of transactions, weakest first (tribunal check --level). See \
                 docs/transactions.md.",
         entries: levels,
     },
@@ -128,23 +153,23 @@ pub const SECTIONS: &[Section] = &[
     },
     Section {
         name: "bugs",
-        about: "Planted bugs, each of which was once a bug of a real system (--bugs). Several are separated by commas.",
+        about: "Planted bugs, each of which was once a bug of a real system (--bugs). Separate several with commas.",
         entries: bugs,
     },
     Section {
         name: "scenarios",
-        about: "Runs that are written down step by step, from papers and bug reports.",
+        about: "Scripted runs from papers and bug reports (tribunal replay NAME).",
         entries: scenarios,
     },
     Section {
         name: "searches",
-        about: "Searches that `tribunal explore` recommends (--row). Without bounds, it makes the small ones and the \
-                first of the others.",
+        about: "Recommended searches (tribunal explore --search). Without bounds, `explore` runs the small ones and the \
+                first large one.",
         entries: searches,
     },
     Section {
         name: "formats",
-        about: "Formats of histories. The format is recognised by its content, or given by tribunal check --from.",
+        about: "History formats. They are detected from the content, or set by tribunal check --format.",
         entries: formats,
     },
 ];
@@ -176,10 +201,48 @@ impl Entry {
         facts.any(|fact| fact.texts.iter().any(|name| name == protocol))
     }
 
-    /// Returns the short name, if there is one, and the name.
+    /// Returns the name, followed by the short name if there is one: `log-matching (RI4)`.
     pub fn title(&self) -> String {
-        let id = self.id.map_or_else(String::new, |id| format!("{id} "));
-        id + &self.name
+        let id = self.id.map_or_else(String::new, |id| format!(" ({id})"));
+        // Only the names of protocols and of their searches have underscores.
+        shown_name(&self.name) + &id
+    }
+
+    /// Returns the facts for people, with names instead of codes. JSON has [`facts`](Self::facts) as they are.
+    pub(super) fn shown_facts(&self) -> Vec<Fact> {
+        let own = || {
+            protocols().filter(|protocol| self.name == protocol.name || self.is_of(protocol.name))
+        };
+        let property = |id: &str| {
+            let mut all =
+                own().flat_map(|protocol| properties_for(protocol.name).unwrap_or_default());
+            all.find(|info| info.id == id).map(|info| info.name)
+        };
+        let bug = |id: &str| {
+            let mut all = own().flat_map(|protocol| protocol.bugs);
+            all.find(|bug| bug.id == id).map(|bug| bug.name)
+        };
+        let text = |label: &str, text: &str| match label {
+            "protocol" => shown_name(text),
+            "flags" | "explored by" => with_current_names(&EXPLORE, text),
+            "properties" | "breaks" => property(text).unwrap_or(text).to_owned(),
+            "planted bugs" | "broken by" => bug(text).unwrap_or(text).to_owned(),
+            _ => text.to_owned(),
+        };
+
+        let shown = |fact: &Fact| Fact {
+            label: match fact.label {
+                "also called" => "aliases",
+                "explored by" => "explore",
+                "judged by" => "model",
+                "must be seen" => "probes",
+                "needs to" => "requires",
+                "says" => "messages",
+                label => label,
+            },
+            texts: fact.texts.iter().map(|one| text(fact.label, one)).collect(),
+        };
+        self.facts.iter().map(shown).collect()
     }
 
     /// Returns the entry with another fact, unless the fact is empty.
@@ -206,18 +269,30 @@ fn known_protocols() -> Vec<Entry> {
     protocols().map(entry).collect()
 }
 
-fn workloads(system: System, says: fn(&workload::Entry) -> Vec<&'static str>) -> Vec<Entry> {
+fn servers() -> Vec<Entry> {
+    let names = shipped::names();
+    let entry = |server: &&str| {
+        let prefix = format!("{server}/");
+        let variants = names.iter().filter(|name| name.starts_with(&prefix));
+        Entry::new(*server, format!("Run it with `tribunal audit {server}`."))
+            .with("variants", variants)
+    };
+    let servers = names.iter().filter(|name| !name.contains('/'));
+    servers.map(entry).collect()
+}
+
+fn workloads(system: System, messages: fn(&workload::Entry) -> Vec<&'static str>) -> Vec<Entry> {
     let entry = |workload: &workload::Entry| {
         let seen = workload.probes.iter().map(|probe| probe.name);
         Entry::new(workload.name, workload.about)
-            .with("says", says(workload))
+            .with("says", messages(workload))
             .with("judged by", [workload.model])
             .with("must be seen", seen)
     };
     workload::Entry::all(system).map(entry).collect()
 }
 
-fn nemeses() -> Vec<Entry> {
+fn faults() -> Vec<Entry> {
     let families = FAMILIES.iter().map(|family| {
         let variants = family.variants.iter();
         let variants = variants.map(|variant| format!("{}: {}", variant.name, variant.about));
@@ -285,8 +360,8 @@ fn bugs() -> Vec<Entry> {
     let of = |protocol: &'static Protocol| {
         protocol.bugs.iter().map(move |bug| {
             let found_by = bug.found_by.iter().map(|by| by.name());
-            let (name, id) = (protocol.name, bug.id);
-            let explore = |flags| format!("tribunal explore {name} --bugs {id} {flags}");
+            let (name, bug_name) = (shown_name(protocol.name), bug.name);
+            let explore = |flags| format!("tribunal explore {name} --bugs {bug_name} {flags}");
             Entry::new(bug.name, bug.wrong)
                 .with_id(bug.id)
                 .with("protocol", [protocol.name])

@@ -7,28 +7,37 @@ use tribunal_engine::quantity::counted;
 use tribunal_report::progress::note;
 use tribunal_report::terminal;
 
+use super::answer::OUT_DIR;
+use super::help::{Help, WithHelp};
 use super::{Exit, Failure};
 
-/// Remove the directories of old runs, and keep the newest ones
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal clean --keep 20
-  tribunal clean --keep 0 --out runs --dry-run      only say what would go
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal clean --keep 20", "keep the 20 newest runs"),
+        (
+            "tribunal clean --keep 0 --out-dir runs --dry-run",
+            "list what would be removed",
+        ),
+    ],
+    common: &["keep", "dry-run", "out-dir"],
+    notes: "Only folders that contain a run.json are removed.",
+};
 
-Only directories with a run.json go; whatever else is there stays.")]
+/// Remove the folders of old runs
+#[derive(Debug, clap::Args)]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The number of newest runs to keep
+    /// Keep this many of the newest runs
     #[arg(long, value_name = "N")]
     keep: usize,
 
-    /// Only print what would be removed
+    /// Only list what would be removed
     #[arg(long)]
     dry_run: bool,
 
-    /// The directory of the runs
-    #[arg(long, value_name = "DIR", default_value = "target/tribunal")]
-    out: PathBuf,
+    /// The directory that holds the run folders
+    #[arg(long, alias = "out", value_name = "DIR", default_value = OUT_DIR)]
+    out_dir: PathBuf,
 }
 
 /// Returns the directories of runs in a folder, newest first. Their names begin with their times.
@@ -42,7 +51,7 @@ pub(crate) fn runs(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
-    let runs = runs(&args.out)?;
+    let runs = runs(&args.out_dir)?;
     let old = &runs[args.keep.min(runs.len())..];
     for directory in old {
         if args.dry_run {
@@ -51,8 +60,12 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         }
         fs::remove_dir_all(directory).map_err(Failure::cannot("remove", directory))?;
     }
-    let went = if args.dry_run { "would go" } else { "went" };
-    let (gone, left) = (counted(old.len() as u64, "run"), runs.len() - old.len());
-    note(&format!("{gone} {went}, {left} stayed"));
+
+    let (removed, kept) = (counted(old.len() as u64, "run"), runs.len() - old.len());
+    note(&if args.dry_run {
+        format!("would remove {removed} and keep {kept}")
+    } else {
+        format!("removed {removed}, kept {kept}")
+    });
     Ok(Exit::Valid)
 }

@@ -9,54 +9,60 @@ use tribunal_report::progress::note;
 
 use super::check::options::{ORDERS, PROCESS_REUSES};
 use super::check::out_of_order;
+use super::help::{Help, WithHelp};
 use super::histories::{self, HistoryOutput, Torn, format_of_name};
 use super::{Exit, Failure, named};
 
-const EXAMPLES: &str = "\
-Examples:
-  tribunal convert history.edn history.jsonl
-  tribunal convert jepsen.log history.edn --from jepsen-log
-  tribunal convert history.jsonl history.parquet
-  zcat history.jsonl.gz | tribunal convert - - --to edn
-
-The history is read and put to the rules of histories first: what `tribunal check` refuses is not converted. JSON has
-neither keywords nor sets, so EDN loses them on its way through any other format; where two values would become one, it
-is an error. The file says which format it came from, so that its reads of nil go on meaning what they meant. Ends with 0 when it is written, 64 if
-it is not a history, 74 if it cannot be read or written.";
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal convert history.edn history.jsonl", ""),
+        (
+            "tribunal convert jepsen.log history.edn --format jepsen-log",
+            "",
+        ),
+        ("tribunal convert history.jsonl history.parquet", ""),
+        ("zcat history.jsonl.gz | tribunal convert - - --to edn", ""),
+    ],
+    common: &["format", "to", "quiet"],
+    notes: "The input is validated as by `check`. Only EDN has keywords and sets: other formats store them as strings \
+            and lists, and it is an error if that would make two values equal. The output records the original \
+            format, so reads of nil keep their meaning.\n\n\
+            Exit codes: 0 converted, 64 not a valid history, 74 a file could not be read or written.",
+};
 
 /// Convert a history to another format
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The history; - for standard input
+    /// The history, or - for standard input
     #[arg(value_name = "IN")]
     input: PathBuf,
 
-    /// The file to write; - for standard output
+    /// The file to write, or - for standard output
     #[arg(value_name = "OUT")]
     output: PathBuf,
 
-    /// The format of the history [default: recognised by content]: see `tribunal list formats`
-    #[arg(long, value_name = "FORMAT")]
-    from: Option<Format>,
+    /// Input format (see `tribunal list formats`) [default: detected from the content]
+    #[arg(long, alias = "from", value_name = "FORMAT")]
+    format: Option<Format>,
 
-    /// The format to write [default: as the file's name says, or JSON Lines]
+    /// Output format [default: from the file extension, or JSON Lines]
     #[arg(long, value_name = "FORMAT")]
     to: Option<Format>,
 
-    /// Whether a process may invoke another operation after one that ended with info
+    /// Whether a client may invoke another operation after one that ended with info
     #[arg(long, value_name = "allow|reject", default_value = "reject", value_parser = named(PROCESS_REUSES))]
     process_reuse: ProcessReuse,
 
-    /// The order of events if lines are not sorted by time: by time, or as in the file
-    #[arg(long, value_name = "time|file", default_value = "time", value_parser = named(ORDERS))]
-    order: Order,
+    /// Sort events by time, or keep the order of the file
+    #[arg(long, alias = "order", value_name = "time|file", default_value = "time", value_parser = named(ORDERS))]
+    sort: Order,
 
-    /// Whether to convert the complete lines of a JSON Lines file whose last line is cut off
+    /// Whether to accept a JSON Lines file whose last line is incomplete
     #[arg(long, value_enum, default_value_t = Torn::Reject)]
     torn: Torn,
 
-    /// Print nothing
+    /// Print only errors
     #[arg(short, long)]
     quiet: bool,
 }
@@ -64,18 +70,18 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let options = BuildOptions {
         process_reuse: args.process_reuse,
-        order: args.order,
+        order: args.sort,
     };
     let at = |failure: Failure| Failure {
         message: format!("{}: {failure}", args.input.display()),
         ..failure
     };
-    let loaded = histories::load(&args.input, args.from, options, args.torn).map_err(at)?;
+    let loaded = histories::load(&args.input, args.format, options, args.torn).map_err(at)?;
     if let (None, Some(named)) = (args.to, format_of_name(&args.output))
         && !named.is_written()
     {
         return Err(Failure::usage(format!(
-            "{}: {}; --to names the format, whatever the file is called",
+            "{}: {}; choose another format with --to",
             args.output.display(),
             CannotWrite::OnlyRead(named)
         ))
@@ -89,7 +95,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         && let Some((one, other)) = history.same_in_json()
     {
         return Err(at(Failure::usage(format!(
-            "{one} and {other} are two values, and this format has one spelling for both: write EDN"
+            "the output format cannot tell {one} from {other}; use `--to edn`"
         )))
         .into());
     }
@@ -97,7 +103,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     // If an invocation was not recorded, writing it would claim to know when its operation began.
     let is_recorded = |event: &EventRecord| !history.is_untimed() || event.kind != Kind::Invoke;
     output.write(loaded.origin, |writer| {
-        { history.records().filter(is_recorded) }.try_for_each(|event| writer.write(&event))
+        let mut events = history.records().filter(is_recorded);
+        events.try_for_each(|event| writer.write(&event))
     })?;
     if args.quiet {
         return Ok(Exit::Valid);
@@ -108,7 +115,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     }
     if let Some(path) = &output.file {
         let events = counted(history.len() as u64, "event");
-        note(&format!("{events} in {}", path.display()));
+        note(&format!("wrote {events} to {}", path.display()));
     }
     Ok(Exit::Valid)
 }

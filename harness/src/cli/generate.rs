@@ -9,39 +9,57 @@ use tribunal_histories::synthetic::{self, ANOMALIES, Anomaly, Invalid};
 use tribunal_histories::{Format, Kind, Synthesis, SyntheticModel};
 use tribunal_report::progress::{Progress, note};
 
+use super::help::{Help, WithHelp};
 use super::histories::HistoryOutput;
 use super::{Exit, Failure, interrupt, interrupted, named, seed};
 
-const EXAMPLES: &str = "\
-Examples:
-  tribunal generate --model register --unique --ops 1000000 -o register.jsonl
-  tribunal generate --model cas --concurrency 10 --crashed 20 --invalid late -o wrong.edn
-  tribunal generate --model kv --keys 1000 --seed 7 | tribunal check - --model kv
-  tribunal generate --model txn-list-append --invalid late --level snapshot-isolation -o skew.edn
-
-A simulation of a linearizable object: so many clients are always busy, an operation takes from 1 to 2,000 µs and takes
-effect at some moment in between. A crashed operation ends in info, and half of those take effect, perhaps much later.
-An invalid history has one wrong result, which no order of the operations explains. Transactions are strictly
-serializable; an invalid history has a few that hold --level and break the next. The same arguments always give the same
-history. Ends with 0 when it is written, 74 if that failed.";
+const HELP: Help = Help {
+    examples: &[
+        (
+            "tribunal generate -m register --unique --ops 1000000 -o register.jsonl",
+            "",
+        ),
+        (
+            "tribunal generate -m cas --clients 10 --crashed 20 --invalid late -o wrong.edn",
+            "",
+        ),
+        (
+            "tribunal generate -m kv --keys 1000 --seed 7 | tribunal check - -m kv",
+            "",
+        ),
+        (
+            "tribunal generate -m txn-list-append --invalid late --level snapshot-isolation -o skew.edn",
+            "",
+        ),
+    ],
+    common: &[
+        "model", "ops", "clients", "keys", "unique", "crashed", "invalid", "seed", "output",
+    ],
+    notes: "Simulates a linearizable object whose clients are always busy. An operation takes 1 to 2,000 µs, and takes \
+            effect at some point in that time. A crashed operation ends in info; half of these take effect, possibly \
+            much later. An invalid history has one result that no linearization explains. Transactions are strictly \
+            serializable, except for a few in an invalid history, which satisfy --level and violate the next stronger \
+            level. The same arguments always give the same history.\n\n\
+            Exit codes: 0 written, 74 the file could not be written.",
+};
 
 /// Generate a history that is known to be valid or invalid
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The kind of object, with the same names as in `tribunal check --model`
+    /// The kind of object, named as in `tribunal check --model`
     #[arg(short, long, value_name = "MODEL", default_value = "register", value_parser = model())]
     model: SyntheticModel,
 
-    /// The number of operations
+    /// Number of operations
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=2_000_000_000))]
     ops: u64,
 
-    /// The number of clients that are busy at the same time
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
-    concurrency: u32,
+    /// Number of concurrent clients
+    #[arg(long, alias = "concurrency", value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
+    clients: u32,
 
-    /// The number of objects. With more than one, every event has a key, or every step of a transaction
+    /// Number of keys. With more than one, every operation names its key
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     keys: u32,
 
@@ -49,15 +67,15 @@ pub(crate) struct Args {
     #[arg(long)]
     unique: bool,
 
-    /// The number of operations that end with info
+    /// Number of operations that end with info
     #[arg(long, value_name = "N", default_value_t = 0)]
     crashed: u64,
 
-    /// Where to put a wrong result: after 5 % of the operations, after 95 %, or nowhere
+    /// Where to put a wrong result: after 5% of the operations, after 95%, or nowhere
     #[arg(long, value_name = "WHERE", default_value = "none", value_parser = named(MISTAKES))]
     invalid: Mistake,
 
-    /// The strongest isolation level of invalid transactions with `--order none`: see `tribunal list levels` [default:
+    /// The strongest isolation level that invalid transactions satisfy (see `tribunal list levels`) [default:
     /// read-uncommitted]
     #[arg(long, value_name = "LEVEL", value_parser = anomaly)]
     level: Option<&'static Anomaly>,
@@ -66,11 +84,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "S", default_value = "0", value_parser = seed)]
     seed: u64,
 
-    /// The file to write; - for standard output
+    /// The file to write, or - for standard output
     #[arg(short, long, value_name = "FILE", default_value = "-")]
     output: PathBuf,
 
-    /// The format to write [default: as the file's name says, or JSON Lines]: see `tribunal list formats`
+    /// Output format (see `tribunal list formats`) [default: from the file extension, or JSON Lines]
     #[arg(long, value_name = "FORMAT")]
     to: Option<Format>,
 
@@ -101,17 +119,17 @@ fn anomaly(text: &str) -> Result<&'static Anomaly, String> {
     let level = text.parse::<Isolation>()?;
     let name = level.to_string();
     let found = ANOMALIES.iter().find(|anomaly| anomaly.holds == name);
-    found.ok_or_else(|| format!("`{name}` is about an order too; name a level alone"))
+    found.ok_or_else(|| format!("`{name}` also constrains the order of transactions; use a level without strong- or strong-session-"))
 }
 
 /// The number of operations between two updates of the progress, which also check for Ctrl-C.
-const LOOK_EVERY: u64 = 1 << 14;
+const PROGRESS_EVERY: u64 = 1 << 14;
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let anomaly = args.level.unwrap_or(&ANOMALIES[0]);
     args.check_flags(anomaly)?;
     let synthesis = Synthesis {
-        concurrency: args.concurrency,
+        concurrency: args.clients,
         keys: args.keys,
         unique: args.unique,
         crashed: args.crashed,
@@ -123,16 +141,16 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let output = HistoryOutput::new(&args.output, args.to);
     interrupt::listen()?;
     let mut progress = Progress::without_end(args.quiet);
-    let mut begun = 0;
-    let mut is_cut_short = false;
+    let mut invoked = 0;
+    let mut is_interrupted = false;
     output.write(output.format, |writer| {
         for event in synthesis.events() {
-            begun += u64::from(event.kind == Kind::Invoke);
+            invoked += u64::from(event.kind == Kind::Invoke);
             // Reading the clock takes longer than creating an event.
-            if event.kind == Kind::Invoke && begun.is_multiple_of(LOOK_EVERY) {
-                progress.tick(&format!("{} of {}", grouped(begun), grouped(args.ops)));
-                is_cut_short = interrupted();
-                if is_cut_short {
+            if event.kind == Kind::Invoke && invoked.is_multiple_of(PROGRESS_EVERY) {
+                progress.tick(&format!("{} of {}", grouped(invoked), grouped(args.ops)));
+                is_interrupted = interrupted();
+                if is_interrupted {
                     break;
                 }
             }
@@ -141,18 +159,20 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         Ok(())
     })?;
     progress.finish();
-    let operations = counted(begun, "operation");
-    if is_cut_short {
+    let operations = counted(invoked, "operation");
+    if is_interrupted {
         note(&format!(
-            "interrupted: only the first {operations} were written, and what was to be wrong may be missing"
+            "interrupted: only the first {operations} were written, so the history may lack its anomaly"
         ));
         return Ok(Exit::Interrupted);
     }
 
     if let Some(path) = output.file.filter(|_| !args.quiet) {
         let (model, path) = (args.model.name, path.display());
-        let answer = args.invalid.map_or("valid", |_| "invalid");
-        note(&format!("{operations} of {model}, {answer}, in {path}"));
+        let verdict = args.invalid.map_or("a valid", |_| "an invalid");
+        note(&format!(
+            "wrote {verdict} {model} history of {operations} to {path}"
+        ));
     }
     Ok(Exit::Valid)
 }
@@ -164,13 +184,16 @@ impl Args {
         let has_levels = model.starts_with("txn-");
         let why = if self.level.is_some() && !has_levels {
             format!(
-                "{model} has no isolation levels: --level is for txn-list-append and txn-rw-register"
+                "{model} has no isolation levels; use --level only with txn-list-append or txn-rw-register"
             )
         } else if self.level.is_some() && self.invalid.is_none() {
-            "--level says what invalid transactions hold; add --invalid early or late".to_owned()
+            "--level only applies to invalid histories; add `--invalid early` or `--invalid late`"
+                .to_owned()
         } else if has_levels && self.invalid.is_some() && ops < size {
             let level = anomaly.holds;
-            format!("--ops {ops}: it takes {size} transactions to hold {level} and no more")
+            format!(
+                "--ops {ops} is too small: an anomaly that {level} allows needs {size} transactions"
+            )
         } else {
             return Ok(());
         };

@@ -17,7 +17,7 @@ use super::Exit;
 pub(crate) static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
 /// A signal counts as the second only after this time. `timeout` sends each signal twice: to its child and to the group.
-const TWICE: Duration = Duration::from_millis(500);
+const SECOND_SIGNAL_AFTER: Duration = Duration::from_millis(500);
 
 /// Handles Ctrl-C and SIGTERM from now on. The first signal asks the work to end, and the second ends the process at
 /// once.
@@ -33,7 +33,7 @@ pub(crate) fn listen() -> io::Result<()> {
 
     thread::spawn(move || {
         if first.read_exact(&mut [0]).is_ok() {
-            thread::park_timeout(TWICE);
+            thread::park_timeout(SECOND_SIGNAL_AFTER);
             ends_at_once.store(true, Ordering::Relaxed);
         }
     });
@@ -46,9 +46,10 @@ pub(crate) fn interrupted() -> bool {
 }
 
 /// Returns the exit code of work that may have been interrupted.
-pub(crate) fn unless_interrupted(whole: impl Into<Exit>) -> Exit {
-    match interrupted() {
-        true => Exit::Interrupted,
-        false => whole.into(),
+pub(crate) fn unless_interrupted(exit: impl Into<Exit>) -> Exit {
+    if interrupted() {
+        Exit::Interrupted
+    } else {
+        exit.into()
     }
 }

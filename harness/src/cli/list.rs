@@ -7,29 +7,38 @@ use std::io::Write;
 use anstyle::Style;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use serde_json::json;
-use tribunal_protocols::registry::protocols;
 
 use super::catalogue::{Entry, SECTIONS, Section};
-use super::{Exit, Failure, MessageFormat, wrapped};
+use super::help::{Help, WithHelp};
+use super::{Exit, Failure, MessageFormat, protocol_named, wrapped};
 
-/// List protocols, workloads, nemeses, models, planted bugs, …
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal list", "the kinds of things that can be listed"),
+        ("tribunal list faults", "the values of --faults"),
+        (
+            "tribunal list bugs raft",
+            "the planted bugs of one protocol",
+        ),
+        ("tribunal list models --message-format json", ""),
+    ],
+    common: &["message-format"],
+    notes: "",
+};
+
+/// List protocols, servers, workloads, faults, models and more
 #[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal list
-  tribunal list bugs raft
-  tribunal list models --message-format json")]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The kind to list [default: print the number of each kind]
+    /// What to list [default: an overview]
     #[arg(value_parser = PossibleValuesParser::new(kinds()))]
     kind: Option<String>,
 
     /// List only what belongs to this protocol
-    #[arg(value_parser = PossibleValuesParser::new(protocols().map(|protocol| protocol.name)))]
     protocol: Option<String>,
 
-    /// Text for people, or a line of JSON for each entry
-    #[arg(long, value_enum, default_value_t = MessageFormat::Human)]
+    /// Print text or JSON Lines
+    #[arg(long, value_name = "FORMAT", default_value = "human")]
     message_format: MessageFormat,
 }
 
@@ -37,22 +46,19 @@ pub(crate) struct Args {
 const COLUMNS: usize = 100;
 
 fn kinds() -> impl Iterator<Item = PossibleValue> {
-    SECTIONS.iter().map(|section| {
-        let kind = PossibleValue::new(section.name);
-        match section.name {
-            "models" => kind.alias("checkers"),
-            _ => kind,
-        }
-    })
+    SECTIONS
+        .iter()
+        .map(|section| PossibleValue::new(section.name).aliases(section.alias()))
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let section = args.kind.as_deref().and_then(Section::named);
-    let protocol = args.protocol.as_deref();
+    let protocol = args.protocol.as_deref().map(protocol_named).transpose()?;
+    let protocol = protocol.map(|protocol| protocol.name);
 
     let lines = match (args.message_format, section) {
         (MessageFormat::Human, Some(section)) => {
-            things(section.about, &entries(section, protocol)?)
+            describe(section.about, &entries(section, protocol)?)
         }
         (MessageFormat::Human, None) => overview(),
         (MessageFormat::Json, _) => {
@@ -60,7 +66,16 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
             let mut lines = Vec::new();
             for section in sections {
                 let entries = entries(section, protocol)?;
-                lines.extend(entries.iter().map(|entry| line(section, entry).to_string()));
+                // Scripts that do not ask for `faults` expect their old name.
+                let kind = match section.name {
+                    "faults" if args.kind.as_deref() != Some("faults") => "nemeses",
+                    name => name,
+                };
+                lines.extend(
+                    entries
+                        .iter()
+                        .map(|entry| json_line(kind, entry).to_string()),
+                );
             }
             lines
         }
@@ -84,7 +99,7 @@ fn entries(section: &Section, protocol: Option<&str>) -> Result<Vec<Entry>, Fail
 
     if !section.is_of_protocols() {
         let text = format!(
-            "{} do not belong to a protocol: `tribunal list {0}`",
+            "{} do not belong to a protocol; use `tribunal list {0}`",
             section.name
         );
         return Err(Failure::usage(text));
@@ -107,18 +122,18 @@ fn overview() -> Vec<String> {
             label = " ".repeat(indent);
         }
     }
-    lines.push("\n`tribunal list KIND` lists the things of a kind.".to_owned());
+    lines.push("\nUse `tribunal list KIND` for details.".to_owned());
     lines
 }
 
-fn things(about: &str, entries: &[Entry]) -> Vec<String> {
+fn describe(about: &str, entries: &[Entry]) -> Vec<String> {
     let mut lines = wrapped(about, COLUMNS);
     let (bold, dimmed) = (Style::new().bold(), Style::new().dimmed());
     for entry in entries {
         lines.push(format!("\n{bold}{}{bold:#}", entry.title()));
         let about = wrapped(&entry.about, COLUMNS - 4);
         lines.extend(about.iter().map(|line| format!("    {line}")));
-        for fact in &entry.facts {
+        for fact in entry.shown_facts() {
             // Phrases have their own lines, but names are put on one line.
             let phrases = fact.texts.iter().any(|text| text.contains(' '));
             let text = fact.texts.join(if phrases { "\n" } else { ", " });
@@ -133,8 +148,8 @@ fn things(about: &str, entries: &[Entry]) -> Vec<String> {
 }
 
 /// Returns a thing as JSON, with its facts as fields.
-fn line(section: &Section, entry: &Entry) -> serde_json::Value {
-    let mut line = json!({ "kind": section.name, "name": entry.name, "about": entry.about });
+fn json_line(kind: &str, entry: &Entry) -> serde_json::Value {
+    let mut line = json!({ "kind": kind, "name": entry.name, "about": entry.about });
     if let Some(id) = entry.id {
         line["id"] = json!(id);
     }

@@ -9,14 +9,14 @@ use tribunal_report::progress::note;
 /// Reports panics from now on. A panic inside a run is a result of the sweep, and is only recorded there.
 pub(crate) fn report() {
     panic::set_hook(Box::new(|info| {
-        let index = info
+        let place = info
             .location()
-            .map_or_else(String::new, |index| format!(" at {index}"));
+            .map_or_else(String::new, |location| format!(" at {location}"));
         let message = info.payload_as_str().unwrap_or("no message");
         if thread::current().name() == Some(WORKER) {
-            note(&format!("a run panicked{index}: {message}"));
+            note(&format!("a run panicked{place}: {message}"));
         } else {
-            ask_for_report(&format!("panicked{index}: {message}"));
+            ask_for_report(&format!("panicked{place}: {message}"));
         }
     }));
 }
@@ -24,11 +24,11 @@ pub(crate) fn report() {
 pub(crate) fn ask_for_report(what: &str) {
     let command: Vec<_> = std::env::args().collect();
     note(&format!(
-        "---- a bug of tribunal: please report this ----\n\
+        "---- this is a bug in tribunal; please report it ----\n\
          what      {what}\n\
          version   {} on {} {}\n\
          command   {}\n\
-         ------------------------------------------------",
+         -----------------------------------------------------",
         env!("CARGO_PKG_VERSION"),
         std::env::consts::OS,
         std::env::consts::ARCH,

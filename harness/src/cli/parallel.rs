@@ -32,13 +32,13 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(
             };
             let result = work(item);
             // Although several items are worked on at the same time, `watch` gets one result at a time.
-            let (results, watch) = &mut *ended.lock().expect("nobody panics while watching");
+            let (results, watch) = &mut *ended.lock().expect("`watch` does not panic");
             watch(&result);
             results.insert(index, result);
         }
     };
 
     thread::scope(|scope| (0..jobs).for_each(|_| drop(scope.spawn(worker))));
-    let (results, _) = ended.into_inner().expect("nobody panicked");
+    let (results, _) = ended.into_inner().expect("no worker panicked");
     results.into_values().collect()
 }

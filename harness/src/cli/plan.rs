@@ -147,10 +147,23 @@ pub(crate) fn field(text: &str) -> Result<(String, String), String> {
 }
 
 pub(crate) fn protocol_named(name: &str) -> Result<&'static Protocol, Failure> {
-    Protocol::named(name).ok_or_else(|| {
-        let names: Vec<_> = protocols().map(|protocol| protocol.name).collect();
-        Failure::usage(spelling::unknown("protocol ", name, names.into_iter()))
+    let found =
+        protocols().find(|protocol| protocol.name == name || shown_name(protocol.name) == name);
+    found.ok_or_else(|| {
+        let names: Vec<_> = protocols()
+            .map(|protocol| shown_name(protocol.name))
+            .collect();
+        Failure::usage(spelling::unknown(
+            "protocol ",
+            name,
+            names.iter().map(String::as_str),
+        ))
     })
+}
+
+/// Returns the name of a protocol as users see it: `multi-paxos`. Files and JSON have `multi_paxos`.
+pub(crate) fn shown_name(protocol: &str) -> String {
+    protocol.replace('_', "-")
 }
 
 pub(crate) fn planted_bugs(protocol: &Protocol, ids: &[String]) -> Result<Bugs, Failure> {
@@ -340,7 +353,7 @@ pub(crate) fn described(plans: &[Plan], runtime: Runtime) -> String {
     let drawn = described_drawn(plans);
     format!(
         "{}, {}, workload {}, faults {}, schedule {}, runtime {}{drawn}",
-        plan.protocol.name,
+        shown_name(plan.protocol.name),
         counted(plan.nodes as u64, "node"),
         workloads.join(","),
         plan.nemesis,

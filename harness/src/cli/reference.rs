@@ -10,9 +10,9 @@ use super::catalogue::{Entry, Fact, SECTIONS, Section};
 pub fn markdown() -> String {
     let mut page = String::from(
         "# Reference\n\n\
-         All names that you can choose from. `tribunal list KIND` prints the same with more details, and `tribunal COMMAND \
+         The names that flags accept. `tribunal list KIND` prints them with more details, and `tribunal COMMAND \
          --help` describes the flags. [testing.md](testing.md#profiles) says how `tribunal.toml` sets them. This page is \
-         generated from the registries: `UPDATE_DOCS=1 cargo test -p tribunal reference` writes it anew.\n\n",
+         generated from the registries: `UPDATE_DOCS=1 cargo test -p tribunal reference` regenerates it.\n\n",
     );
     let sections = || SECTIONS.iter().filter(|section| !section.is_of_protocols());
     for section in sections() {
@@ -25,7 +25,7 @@ pub fn markdown() -> String {
         let _ = writeln!(page, "\n## {}\n\n{}", section.name, section.about);
         for entry in section.entries() {
             // Facts that an earlier section gives about the same thing are not repeated.
-            write_entry(&mut page, &in_short(section, &entry, &earlier));
+            write_entry(&mut page, &abridged(section, &entry, &earlier));
             earlier.push(entry);
         }
     }
@@ -36,10 +36,10 @@ pub fn markdown() -> String {
 
 /// Shortens an entry: leaves out facts that only `tribunal list` shows, and facts that an earlier section gives about
 /// the same thing.
-fn in_short(section: &Section, entry: &Entry, earlier: &[Entry]) -> Entry {
+fn abridged(section: &Section, entry: &Entry, earlier: &[Entry]) -> Entry {
     let mut short = entry.clone();
-    let is_of_runs = |fact: &Fact| ["must be seen", "needs to"].contains(&fact.label);
-    short.facts.retain(|fact| !is_of_runs(fact));
+    let is_about_runs = |fact: &Fact| ["must be seen", "needs to"].contains(&fact.label);
+    short.facts.retain(|fact| !is_about_runs(fact));
     if section.name == "protocols" {
         short.facts.clear();
         let (first, _) = entry.about.split_once(". ").unwrap_or((&entry.about, ""));
@@ -58,7 +58,7 @@ fn write_entry(page: &mut String, entry: &Entry) {
         page.push('\n');
     }
 
-    for fact in &entry.facts {
+    for fact in entry.shown_facts() {
         match &fact.texts[..] {
             [text] => {
                 let _ = writeln!(page, "- {}: {text}", fact.label);

@@ -33,6 +33,25 @@ fn every_kind_is_listed_for_people_and_for_programs() {
 }
 
 #[test]
+fn faults_keep_their_old_name_for_scripts() {
+    assert_eq!(list("nemeses").out, list("faults").out);
+    assert_eq!(json_lines("nemeses")[0]["kind"], "nemeses");
+    assert!(json_lines("").iter().all(|line| line["kind"] != "faults"));
+}
+
+#[test]
+fn people_see_names_and_programs_see_codes() {
+    let protocols = list("protocols").with(0).says("\nmulti-paxos\n");
+    protocols.says("log-matching, ");
+    list("properties raft").says("\nlog-matching (RI4)\n");
+    list("servers").says("\netcd\n").says("redis/failover");
+    for name in ["multi-paxos", "multi_paxos"] {
+        let bugs = json_lines(&format!("bugs {name}"));
+        assert_eq!(bugs[0]["protocol"][0], "multi_paxos");
+    }
+}
+
+#[test]
 fn everything_is_listed_at_once() {
     let all: usize = SECTIONS.iter().map(|section| section.entries().len()).sum();
     assert_eq!(json_lines("").len(), all);

@@ -17,14 +17,18 @@ pub fn of_run(plan: &Plan, runtime: &str, length: &str, seed: u64) -> String {
     let options = &plan.options;
     let (clients, keys, rate) = (options.concurrency, options.keys, options.rate_per_s);
     let mut parts = vec![
-        format!("{} simulate --protocol {}", program(), plan.protocol.name),
+        format!(
+            "{} simulate --protocol {}",
+            program(),
+            plan.protocol.name.replace('_', "-")
+        ),
         format!("--nodes {}", plan.nodes),
         format!("--workload {}", plan.workload.name),
-        format!("--nemesis {}", plan.nemesis),
+        format!("--faults {}", plan.nemesis),
         format!("--schedule {}", plan.schedule.name),
         format!("--runtime {}", runtime),
-        format!("--concurrency {clients} --keys {keys} --rate {rate}"),
-        format!("--events-max {}", plan.events_max),
+        format!("--clients {clients} --keys {keys} --rate {rate}"),
+        format!("--max-events {}", plan.events_max),
     ];
     parts.extend(options.transactions.flags());
     parts.push(length.to_owned());
@@ -39,13 +43,15 @@ pub fn of_run(plan: &Plan, runtime: &str, length: &str, seed: u64) -> String {
     if plan.stay_down {
         parts.push("--stay-down".to_owned());
     }
-    if plan.is_guided {
-        parts.push("--aimed".to_owned());
-    }
     if !plan.properties {
-        parts.push("--properties off".to_owned());
+        parts.push("--properties none".to_owned());
     }
 
-    parts.push(format!("--seed {seed}"));
+    let flag = if plan.is_guided {
+        "guided-seed"
+    } else {
+        "seed"
+    };
+    parts.push(format!("--{flag} {seed}"));
     parts.join(" ")
 }

@@ -1,6 +1,6 @@
 //! Lists plans from which seeds draw, so that everything that a protocol promises is tried without being asked for.
 //!
-//! For example, `tribunal simulate raft --learn off` makes two runs of each seed. The first always has the default
+//! For example, `tribunal simulate raft --guided off` makes two runs of each seed. The first always has the default
 //! workload, and the second has a plan that the seed draws:
 //!
 //! | seed | first run | second run |

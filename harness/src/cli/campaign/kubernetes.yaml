@@ -1,5 +1,5 @@
-# A job with {shards} completions, a shard each. The claim `tribunal` is a volume that has the plan's directory, and the image
-# has the program.
+# An indexed job with one completion per shard. The volume claim `tribunal` must hold the plan's directory, and the
+# image must contain the `tribunal` binary.
 apiVersion: batch/v1
 kind: Job
 metadata:

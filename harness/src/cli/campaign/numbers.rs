@@ -10,7 +10,7 @@ pub(super) fn numbers(text: &str) -> Result<Numbers, String> {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         let number = |text: &str| {
             let number = text.trim().parse::<usize>();
-            number.map_err(|_| format!("`{part}` is no shard"))
+            number.map_err(|_| format!("`{part}` is not a shard number or a range such as 17-19"))
         };
         numbers.extend(number(first)?..=number(last)?);
     }
@@ -26,9 +26,12 @@ pub(super) fn listed(numbers: &Numbers) -> String {
             _ => ranges.push((*number, *number)),
         }
     }
-    let range = |(first, last): &(usize, usize)| match first == last {
-        true => first.to_string(),
-        false => format!("{first}-{last}"),
+    let range = |(first, last): &(usize, usize)| {
+        if first == last {
+            first.to_string()
+        } else {
+            format!("{first}-{last}")
+        }
     };
     ranges.iter().map(range).collect::<Vec<_>>().join(",")
 }
@@ -41,6 +44,9 @@ mod tests {
     fn numbers_are_written_as_they_are_read() {
         let some = numbers("3,17-19,4").unwrap();
         assert_eq!(listed(&some), "3-4,17-19");
-        assert_eq!(numbers("a").unwrap_err(), "`a` is no shard");
+        assert_eq!(
+            numbers("a").unwrap_err(),
+            "`a` is not a shard number or a range such as 17-19"
+        );
     }
 }

@@ -22,12 +22,12 @@ pub(super) type Dimension = (String, Vec<String>);
 /// Parses `nodes=3,5`.
 pub(super) fn dimension(text: &str) -> Result<Dimension, String> {
     let parts = text.split_once('=');
-    let (flag, values) = parts.ok_or("a flag and its values are written as in nodes=3,5")?;
+    let (flag, values) = parts.ok_or("expected a flag and its values, such as nodes=3,5")?;
     let flag = flag.trim_start_matches('-').to_owned();
     Ok((flag, values.split(',').map(str::to_owned).collect()))
 }
 
-/// See the [module](self).
+/// The content of `plan.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ShardPlan {
     tribunal: String,
@@ -63,7 +63,7 @@ impl ShardPlan {
     ) -> Result<Self, Failure> {
         let is_known = |name: &&String| ["simulate", "audit", "explore"].contains(&name.as_str());
         let Some(kind) = command.first().filter(is_known) else {
-            let why = "a campaign is of `simulate`, `audit` or `explore`, after `--`";
+            let why = "the command after `--` must be `simulate`, `audit` or `explore`";
             return Err(Failure::usage(why));
         };
 
@@ -86,7 +86,8 @@ impl ShardPlan {
             Some(seeds) if seeds.end < u64::MAX => Some(seeds),
             None if kind == "explore" => None,
             _ => {
-                let why = "it wants --seeds A..B, which are cut into shards";
+                let why =
+                    "add `--seeds A..B` to the command; the range is divided among the shards";
                 return Err(Failure::usage(why));
             }
         };
@@ -123,7 +124,7 @@ impl ShardPlan {
         let own = env!("CARGO_PKG_VERSION");
         if (plan.version, &*plan.tool_version) != (VERSION, own) {
             return Err(wrong(format!(
-                "the plan was made by tribunal {}, and this is {own}: seeds would name other runs",
+                "the plan was made by tribunal {}, whose seeds may give different runs than in {own}; use that version, or make a new plan",
                 plan.tool_version
             )));
         }
@@ -134,10 +135,10 @@ impl ShardPlan {
         let path = directory.join(FILE);
         if path.exists() {
             let path = path.display();
-            let why = format!("{path} is there already: name another directory");
+            let why = format!("{path} already exists; choose another directory");
             return Err(Failure::usage(why));
         }
-        fs::create_dir_all(directory).map_err(Failure::cannot("make", directory))?;
+        fs::create_dir_all(directory).map_err(Failure::cannot("create", directory))?;
         write_json(&path, self)
     }
 

@@ -48,7 +48,6 @@ fn slurm(plan: &ShardPlan, directory: &Path) -> String {
     filled(
         include_str!("slurm.sh"),
         &[
-            ("{shards}", plan.shards.to_string()),
             ("{last}", (plan.shards - 1).to_string()),
             ("{tasks}", tasks.to_string()),
             ("{last_task}", (tasks - 1).to_string()),

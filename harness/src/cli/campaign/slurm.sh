@@ -1,6 +1,6 @@
 #!/bin/sh
-# An array of {tasks} tasks, which share {shards} shards: task N has every {tasks}th from the N-th on. `tribunal campaign status`
-# says which shards are missing; a task that was lost is run again by
+# A job array: task N runs shard N, N + {tasks}, and so on. `tribunal campaign status` lists missing shards.
+# To repeat lost tasks:
 # sbatch --array=NUMBERS {directory}/slurm.sh
 #SBATCH --job-name=tribunal
 #SBATCH --array=0-{last_task}

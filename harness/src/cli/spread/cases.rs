@@ -1,13 +1,8 @@
 //! How fast gossip spreads and which nodes it misses: statistics over many clusters of the real protocol.
 //!
-//! A single run cannot show an error here. [`rounds`] runs nodes in synchronous rounds, and [`measure`](mod@measure)
-//! repeats that often enough for statistics. [`reference`](mod@reference) has the results of theory and of other
+//! A single run cannot show an error here. `rounds` runs nodes in synchronous rounds, and `measure`
+//! repeats that often enough for statistics. `reference` has the results of theory and of other
 //! measurements, with a tolerance for each. A measurement outside its tolerance is a counterexample.
-
-pub(crate) mod measure;
-pub(crate) mod plot;
-mod reference;
-mod rounds;
 
 use std::fmt;
 
@@ -17,8 +12,8 @@ use tribunal_protocols::Bugs;
 use tribunal_protocols::contract::Configuration;
 use tribunal_protocols::gossip::{Config, Mode, Rumours};
 
-use measure::{Measurement, Trials, measure};
-use reference::compare;
+use super::measure::{Measurement, Trials, measure};
+use super::reference::compare;
 
 /// What is measured: a row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +31,7 @@ impl Case {
         }
     }
 
-    fn config(self, bugs: Bugs) -> Config {
+    pub(super) fn config(self, bugs: Bugs) -> Config {
         let config = Config::of(self.nodes()).with_bugs(bugs);
         match self {
             Self::AntiEntropy(mode, _) => Config {
@@ -54,7 +49,7 @@ impl Case {
     }
 
     /// Returns the name: `push`, `forward-once k=3`.
-    fn name(self) -> String {
+    pub(super) fn name(self) -> String {
         let (variant, k) = match self {
             Self::AntiEntropy(mode, _) => (json!(mode), String::new()),
             Self::Rumour(rumours, _, k) => (json!(rumours), format!(" k={k}")),
@@ -69,7 +64,7 @@ impl Case {
 pub(crate) enum Judged {
     /// Everything that has a reference is within its tolerance.
     Within,
-    /// Something is outside its tolerance. The reason begins with "Because".
+    /// Something is outside its tolerance.
     Outside { because: String },
     /// There is no reference for it.
     NoReference,
@@ -90,7 +85,7 @@ pub(crate) struct Row {
     expected: String,
     pub(crate) judged: Judged,
     #[serde(skip)]
-    case: Case,
+    pub(super) case: Case,
 }
 
 impl Row {
@@ -150,11 +145,11 @@ impl fmt::Display for Row {
     }
 }
 
-pub(crate) const HEAD: &str = "spread by               nodes  trials   rounds  p99   residue  P(all)  contacts  messages  \
+pub(crate) const HEADING: &str = "spread by               nodes  trials   rounds  p99   residue  P(all)  contacts  messages  \
                                expected";
 
 /// Returns the default number of trials for a case, which take at most a few minutes.
-pub(crate) fn usual_trials(case: Case) -> u64 {
+pub(crate) fn default_trials(case: Case) -> u64 {
     match (case, case.nodes()) {
         (Case::Rumour(..), ..=100) => 10_000,
         (Case::Rumour(Rumours::ForwardOnce, ..), _) => 2_000,

@@ -1,6 +1,6 @@
-//! Hunts for planted bugs. The tool deserves trust only if it finds them.
+//! Mutation testing: checks that the planted bugs are found.
 //!
-//! Each bug lists the ways in which it should be found. A hunt tries one way, within the bug's own budget
+//! Each bug lists the methods that should find it. A hunt tries one method, within the bug's own budget
 //! ([`Hunt`](tribunal_protocols::bugs::Hunt)). It counts only violations that the registry lists for the bug. The
 //! results of all hunts together are the mutation score.
 
@@ -11,6 +11,7 @@ use anyhow::anyhow;
 use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::experiment::Experiment;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes, takes_time};
+use tribunal_engine::quantity::counted;
 use tribunal_exploration::{Progress, Reductions};
 use tribunal_histories::Trace;
 use tribunal_protocols::bugs::{Bug, FoundBy};
@@ -23,10 +24,10 @@ use tribunal_simulator::runner::{PlanError, runner};
 use tribunal_simulator::scenario;
 use tribunal_simulator::shrink;
 
-use crate::cli::explore::flags::Args;
-use crate::spread;
+use super::explore::Args;
+use super::spread::cases::hunt_by_statistics;
 
-/// The ways that this build can try, in the order of their lists.
+/// The methods that can be tried, in the order in which they are listed.
 pub const WAYS: &[FoundBy] = &[
     FoundBy::Simulation,
     FoundBy::Exploration,
@@ -111,9 +112,14 @@ pub fn plan(protocol: &'static Protocol, bug: &Bug) -> Result<Plan, PlanError> {
     let field = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
     let plan = Plan {
         nodes: hunt.nodes,
-        bugs: protocol.bugs_named([bug.id]).expect("it is its own bug"),
+        bugs: protocol
+            .bugs_named([bug.id])
+            .expect("the bug belongs to this protocol"),
         set: hunt.set.iter().map(field).collect(),
-        nemesis: hunt.nemesis.parse().expect("the hunt's nemesis is one"),
+        nemesis: hunt
+            .nemesis
+            .parse()
+            .expect("the registry names valid faults"),
         ..Plan::named(protocol.name, workload)
     };
     runner.check(&plan)?;
@@ -171,7 +177,7 @@ fn by_simulation(
         ..plan(protocol, bug)?
     };
 
-    let mut attempt = Attempt::new(way, format!("{} seeds", bug.hunt.seeds));
+    let mut attempt = Attempt::new(way, counted(bug.hunt.seeds, "seed"));
     for seed in (0..bug.hunt.seeds).take_while(|_| !stop()) {
         let outcomes = plan.run(seed, false, stop);
         if outcomes.verdict.answer() != Answer::Invalid {
@@ -187,7 +193,7 @@ fn by_simulation(
             _ => violated != LIVENESS,
         };
         if is_of_way && bug.breaks.contains(&violated) {
-            attempt.found = Some(find(protocol, &plan, &outcomes, shrink, stop));
+            attempt.found = Some(detection(protocol, &plan, &outcomes, shrink, stop));
             break;
         }
         let instead = format!("{violated} at seed {seed}");
@@ -197,7 +203,7 @@ fn by_simulation(
 }
 
 /// Repeats the run of a failing seed with a trace.
-fn find(
+fn detection(
     protocol: &'static Protocol,
     plan: &Plan,
     outcomes: &Outcomes,
@@ -221,8 +227,8 @@ fn find(
     }
 }
 
-fn of_exploration(error: impl Display) -> anyhow::Error {
-    anyhow!("its exploration: {error}")
+fn exploration_error(error: impl Display) -> anyhow::Error {
+    anyhow!("cannot run the exploration for a planted bug: {error}")
 }
 
 /// The time between two checks of a search.
@@ -251,7 +257,7 @@ pub fn by_exploration(
     };
     let mut request = request(protocol, bug, flags)?;
     request.reductions = reductions.unwrap_or(request.reductions);
-    searched(protocol, bug, &request, CPU_MAX, stop).map(Some)
+    search(protocol, bug, &request, CPU_MAX, stop).map(Some)
 }
 
 /// Makes the small searches of the protocol, as `tribunal explore PROTOCOL` does, until one finds the bug.
@@ -264,7 +270,7 @@ fn by_searches(
     let mut attempt = Attempt::new(FoundBy::Searches, format!("{} searches", rows.len()));
     for row in rows {
         let request = request(protocol, bug, row.flags)?;
-        let one = searched(protocol, bug, &request, SEARCH_CPU_MAX, stop)?;
+        let one = search(protocol, bug, &request, SEARCH_CPU_MAX, stop)?;
         if let Some(found) = one.found {
             let at = row.name.to_owned();
             attempt.found = Some(Detection { at, ..found });
@@ -279,11 +285,11 @@ fn by_searches(
 fn request(protocol: &'static Protocol, bug: &Bug, flags: &str) -> anyhow::Result<ExploreRequest> {
     let args = Args::of_words(protocol.name, &format!("--bugs {} {flags}", bug.id));
     let request = args.and_then(|args| args.request(protocol));
-    request.map_err(of_exploration)
+    request.map_err(exploration_error)
 }
 
 /// Makes a search for a bug.
-fn searched(
+fn search(
     protocol: &'static Protocol,
     bug: &'static Bug,
     request: &ExploreRequest,
@@ -293,18 +299,18 @@ fn searched(
     let mut watch = |progress: &Progress| {
         #[expect(
             clippy::disallowed_methods,
-            reason = "the search has threads of its own; this one only looks on"
+            reason = "the search runs on other threads, which this one polls"
         )]
         std::thread::sleep(TICK);
         let ended = stop() || progress.cpu >= cpu_max;
-        ended.then(|| "the time is up".to_owned())
+        ended.then(|| "the time limit was reached".to_owned())
     };
 
     let steps = runner(protocol).stepped().map_err(ExploreError::from);
     let explored = steps.and_then(|protocol| explore_protocol(protocol, request, &mut watch));
-    let explored = explored.map_err(of_exploration)?;
+    let explored = explored.map_err(exploration_error)?;
     let progress = explored.progress;
-    let budget = format!("{} states", progress.distinct);
+    let budget = counted(progress.distinct as u64, "state");
     let mut attempt = Attempt::new(FoundBy::Exploration, budget);
     let (Some(trace), Some(violated)) = (&explored.counterexample, &explored.violated) else {
         return Ok(attempt);
@@ -347,18 +353,19 @@ fn replays(protocol: &Protocol, trace: &Trace) -> bool {
 /// runs.
 fn by_statistics(protocol: &'static Protocol, bug: &'static Bug) -> Attempt {
     let mut attempt = Attempt::new(FoundBy::Statistics, "6,600 trials".to_owned());
-    let bugs = protocol.bugs_named([bug.id]).expect("it is its own bug");
-    if let Some(row) = spread::hunt_by_statistics(bugs) {
+    let bugs = protocol
+        .bugs_named([bug.id])
+        .expect("the bug belongs to this protocol");
+    if let Some(row) = hunt_by_statistics(bugs) {
         let violated = row.property.to_owned();
-        match bug.breaks.contains(&row.property) {
-            true => {
-                attempt.found = Some(Detection {
-                    at: format!("{}, {} nodes", row.name, row.nodes),
-                    violated,
-                    ..Detection::default()
-                });
-            }
-            false => attempt.instead = Some(format!("{violated} by {}", row.name)),
+        if bug.breaks.contains(&row.property) {
+            attempt.found = Some(Detection {
+                at: format!("{}, {} nodes", row.name, row.nodes),
+                violated,
+                ..Detection::default()
+            });
+        } else {
+            attempt.instead = Some(format!("{violated} by {}", row.name));
         }
     }
     attempt

@@ -6,7 +6,7 @@ use tribunal_histories::Digest;
 use tribunal_protocols::Bugs;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::Case;
+use super::cases::Case;
 use super::rounds::{Spread, spread};
 use crate::cli::parallel::in_parallel;
 

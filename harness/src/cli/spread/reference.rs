@@ -5,7 +5,7 @@
 
 use tribunal_protocols::gossip::{Mode, Rumours};
 
-use super::Case;
+use super::cases::Case;
 use super::measure::{Measurement, quantile_bounds, rounds_max, sorted_rounds};
 use super::rounds::Spread;
 
@@ -95,8 +95,7 @@ fn compare_rumour(
         if (found - share).abs() > tolerance {
             let [found, share, tolerance] = [found, share, tolerance].map(percent);
             wrong.push(format!(
-                "Because {name} left {found:.3} % of {nodes} nodes without the update, and {share:.3} % with a tolerance of \
-                 {tolerance:.3} were expected.",
+                "{name} missed {found:.3}% of {nodes} nodes; expected {share:.3}% ± {tolerance:.3}",
             ));
         }
     }
@@ -109,8 +108,7 @@ fn compare_rumour(
     if nodes >= 1000 && (found - share).abs() > tolerance {
         let [found, share] = [found, share].map(percent);
         wrong.push(format!(
-            "Because {name} made {contacts:.2} contacts a node, {share:.3} % of {nodes} nodes had to be missed by all of \
-             them, and {found:.3} % were: contacts are not at random.",
+            "{name} missed {found:.3}% of {nodes} nodes; {contacts:.2} random contacts per node would miss {share:.3}%",
         ));
     }
 
@@ -124,8 +122,7 @@ fn compare_rumour(
         if (found - share).abs() > tolerance {
             let [found, share, tolerance] = [found, *share, tolerance].map(percent);
             wrong.push(format!(
-                "Because {name} reached all of {nodes} nodes in {found:.1} % of trials, and {share:.1} % with a tolerance of \
-                 {tolerance:.1} were expected.",
+                "{name} reached all {nodes} nodes in {found:.1}% of trials; expected {share:.1}% ± {tolerance:.1}",
             ));
         }
     }
@@ -136,8 +133,7 @@ fn compare_rumour(
         let (found, tolerance) = (measured.rounds.mean, 0.1 + 4.0 * measured.rounds.error);
         if (found - round).abs() > tolerance {
             wrong.push(format!(
-                "Because the last of {nodes} nodes that heard by {name} heard in round {found:.2} in the mean, and round \
-                 {round} with a tolerance of {tolerance:.2} was expected.",
+                "{name} stopped spreading among {nodes} nodes after {found:.2} rounds on average; expected {round} ± {tolerance:.2}",
             ));
         }
     }
@@ -160,8 +156,7 @@ fn wrong_rounds(
     let missed = missed.count();
     if missed > 0 {
         return Some(format!(
-            "Because in {missed} of {} trials some of {nodes} nodes had not heard after {} rounds, {name} does not reach \
-             all: anti-entropy must.",
+            "{name} must reach all {nodes} nodes, but {missed} of {} trials had not done so after {} rounds",
             outcomes.len(),
             rounds_max(nodes),
         ));
@@ -172,8 +167,7 @@ fn wrong_rounds(
     let tolerance = 0.1 + 4.0 * measured.rounds.error;
     if (found - mean).abs() > tolerance {
         return Some(format!(
-            "Because {name} took {found:.2} rounds in the mean until all of {nodes} nodes knew, and {mean} with a \
-             tolerance of {tolerance:.2} were expected."
+            "{name} took {found:.2} rounds on average to reach all {nodes} nodes; expected {mean} ± {tolerance:.2}"
         ));
     }
 
@@ -181,8 +175,7 @@ fn wrong_rounds(
     let fits = p99 + 1 >= low && high.is_none_or(|high| p99 <= high + 1);
     (!fits).then(|| {
         format!(
-            "Because the slowest of a hundred trials of {name} took {} rounds until all of {nodes} nodes knew, and {p99} \
-             with a tolerance of one were expected.",
+            "{name} took {} rounds at the 99th percentile to reach all {nodes} nodes; expected {p99} ± 1",
             measured.p99
         )
     })

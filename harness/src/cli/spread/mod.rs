@@ -1,6 +1,12 @@
 //! `tribunal spread`: measures how fast gossip spreads an update and which nodes it misses, and compares that with
 //! theory.
 
+pub(super) mod cases;
+mod measure;
+mod plot;
+mod reference;
+mod rounds;
+
 use std::path::PathBuf;
 
 use serde_json::json;
@@ -14,8 +20,8 @@ use super::{
     EXIT_CODES, Exit, Failure, MessageFormat, interrupt, interrupted, jobs, named, planted_bugs,
     protocol_named, seed, unless_interrupted,
 };
-use crate::spread::measure::Trials;
-use crate::spread::{self, Case, HEAD, Judged, Row, plot, usual_trials};
+use cases::{Case, HEADING, Judged, Row, default_trials};
+use measure::Trials;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -112,7 +118,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     interrupt::listen()?;
     let is_human = args.message_format == MessageFormat::Human;
     if is_human && !args.quiet {
-        print(HEAD);
+        print(HEADING);
     }
     let cases = args.cases();
     let rows = args.measure(&cases, bugs);
@@ -168,16 +174,16 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
 impl Args {
     fn cases(&self) -> Vec<Case> {
         let of = |what: &SpreadCase| match what {
-            SpreadCase::AntiEntropy => spread::anti_entropy(&self.nodes),
-            SpreadCase::FanOut => spread::fan_out(),
-            SpreadCase::Demers => spread::demers(),
+            SpreadCase::AntiEntropy => cases::anti_entropy(&self.nodes),
+            SpreadCase::FanOut => cases::fan_out(),
+            SpreadCase::Demers => cases::demers(),
         };
         self.what.iter().flat_map(of).collect()
     }
 
     /// Measures one case after another until the user interrupts, and shows each.
     fn measure(&self, cases: &[Case], bugs: Bugs) -> Vec<Row> {
-        let trials_of = |case: Case| self.trials.unwrap_or_else(|| usual_trials(case));
+        let trials_of = |case: Case| self.trials.unwrap_or_else(|| default_trials(case));
         let total = cases.iter().map(|case| trials_of(*case)).sum();
         let mut progress = Progress::towards(total, self.quiet);
         let (mut done, mut failing) = (0, 0);

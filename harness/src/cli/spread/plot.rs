@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use tribunal_protocols::gossip::{Mode, Rumours};
 
+use super::cases::{Case, Row};
 use super::reference::forwarded_once;
-use super::{Case, Row};
 
 const WIDTH: f64 = 460.0;
 const HEIGHT: f64 = 320.0;
