@@ -6,13 +6,13 @@ use tribunal_engine::workload;
 
 use crate::Availability;
 
-/// Returns the option that asks for another isolation level, which a report suggests when a level is violated.
+/// Returns a hint about `--level` if an isolation level was violated.
 pub(super) fn other_level(outcomes: &Outcomes) -> Option<String> {
     let broken = broken_isolation(&outcomes.verdict);
-    broken.map(|_| "`--consistency-models` asks for another isolation level.".to_owned())
+    broken.map(|_| "To check a different isolation level, use `--level`.".to_owned())
 }
 
-/// Returns the flags that describe the clients' operations and what is promised to the clients.
+/// Returns the flags for the client load and for the guarantees that are checked.
 pub(crate) fn load_flags(
     options: &workload::Options,
     rate_per_s: f64,
@@ -21,13 +21,13 @@ pub(crate) fn load_flags(
 ) -> impl Iterator<Item = String> {
     let operations = options.operations;
     let parts = [
-        Some(format!("--concurrency {}", options.concurrency)),
+        Some(format!("--clients {}", options.concurrency)),
         Some(format!("--keys {} --rate {rate_per_s}", options.keys)),
         Some(format!("--time-limit {}ms", options.time_limit_us / 1_000)),
         options.transactions.flags(),
         (operations < usize::MAX).then(|| format!("--ops {operations}")),
         availability.map(|availability| format!("--availability {availability}")),
-        isolation.map(|isolation| format!("--consistency-models {isolation}")),
+        isolation.map(|isolation| format!("--level {isolation}")),
     ];
     parts.into_iter().flatten()
 }

@@ -7,13 +7,14 @@ use std::str::FromStr;
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_engine::judge::{Judged, Operations, holds};
+use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::system::drive::{Driven, End};
 use tribunal_histories::{History, NodeId};
 
-/// The name under which a report says that too few operations succeeded.
+/// The property that enough operations succeed.
 pub const AVAILABILITY: &str = "availability";
 
-/// The name under which a report says that a run was cut short.
+/// The property that a run completes.
 const RUN: &str = "run";
 
 /// The share of all operations that must succeed, in millionths. After Maelstrom's `--availability`.
@@ -28,7 +29,7 @@ impl FromStr for Availability {
         let text = if text == "total" { "1" } else { text };
         match text.parse::<f64>() {
             Ok(part) if (0.0..=1.0).contains(&part) => Ok(Self((part * 1e6).round() as u32)),
-            _ => Err("an availability is `total`, or a number from 0 to 1".to_owned()),
+            _ => Err("expected `total` or a fraction from 0 to 1".to_owned()),
         }
     }
 }
@@ -44,10 +45,10 @@ impl fmt::Display for Availability {
 
 /// Returns the verdict on a run that was cut short for this reason.
 pub(super) fn cut_short(why: String) -> Verdict {
-    Verdict::unknown(RUN, why, vec!["what comes after it".to_owned()])
+    Verdict::unknown(RUN, why, vec!["the rest of the run".to_owned()])
 }
 
-/// Returns the verdict that something is wrong in a run, and which nodes show it.
+/// Returns an invalid verdict that blames these nodes.
 pub(super) fn invalid(checker: &str, nodes: Vec<NodeId>, sentences: Vec<String>) -> Verdict {
     let counterexample = Counterexample::Cluster { step: 0, nodes };
     Verdict::new(checker, Judgement::Invalid { counterexample }, sentences)
@@ -63,17 +64,18 @@ pub(super) fn logs_in(folder: &Path, names: &[String]) -> String {
     let seed = folder.file_name().unwrap_or_default().to_string_lossy();
     let written = names.iter().filter(is_written);
     let written: Vec<_> = written.map(|name| format!("nodes/{seed}/{name}")).collect();
-    match written.is_empty() {
-        true => "it wrote nothing".to_owned(),
-        false => format!("see {}", written.join(" and ")),
+    if written.is_empty() {
+        "its logs are empty".to_owned()
+    } else {
+        format!("see {}", written.join(" and "))
     }
 }
 
 /// Returns the verdict on whether the run was completed.
 pub(super) fn ending(driven: &Driven) -> Verdict {
     match &driven.end {
-        End::Complete | End::Broken => holds(RUN, "the run came to its end", 1),
-        End::Stopped => cut_short("the run was stopped before its end".to_owned()),
+        End::Complete | End::Broken => holds(RUN, "the run completed", 1),
+        End::Stopped => cut_short("the run was stopped early".to_owned()),
         End::CannotInject(error) => cut_short(error.to_string()),
         End::Impossible(why) => cut_short(why.clone()),
     }
@@ -90,14 +92,14 @@ pub(super) fn judge_availability(
     };
     let operations = Operations::of(history);
     let (ok, all) = (operations.ok, operations.total());
-    let text = format!("{ok} of {all} operations succeeded");
+    let text = format!("{} of {} succeeded", grouped(ok), counted(all, "operation"));
     // Both sides are integers, because the wanted share is in millionths.
     if ok * 1_000_000 >= all * u64::from(wanted.0) {
         judged.parts.push(holds(AVAILABILITY, &text, all));
         return;
     }
 
-    let because = format!("Because --availability {wanted} was asked for, more of them had to.");
+    let because = format!("That is less than `--availability {wanted}` requires.");
     let verdict = invalid(AVAILABILITY, Vec::new(), vec![text, because]);
     judged.parts.push(verdict);
     judged.violated = AVAILABILITY.to_owned();

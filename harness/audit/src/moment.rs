@@ -25,7 +25,8 @@ pub(super) fn moment_of(verdict: &Verdict, history: &History) -> Option<u64> {
         Counterexample::Orders { reads, .. } => reads.to_vec(),
         Counterexample::OutOfBounds { read, .. } => vec![*read],
         // An element that was lost was there when it was acknowledged.
-        Counterexample::Elements { lost, .. } => { history.operations() }
+        Counterexample::Elements { lost, .. } => history
+            .operations()
             .filter(|operation| lost.contains(&history.value(operation.input)))
             .map(|operation| operation.invoked)
             .collect(),

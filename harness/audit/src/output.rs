@@ -1,16 +1,17 @@
-//! Prepares the output of audited programs for people: removes control characters, and shortens it.
+//! Makes the output of audited programs safe to display: escapes control characters and truncates long lines.
 
 use std::fmt;
 use std::fs;
+use std::io;
 use std::path::Path;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-/// The most characters of a single line.
+/// The maximum number of characters that are shown of a line.
 const LETTERS_MAX: usize = 400;
 
-/// The most lines that are shown of the end of a log.
+/// The number of lines in the tail of a log.
 const LOG_LINES: usize = 8;
 
 /// The number of bytes at the end of a log in which these lines are searched.
@@ -19,14 +20,34 @@ const LOG_BYTES: usize = 4_000;
 /// Returns a single line in readable form.
 pub(crate) fn shown(line: &str) -> String {
     let line = line.trim_end();
-    let visible = |letter: char| match letter.is_control() {
-        true => letter.escape_default().to_string(),
-        false => letter.to_string(),
+    let visible = |letter: char| {
+        if letter.is_control() {
+            letter.escape_default().to_string()
+        } else {
+            letter.to_string()
+        }
     };
     let text: String = line.chars().take(LETTERS_MAX).map(visible).collect();
     match line.chars().nth(LETTERS_MAX) {
         Some(_) => format!("{text}… ({} bytes)", line.len()),
         None => text,
+    }
+}
+
+/// Explains why a program could not be started, and what to do.
+pub(crate) fn cannot_start(program: &str, error: &io::Error) -> String {
+    match error.kind() {
+        io::ErrorKind::NotFound if !program.contains('/') => {
+            format!("`{program}` is not on PATH; install it, or give its full path")
+        }
+        io::ErrorKind::NotFound if Path::new(program).exists() => {
+            format!("cannot start `{program}`: its interpreter was not found; check its `#!` line")
+        }
+        io::ErrorKind::NotFound => format!("`{program}` does not exist; check the path"),
+        io::ErrorKind::PermissionDenied => {
+            format!("cannot start `{program}`: {error}; check that it is executable (`chmod +x`)")
+        }
+        _ => format!("cannot start `{program}`: {error}"),
     }
 }
 
@@ -60,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rubbish_is_shown_short_and_made_safe() {
+    fn long_lines_are_truncated_and_escaped() {
         let text = shown(&format!("\u{1b}[31m{}\n", "x".repeat(1_000)));
         assert!(text.starts_with(r"\u{1b}[31mxxx"), "{text}");
         assert!(text.ends_with("… (1005 bytes)"), "{text}");

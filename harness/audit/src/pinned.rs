@@ -22,7 +22,7 @@ impl Pinned {
     /// Moves this thread to the processor with the fewest users. Does nothing if that is not allowed.
     pub(super) fn to_one_processor() -> Self {
         let before = sched_getaffinity(None).ok();
-        let allowed = { before.iter() }.flat_map(|allowed| {
+        let allowed = before.iter().flat_map(|allowed| {
             (0..CpuSet::MAX_CPU).filter(|processor| allowed.is_set(*processor))
         });
         let mut users = users();

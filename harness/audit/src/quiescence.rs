@@ -1,11 +1,11 @@
-//! Checks whether a program is at rest: it has read all its input, and waits for more.
+//! Detects when a program is idle: it has read all its input, and waits for more.
 //!
-//! For example, a node gets a message at virtual time 12 ms and answers it. Is that all, or will it send another
-//! message? If it is at rest, the clock may advance to the next event, at 13 ms. If it still computes, that would be
+//! For example, a node gets a message at 12 ms of a stepped run and answers it. Is that all, or will it send another
+//! message? If it is idle, the clock may advance to the next event, at 13 ms. If it still computes, that would be
 //! too early, and another run might have another order.
 //!
 //! The protocol has no message that says so, so we ask Linux. `/proc/PID/task/*/syscall` names the system call in which
-//! a thread is blocked. A program is at rest if all threads of all its processes are blocked in calls that wait (for
+//! a thread is blocked. A program is idle if all threads of all its processes are blocked in calls that wait (for
 //! input, for another thread, for a child), and its input has been read. This is certain, for two reasons:
 //!
 //! - A thread that waits for input is woken before our `write` returns. So if a thread is blocked after our write, it
@@ -16,12 +16,12 @@
 //!
 //! Some threads poll: they sleep for a few milliseconds, and then look for work. Examples are Go's monitor, which takes
 //! over work from blocked threads, and a thread of CPython that waits for the interpreter's lock. A program with such
-//! threads ([`ProgramActivity::Naps`]) is at rest when each of them has looked for work and gone back to sleep without
+//! threads ([`ProgramActivity::Polling`]) is idle when each of them has looked for work and gone back to sleep without
 //! waking another thread.
 //!
-//! A program at rest can be woken only from outside: by a message, which we send; by the network or the disk, for which
+//! A program idle can be woken only from outside: by a message, which we send; by the network or the disk, for which
 //! a node should not wait; or by a timer. If a thread waits with a timeout that ends soon, that is recorded
-//! ([`QuiescenceProbe::timer`]), because virtual time does not wait for it.
+//! ([`QuiescenceProbe::timer`]), because a stepped run does not wait for it.
 //!
 //! One kind of timeout does not matter: the threads of a pool wait for work for some seconds (10 in tokio, 3 in Ruby),
 //! and end if there is none. Until then, they cannot be told from a thread that does something every ten seconds.
@@ -42,7 +42,7 @@ use tribunal_histories::SortedMap;
 const SOON_NS: i64 = 30_000_000_000;
 
 /// A timeout shorter than this does not count as a timer. We wait for it.
-const NAP_NS: i64 = 20_000_000;
+const POLLING_NS: i64 = 20_000_000;
 
 /// A thread that waits for another thread for at least this long may be an idle thread of a pool.
 const IDLE_NS: i64 = 2_000_000_000;
@@ -50,11 +50,11 @@ const IDLE_NS: i64 = 2_000_000_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProgramActivity {
     /// A thread runs or may be about to run, or `/proc` does not show it.
-    Runs,
+    Running,
     /// The program will do nothing by itself, but some thread polls every few milliseconds.
-    Naps,
+    Polling,
     /// The program will do nothing by itself.
-    Rests,
+    Idle,
 }
 
 /// Examines a program through `/proc`.
@@ -89,7 +89,7 @@ pub(crate) struct Blocked {
     /// True if it waits for input. If no thread does, the program will not read its next input.
     pub(crate) is_listening: bool,
     /// True if it polls, and will wake in a moment.
-    naps: bool,
+    is_polling: bool,
     /// True if a timer will wake it soon.
     pub(crate) has_timer: bool,
     /// True if it seems to be waiting for work, and to end if there is none.
@@ -110,22 +110,23 @@ impl QuiescenceProbe {
             // A thread or a child has ended. The next call looks for the current ones.
             self.root = WatchedProcess::of(self.root.process);
             self.before = None;
-            ProgramActivity::Runs
+            ProgramActivity::Running
         })
     }
 
     fn observe_twice(&mut self) -> ProcResult<ProgramActivity> {
         let before = self.before.take();
         if !self.look()? {
-            return Ok(ProgramActivity::Runs);
+            return Ok(ProgramActivity::Running);
         }
 
         let now = self.threads.clone();
-        if !now.iter().any(|thread| thread.naps) {
+        if !now.iter().any(|thread| thread.is_polling) {
             let is_certain = now.len() == 1 || self.look()? && self.threads == now;
-            return Ok(match is_certain {
-                true => ProgramActivity::Rests,
-                false => ProgramActivity::Runs,
+            return Ok(if is_certain {
+                ProgramActivity::Idle
+            } else {
+                ProgramActivity::Running
             });
         }
 
@@ -133,21 +134,22 @@ impl QuiescenceProbe {
             let mut pairs = before.iter().zip(&now);
             before.len() == now.len() && pairs.all(|(before, now)| is_so(before, now))
         };
-        let is_same = |before: &Blocked, now: &Blocked| now.naps || now == before;
+        let is_same = |before: &Blocked, now: &Blocked| now.is_polling || now == before;
         let Some(before) = before.filter(|before| all(before, is_same)) else {
             self.before = Some(now);
-            return Ok(ProgramActivity::Runs);
+            return Ok(ProgramActivity::Running);
         };
 
         // Every polling thread has looked for work since then, and no other thread has run. Polling threads must have
         // run twice, because the first time may have begun before the last thread was examined.
         let have_looked = all(&before, |before, now| {
-            !now.naps || now.turns > before.turns + 1
+            !now.is_polling || now.turns > before.turns + 1
         });
         self.before = Some(before);
-        Ok(match have_looked {
-            true => ProgramActivity::Naps,
-            false => ProgramActivity::Runs,
+        Ok(if have_looked {
+            ProgramActivity::Polling
+        } else {
+            ProgramActivity::Running
         })
     }
 
@@ -164,7 +166,7 @@ impl QuiescenceProbe {
             // If no thread reads the input, the ones that seem idle will.
             for thread in self.threads.iter_mut().filter(|thread| thread.is_idle) {
                 thread.has_timer = true;
-                let why = "waits for a timer, not for input";
+                let why = "waits for a timer instead of input";
                 self.timer.get_or_insert_with(|| why.to_owned());
             }
         }
@@ -226,7 +228,7 @@ impl WatchedProcess {
             let Some((name, left_ns)) = waits(self.process, call) else {
                 return Ok(false);
             };
-            let ends_soon = (NAP_NS..SOON_NS).contains(&left_ns);
+            let ends_soon = (POLLING_NS..SOON_NS).contains(&left_ns);
             // The timeout was read from the program's memory. If the thread has run in the meantime, the value is
             // meaningless.
             if ends_soon && thread.schedstat()?.pcount != turns {
@@ -244,7 +246,7 @@ impl WatchedProcess {
             let has_timer = ends_soon && !is_idle;
             if has_timer {
                 let left_ms = left_ns / 1_000_000;
-                let text = format!("uses a timer ({name} that ends in {left_ms} ms)");
+                let text = format!("uses a timer ({name} with a timeout of {left_ms} ms)");
                 seen.timer.get_or_insert(text);
             }
             let inputs = ["read", "recv", "poll", "select", "io_uring", "accept"];
@@ -252,7 +254,7 @@ impl WatchedProcess {
                 call,
                 turns,
                 is_listening: inputs.iter().any(|input| name.contains(input)),
-                naps: left_ns < NAP_NS && !is_idle,
+                is_polling: left_ns < POLLING_NS && !is_idle,
                 has_timer,
                 is_idle,
             });
@@ -302,9 +304,10 @@ fn waits(process: i32, call: Syscall) -> Option<(&'static str, i64)> {
         |index: usize, unit_ns| time_ns(process, arguments[index], unit_ns).unwrap_or(i64::MAX);
     let time = |index| fraction(index, 1);
     let until = |index: usize, is_real: bool| {
-        let now_ns = now_ns(match is_real {
-            true => ClockId::Realtime,
-            false => ClockId::Monotonic,
+        let now_ns = now_ns(if is_real {
+            ClockId::Realtime
+        } else {
+            ClockId::Monotonic
         });
         // A wait that should have ended already is about to end.
         time(index).saturating_sub(now_ns).max(0)
@@ -364,11 +367,11 @@ mod tests {
     fn a_program_that_reads_is_at_rest_and_one_that_sleeps_has_a_timer() {
         for (program, arguments, timer) in [
             ("cat", &[][..], None),
-            ("sleep", &["5"], Some("nanosleep that ends in")),
+            ("sleep", &["5"], Some("nanosleep with a timeout of")),
             ("sleep", &["600"], None),
         ] {
             let (mut child, mut probe) = start(program, arguments);
-            while probe.activity() != ProgramActivity::Rests {
+            while probe.activity() != ProgramActivity::Idle {
                 std::thread::yield_now();
             }
             let seen = probe.timer.unwrap_or_default();
@@ -386,7 +389,7 @@ mod tests {
         while probe.root.children.is_empty() {
             let _ = probe.activity();
         }
-        assert!((0..200).all(|_| probe.activity() == ProgramActivity::Runs));
+        assert!((0..200).all(|_| probe.activity() == ProgramActivity::Running));
         let running = *probe.root.children.keys().next().unwrap();
         let mut kill = Command::new("kill");
         let _ = kill.args(["-9", &running.to_string()]).status();

@@ -17,7 +17,7 @@ impl Time {
     pub(crate) fn flag(self) -> Option<&'static str> {
         match self {
             Self::Stepped => None,
-            Self::Virtual => Some("--virtual"),
+            Self::Virtual => Some("--virtual-time"),
             Self::Real => Some("--real-time"),
         }
     }

@@ -25,16 +25,27 @@ use tribunal_simulator::plan::{Driver, Plan};
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::runner;
 
+use super::answer::OUT_DIR;
+use super::help::{Help, WithHelp};
 use super::{Exit, Failure, protocol_named};
 
-/// Test this tool itself, on this machine: determinism, planted bugs, verdicts, sockets, files.
+const HELP: Help = Help {
+    examples: &[("tribunal doctor", "takes a few seconds")],
+    common: &["out-dir"],
+    notes: "\
+Exit codes:
+  0   all checks passed
+  69  this machine or build lacks something
+  70  a bug in Tribunal; please report it
+  74  the output directory is not writable",
+};
+
+/// Check that Tribunal works on this machine
 #[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Ends with 0 if all is well, 70 if the tool itself is wrong (please report it), 69 if this machine or build lacks
-something, 74 if the run directory cannot be written.")]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The directory of the runs
-    #[arg(long, value_name = "DIR", default_value = "target/tribunal")]
+    /// The directory in which runs are stored
+    #[arg(long = "out-dir", alias = "out", value_name = "DIR", default_value = OUT_DIR)]
     out: PathBuf,
 }
 
@@ -46,11 +57,11 @@ const TESTS: [Test; 11] = [
     ("simulator", simulator),
     ("determinism", determinism),
     ("planted bugs", planted_bugs),
-    ("sound protocols", sound_protocols),
+    ("protocols", sound_protocols),
     ("verdicts", verdicts),
     ("loopback", loopback),
     ("namespaces", |_| Ok(namespaces())),
-    ("damage", |_| Ok(damage())),
+    ("faults", |_| Ok(faults())),
     ("virtual time", |_| Ok(virtual_time())),
     ("run directory", run_directory),
     ("machine", |_| Ok(machine())),
@@ -66,12 +77,12 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
                 let remedy = "do not trust the verdicts of this build; please report this with the output of \
                               `tribunal --version`";
                 // An error with a remedy is a problem of this machine. Any other is a bug in the tool.
-                let of_tool = |error| trouble(Exit::Internal, format!("{error:#}"), remedy);
-                let trouble = error.downcast().unwrap_or_else(of_tool);
+                let of_tool = |error| failure(Exit::Internal, format!("{error:#}"), remedy);
+                let failure = error.downcast().unwrap_or_else(of_tool);
                 if exit != Exit::Internal {
-                    exit = trouble.exit;
+                    exit = failure.exit;
                 }
-                ("✗", AnsiColor::Red, trouble.message)
+                ("✗", AnsiColor::Red, failure.message)
             }
         };
         let style = color.on_default().bold();
@@ -80,7 +91,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     Ok(exit)
 }
 
-fn trouble(exit: Exit, what: String, remedy: &str) -> Failure {
+fn failure(exit: Exit, what: String, remedy: &str) -> Failure {
     let message = format!("{what}\n{:19}what to do: {remedy}", "");
     Failure { exit, message }
 }
@@ -89,9 +100,9 @@ fn simulator(_: &Args) -> anyhow::Result<String> {
     if cfg!(madsim) {
         return Ok("this build has the madsim runtime".to_owned());
     }
-    let what = "this build has the plain simulator only, not the madsim runtime";
+    let what = "this build lacks the madsim runtime";
     let remedy = "build inside the repository, or with RUSTFLAGS=\"--cfg madsim\"";
-    Err(trouble(Exit::Unavailable, what.to_owned(), remedy).into())
+    Err(failure(Exit::Unavailable, what.to_owned(), remedy).into())
 }
 
 /// Returns a short run of five nodes with all kinds of faults.
@@ -117,7 +128,7 @@ fn determinism(_: &Args) -> anyhow::Result<String> {
         }
     }
     Ok(format!(
-        "{} gave the same run on both drivers, and twice on one",
+        "{} gave identical runs when repeated, and on both drivers",
         counted(SEEDS_COMPARED, "seed")
     ))
 }
@@ -140,18 +151,18 @@ fn planted_bugs(_: &Args) -> anyhow::Result<String> {
         let seed = seed
             .with_context(|| format!("planted bug {id} was not found in {SEEDS_PLANTED} seeds"))?;
         let run = run(seed, true);
-        let trace = run.trace.context("a run that was recorded has no trace")?;
+        let trace = run.trace.context("a recorded run has no trace")?;
         let steps = runner(raft).stepped()?;
         let replayed = replay(steps, &trace, plan.limits, &mut |_| {})
             .with_context(|| format!("{id}, seed {seed} does not replay"))?;
         let violated = run.violated;
         ensure!(
             replayed.faithful && replayed.violated == violated,
-            "{id}, seed {seed} violated {violated}, and its replay something else"
+            "{id}, seed {seed} violated {violated}, but its replay differs"
         );
         found.push(format!("{id} (seed {seed}, {violated})"));
     }
-    Ok(format!("found, and replayed exactly: {}", found.join(", ")))
+    Ok(format!("found and replayed: {}", found.join(", ")))
 }
 
 const SEEDS_SOUND: u64 = 20;
@@ -202,18 +213,18 @@ fn verdicts(_: &Args) -> anyhow::Result<String> {
             evidence: Evidence::Linearization { orders },
         } => ensure!(
             orders.len() == 1 && orders[0].operations == [0, 2, 3, 6],
-            "the order that was found for a linearizable history is none"
+            "the checker returned a wrong linearization"
         ),
-        _ => bail!("a linearizable history is not valid"),
+        _ => bail!("the checker rejected a linearizable history"),
     }
     match judged(1)? {
         Judgement::Invalid {
             counterexample: Counterexample::Core(core),
         } if core.operations == [3, 6] && core.minimal && core.confirmed => Ok(
-            "a good and a bad history were told apart, with an order and a minimal core that hold"
+            "a valid history got its linearization, and an invalid one its minimal counterexample"
                 .to_owned(),
         ),
-        other => bail!("a history that is not linearizable was judged as {other:?}"),
+        other => bail!("wrong result for a non-linearizable history: {other:?}"),
     }
 }
 
@@ -230,28 +241,30 @@ fn judged(value: u8) -> anyhow::Result<Judgement> {
 /// without them.
 fn namespaces() -> String {
     match has_namespaces(NetworkKind::Namespaces) {
-        Ok(()) => "nodes of audits can have addresses of their own".to_owned(),
-        Err(why) => format!("none, so audits have all nodes on loopback: {why}"),
+        Ok(()) => "available: each audited node can have its own IP address".to_owned(),
+        Err(why) => format!("unavailable, so audited nodes share the loopback address: {why}"),
     }
 }
 
 /// Says which faults of disks and clocks audits can inject on this machine. Audits also work without them.
-fn damage() -> String {
+fn faults() -> String {
     let text = |what, has: Result<(), String>| match has {
         Ok(()) => format!("{what}: yes"),
         Err(why) => format!("{what}: no, {why}"),
     };
-    let disks = text("power failures and full disks", has_disks());
-    format!("{disks}; wrong clocks{}", &text("", has_clocks()))
+    let disks = text("disk faults", has_disks());
+    format!("{disks}; {}", text("clock faults", has_clocks()))
 }
 
 /// Says whether runs of real programs can be replayed, or what this machine would have to allow for that.
 fn virtual_time() -> String {
-    let can = "audits run real programs in virtual time, and replay them";
+    let can = "available: audits of real programs can be replayed";
     match can_run_worlds().map(|()| worlds_have_disks()) {
         Ok(Ok(())) => can.to_owned(),
-        Ok(Err(why)) => format!("{can}; without power failures and full disks: {why}"),
-        Err(why) => format!("none, so real programs run in real time and do not replay: {why}"),
+        Ok(Err(why)) => format!("{can}, but without disk faults: {why}"),
+        Err(why) => {
+            format!("unavailable, so audits run in real time and cannot be replayed: {why}")
+        }
     }
 }
 
@@ -264,11 +277,11 @@ fn loopback(_: &Args) -> anyhow::Result<String> {
         Ok(())
     };
     connected().map_err(|error| {
-        let what = format!("no TCP connection over 127.0.0.1: {error}");
-        let remedy = "allow sockets on the loopback interface; simulation and check work without, live clusters do not";
-        trouble(Exit::Unavailable, what, remedy)
+        let what = format!("cannot connect over 127.0.0.1: {error}");
+        let remedy = "allow sockets on the loopback interface; live clusters need them, but `simulate` and `check` do not";
+        failure(Exit::Unavailable, what, remedy)
     })?;
-    Ok("TCP over 127.0.0.1 works: live clusters can be run".to_owned())
+    Ok("TCP over 127.0.0.1 works".to_owned())
 }
 
 /// Writes a file in the directory of runs, renames it and removes it.
@@ -284,9 +297,9 @@ fn run_directory(args: &Args) -> anyhow::Result<String> {
     };
     written().map_err(|error| {
         let what = format!("cannot write to {}: {error}", out.display());
-        trouble(Exit::Io, what, "choose another directory with --out")
+        failure(Exit::Io, what, "choose another directory with --out-dir")
     })?;
-    Ok(format!("{} can be written", out.display()))
+    Ok(format!("{} is writable", out.display()))
 }
 
 fn machine() -> String {
@@ -295,10 +308,10 @@ fn machine() -> String {
     let search = size(Limits::default().memory_bytes_max as u64);
     match memory_bytes() {
         Some(bytes) => format!(
-            "{cores}, {} of memory free; the search of one key may take {search}",
+            "{cores}, {} of free memory; checking one key may use up to {search}",
             size(bytes)
         ),
-        None => format!("{cores}; the search of one key may take {search} of memory"),
+        None => format!("{cores}; checking one key may use up to {search} of memory"),
     }
 }
 

@@ -39,7 +39,7 @@ fn python(program: &str) -> String {
 /// Audits a program, with the complete output.
 pub(crate) fn audit(place: &Place, flags: &str, program: &str) -> Ended {
     place.run(&format!(
-        "audit maelstrom --run-limit 20m -v {flags} -- {program}"
+        "audit maelstrom --run-timeout 20m -v {flags} -- {program}"
     ))
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn says(text: &str, parts: &[&str]) {
 /// Requires that a program passes under all faults of the swarm.
 fn passes(workload: &str, program: &str, seeds: u32) {
     let flags =
-        format!("--workload {workload} --nemesis swarm --seeds 0..{seeds} --check-determinism 3");
+        format!("--workload {workload} --faults swarm --seeds 0..{seeds} --check-determinism 3");
     let ended = audit(&Place::new(), &flags, program).with(0);
     says(&ended.out, &["   VALID  ", "run twice: identical"]);
 }
@@ -84,10 +84,10 @@ fn correct_programs_in_python_pass_for_every_workload() {
 }
 
 /// Requires that a broken program fails with this explanation, and that the failure can be replayed and shrunk. The
-/// correct program must pass under the same nemesis.
-fn fails(workload: &str, nemesis: &str, broken: &str, because: &str) {
+/// correct program must pass under the same faults.
+fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
     let flags = format!(
-        "--workload {workload} --nemesis {nemesis} --seeds 0..6 --check-determinism 0 --shrink-budget 4s"
+        "--workload {workload} --faults {faults} --seeds 0..6 --check-determinism 0 --shrink-budget 4s"
     );
     let place = Place::new();
     let control = audit(&place, &flags, &rust(workload)).with(0);
@@ -110,7 +110,7 @@ fn fails(workload: &str, nemesis: &str, broken: &str, because: &str) {
 
 #[test]
 fn broken_programs_are_found_and_explained() {
-    // The workload, the nemesis, the program, and a part of the explanation.
+    // The workload, the faults, the program, and a part of the explanation.
     let broken = "\
         lin-kv none kv-from-local-memory: no order of the two explains both
         broadcast partition broadcast-that-forgets: before this read at the end began
@@ -128,16 +128,16 @@ fn broken_programs_are_found_and_explained() {
 
 /// Programs that violate the protocol, and parts of the reports about them.
 const MISBEHAVING: &str = r#"
-    writes-no-json: wrote a line that is no message: Thank you for your message! … expected value
-    ends: ended by itself (exit status: 7) … panic: I cannot go on … please echo
-    floods:  floods: … and again
+    writes-no-json: wrote a line that is not a message: Thank you for your message! … expected value
+    ends: exited unexpectedly (exit status: 7) … panic: I cannot go on … please echo
+    floods: flooded its output with … and again
     does-not-answer-init: did not answer init with init_ok … Does the program flush
     is-an-impostor: sent a message as "n9"
-    answers-something-else: answered {"echo":"please echo … a echo is answered by echo_ok, or by an error"#;
+    answers-something-else: answered {"echo":"please echo … the reply to echo must be echo_ok or error"#;
 
 fn breaks_the_protocol(flags: &str, program: &str, parts: &[&str]) {
     let flags =
-        format!("--workload echo --nemesis none --node-count 2 --seeds 0..3 --shrink off {flags}");
+        format!("--workload echo --faults none --nodes 2 --seeds 0..3 --shrink off {flags}");
     let ended = audit(&Place::new(), &flags, &rust(program)).with(1);
     says(&ended.out, parts);
     says(&ended.out, &["Property: maelstrom-protocol."]);
@@ -149,12 +149,15 @@ fn programs_that_break_the_protocol_are_told_so() {
         let (program, parts) = line.trim().split_once(": ").unwrap();
         let parts: Vec<_> = parts.split(" … ").collect();
         breaks_the_protocol("", program, &parts);
-        breaks_the_protocol("--wall-clock --time-limit 2", program, &parts);
+        breaks_the_protocol("--real-time --time-limit 2", program, &parts);
     }
-    let parts = ["stopped reading: it waits, and not for input"];
+    let parts = ["stopped reading: it is blocked on something other than its input"];
     breaks_the_protocol("", "stops-reading", &parts);
-    let flags = "--wall-clock --time-limit 4 --concurrency 4n --rate 100";
-    let parts = ["stopped reading: ", "bytes wait on its standard input"];
+    let flags = "--real-time --time-limit 4 --clients 4n --rate 100";
+    let parts = [
+        "stopped reading, with ",
+        "bytes unread on its standard input",
+    ];
     breaks_the_protocol(flags, "stops-reading", &parts);
 }
 
@@ -165,29 +168,33 @@ fn a_node_that_asks_a_stranger_again_and_again_floods() {
         echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
         while read line; do echo '{"src":"n0","dest":"n9","body":{"type":"ask","msg_id":1}}'; done"#;
     let place = Place::with("asks.sh", program);
-    let flags = "--workload echo --nemesis none --node-count 1 --seed 0 --shrink off";
+    let flags = "--workload echo --faults none --nodes 1 --seed 0 --shrink off";
     let ended = audit(&place, flags, "sh asks.sh").with(1);
-    says(&ended.out, &[" floods: 1001 lines", r#""dest":"n9""#]);
+    says(
+        &ended.out,
+        &[" flooded its output with 1001 lines", r#""dest":"n9""#],
+    );
 }
 
 #[test]
 fn a_program_that_cannot_be_started_is_unavailable() {
     let place = Place::new();
     let missing = audit(&place, "--workload echo", "no-such-program").with(69);
-    says(&missing.err, &["`no-such-program`: No such file"]);
+    says(&missing.err, &["`no-such-program` is not on PATH"]);
     let ends = audit(&place, "--workload echo", "sh -c false").with(69);
     says(
         &ends.err,
-        &["ended before it answered init (exit status: 1)"],
+        &["exited before it answered init (exit status: 1)"],
     );
     audit(&place, "--workload txn", "true").with(64);
-    audit(&place, "--workload echo --nemesis clock", "true").with(64);
+    audit(&place, "--workload echo --faults clock", "true").with(64);
 }
 
 #[test]
 fn a_program_that_is_not_deterministic_is_told_where_it_parts() {
     let place = Place::new();
-    let flags = "--workload unique-ids --nemesis none --node-count 2 --seeds 0..2 --ops 20 --check-determinism 1";
+    let flags =
+        "--workload unique-ids --faults none --nodes 2 --seeds 0..2 --ops 20 --check-determinism 1";
     let ended = audit(&place, flags, &rust("is-not-deterministic")).with(3);
     let parts = " NONDETERMINISTIC  seed 0 gave two different runs; they part in line";
     says(&ended.out, &[parts]);
@@ -197,7 +204,8 @@ fn a_program_that_is_not_deterministic_is_told_where_it_parts() {
 
 #[test]
 fn real_time_has_the_same_faults() {
-    let flags = "--workload lin-kv --nemesis all --nemesis-interval 0.3 --wall-clock --time-limit 4 --rate 40";
+    let flags =
+        "--workload lin-kv --faults all --fault-interval 0.3 --real-time --time-limit 4 --rate 40";
     let ended = audit(&Place::new(), flags, &rust("lin-kv")).with(0);
     let faults = ["kill ", "packet ", "partition ", "pause "];
     says(&ended.out, &faults);
@@ -210,7 +218,7 @@ fn real_time_has_the_same_faults() {
 #[test]
 fn standard_error_and_histories_are_kept() {
     let place = Place::new();
-    let flags = "--workload echo --nemesis none --node-count 2 --seed 7 --shrink off";
+    let flags = "--workload echo --faults none --nodes 2 --seed 7 --shrink off";
     audit(&place, flags, &rust("ends")).with(1);
     let nodes = ["nodes/7/n0.stderr", "nodes/7/n1.stderr"].map(|name| place.latest().join(name));
     let kept = nodes.map(|path| std::fs::read_to_string(path).unwrap_or_default());
@@ -223,7 +231,7 @@ fn standard_error_and_histories_are_kept() {
 #[test]
 fn availability_is_judged_where_it_is_asked_for() {
     let place = Place::new();
-    let flags = "--workload echo --nemesis packet --seeds 0..3 --time-limit 4";
+    let flags = "--workload echo --faults packet --seeds 0..3 --time-limit 4";
     let total = format!("{flags} --availability total");
     let ended = audit(&place, &total, &rust("echo")).with(1);
     says(&ended.out, &["operations succeeded"]);

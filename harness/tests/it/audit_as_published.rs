@@ -9,7 +9,7 @@ use crate::audit::{audit, rust, says};
 use crate::invocation::{Ended, Place};
 
 /// What is printed if a program needs timers.
-const HAS_TIMERS: &str = "its runs replay as a whole, and not step by step";
+const HAS_TIMERS: &str = "so it runs in virtual time instead of being stepped";
 
 fn judged(flags: &str, program: &str) -> Ended {
     audit(&Place::new(), flags, &rust(program))
@@ -32,7 +32,7 @@ fn what_the_protocol_allows_is_valid() {
         let ended = judged(&flags, program).with(0);
         says(&ended.out, &["   VALID  "]);
         assert!(!ended.err.contains(HAS_TIMERS), "{program}: {}", ended.err);
-        says(&ended.err, &["add --nemesis swarm"]);
+        says(&ended.err, &["add `--faults swarm`"]);
     }
 }
 
@@ -59,7 +59,7 @@ fn programs_that_live_by_the_clock_run_in_worlds_or_in_real_time() {
         .with(0);
         let (time, told) = match has_worlds {
             true => ("virtual time", HAS_TIMERS),
-            false => ("real time (", "virtual time is not for it: "),
+            false => ("real time (", "cannot run in virtual time"),
         };
         says(&ended.out, &["   VALID  ", time]);
         says(&ended.err, &[told]);
@@ -81,7 +81,7 @@ fn a_program_that_ends_while_it_starts_cannot_be_started() {
         let ended = audit(&place, &format!("--workload echo {flags}"), "sh late.sh");
         says(
             &ended.with(69).err,
-            &["ended before it answered init", "no configuration"],
+            &["exited before it answered init", "no configuration"],
         );
     }
 }
@@ -120,6 +120,6 @@ fn where_programs_cannot_be_watched_that_is_said_at_once() {
         let output = hidden(&format!("{tribunal} audit maelstrom {flags} -- {program}"));
         Ended::from(output.expect("unshare starts"))
     };
-    says(&run("").with(69).err, &["add --wall-clock"]);
+    says(&run("").with(69).err, &["use `--real-time`"]);
     run("--wall-clock --time-limit 1").with(0);
 }

@@ -59,9 +59,9 @@ pub(crate) fn audit(place: &Place, file: &str, flags: &str) -> Ended {
 #[test]
 fn a_correct_store_passes_under_every_fault() {
     let place = Place::new();
-    let flags = "--nemesis all --time-limit 8 --workload register,kv --real-time";
+    let flags = "--faults all --time-limit 8 --workload register,kv --real-time";
     let ended = audit(&place, &file("", ""), flags).with(0);
-    let plan = "tiny (subject.toml), 3 nodes, workload register,kv, nemesis all, real time";
+    let plan = "tiny (subject.toml), 3 nodes, workload register,kv, faults all, real time";
     says(&ended.out, &["   VALID  linearizable", plan]);
     let faults = ["kill ", "packet ", "partition ", "pause "];
     says(&ended.out, &faults);
@@ -91,9 +91,9 @@ fn nodes_may_have_addresses_of_their_own() {
     let tries =
         format!(r#"command = ["sh", "-c", "getent hosts n3 && {users} && exec \"$@\"", "sh", "#);
     let tried = apart.replacen("command = [", &tries, 1);
-    let flags = "--network namespaces --nemesis partition --time-limit 4";
+    let flags = "--network namespaces --faults partition --time-limit 4";
     let ended = audit(&place, &tried, flags).with(0);
-    let parts = ["3 nodes with addresses of their own", "partition "];
+    let parts = ["3 nodes in network namespaces", "partition "];
     says(&ended.says("   VALID  linearizable").out, &parts);
 }
 
@@ -101,14 +101,14 @@ fn nodes_may_have_addresses_of_their_own() {
 fn a_file_that_asks_for_namespaces_is_audited_on_any_machine() {
     let (place, apart) = (Place::new(), apart());
     let wish = format!("network = \"namespaces\"\n{apart}");
-    audit(&place, &wish, "--nemesis none --time-limit 2").with(0);
+    audit(&place, &wish, "--faults none --time-limit 2").with(0);
 }
 
 /// Requires that a broken variant of the store fails with this explanation.
 fn fails(fault: &str, nemesis: &str) {
     let place = Place::new();
     let flags = format!(
-        "--nemesis {nemesis} --time-limit 3 --rate 100 --seeds 0..5 --expect invalid --real-time"
+        "--faults {nemesis} --time-limit 3 --rate 100 --seeds 0..5 --expect invalid --real-time"
     );
     let found = audit(&place, &file(fault, ""), &flags).with(0);
     says(&found.out, &[" INVALID  not linearizable", "  Because "]);
@@ -145,13 +145,13 @@ fn a_cut_parts_nodes_that_speak_by_sockets_of_ipv6() {
 
 #[test]
 fn what_says_nothing_of_the_store_is_not_judged() {
-    let past = "past the relay; tell it {port.n1.client}, not {listen.client}";
+    let past = "listening port; give it {port.n1.client} instead of {listen.client}";
     let unreached = " UNKNOWN  no operation succeeded: ";
     for (node, client, nemesis, part) in [
         ("goes-past", "", "partition", past),
         ("", "never-connects", "none", unreached),
     ] {
-        let flags = format!("--nemesis {nemesis} --time-limit 3 --seed 2 --real-time");
+        let flags = format!("--faults {nemesis} --time-limit 3 --seed 2 --real-time");
         let ended = audit(&Place::new(), &file(node, client), &flags).with(2);
         says(&ended.out, &[part]);
     }
@@ -161,19 +161,19 @@ fn what_says_nothing_of_the_store_is_not_judged() {
 fn a_client_may_take_longer_to_start_than_an_operation() {
     let place = Place::new();
     let slow = file("", "starts-slowly");
-    audit(&place, &slow, "--nemesis none --time-limit 3").with(0);
+    audit(&place, &slow, "--faults none --time-limit 3").with(0);
     let history = place.file("live/0/history.jsonl");
     assert!(!history.contains("no answer in time"), "{history}");
 }
 
 /// Programs of nodes or clients that cannot begin, and parts of the reports about them.
 const CANNOT_BEGIN: &str = r#"
-    node ends-at-start:  ended before it served (exit status: 3) … /nodes/0/n … .log: …     panic: I cannot begin
-    node never-serves:  does not serve: after 300 ms a connection to its port …     still thinking
-    node goes-to-the-background: went to the background: its command ended (exit status: 0), and subject (process … goes on without it … Run it in the foreground
-    client speaks-rubbish: a line that is no result: The value is 3, I think. … told {"f":"read"}. A result is a line such as
+    node ends-at-start:  exited before its health check passed (exit status: 3) … /nodes/0/n … .log: …     panic: I cannot begin
+    node never-serves:  did not pass its health check within 300 ms: cannot connect to port …     still thinking
+    node goes-to-the-background: forked into the background: its command exited (exit status: 0) and left subject (pid … Run it in the foreground
+    client speaks-rubbish: wrote an invalid reply: The value is 3, I think. … Expected one line such as … The request was {"f":"read"}.
     client speaks-rubbish:     warning: I am not sure about JSON
-    client ends: clients end before they have answered anything (exit status: 4) …     panic: I have no idea"#;
+    client ends: the client exited before its first reply (exit status: 4) …     panic: I have no idea"#;
 
 #[test]
 fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
@@ -194,31 +194,34 @@ fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
     let asks = file("", "").replace("tcp = \"client\"", asks);
     assert_says(
         &asks,
-        &["does not serve: ", ".health.log:\n    still loading"],
+        &[
+            "did not pass its health check",
+            ".health.log:\n    still loading",
+        ],
     );
     let missing = file("", "").replace(&subject(), "no-such-program");
-    let part = "`no-such-program` cannot be started: No such file";
+    let part = "`no-such-program` is not on PATH";
     assert_says(&missing, &[part]);
 }
 
 #[test]
 fn a_node_that_ends_by_itself_is_a_finding() {
-    let flags = "--nemesis none --time-limit 3";
+    let flags = "--faults none --time-limit 3";
     let ended = audit(&Place::new(), &file("ends", ""), flags).with(1);
-    says(&ended.out, &["n1 ended by itself (exit status: 7)"]);
-    says(&ended.out, &["Because nobody had killed it"]);
+    says(&ended.out, &["n1 exited unexpectedly (exit status: 7)"]);
+    says(&ended.out, &["No fault killed it"]);
     says(&ended.out, &["    panic: twenty is enough"]);
     says(&ended.out, &["Property: processes."]);
 }
 
 #[test]
 fn what_a_node_lost_comes_before_its_end() {
-    let flags = "--nemesis none --time-limit 5 --real-time";
+    let flags = "--faults none --time-limit 5 --real-time";
     let ended = audit(&Place::new(), &file("forgets-and-ends", ""), flags).with(1);
     says(&ended.out, &[" INVALID  not linearizable", "  Because "]);
     says(
         &ended.out,
-        &["Besides, n1 ended by itself (exit status: 7)."],
+        &["In addition, n1 exited unexpectedly (exit status: 7)."],
     );
     says(&ended.out, &["    panic: where has it all gone?"]);
     says(&ended.out, &["Property: linearizability."]);
@@ -226,7 +229,7 @@ fn what_a_node_lost_comes_before_its_end() {
 
 #[test]
 fn a_read_of_what_was_answered_fail_names_that_write() {
-    let flags = "--nemesis none --time-limit 3";
+    let flags = "--faults none --time-limit 3";
     let ended = audit(&Place::new(), &file("takes-back", ""), flags).with(1);
     says(
         &ended.out,
@@ -243,7 +246,7 @@ fn each_node_is_started_once_a_run() {
         subject()
     );
     let file = file("", "").replacen(&format!(r#"command = ["{}""#, subject()), &counted, 1);
-    let flags = "--nemesis none --time-limit 1 --seeds 0..2 --real-time";
+    let flags = "--faults none --time-limit 1 --seeds 0..2 --real-time";
     audit(&place, &file, flags).with(0);
     assert_eq!(place.read("starts").lines().count(), 6);
 }
@@ -255,18 +258,21 @@ fn nodes_may_start_in_order() {
         r#"case {index} in 0) sleep 1;; *) test -e ../n1/port || exit 9;; esac; exec \"$@\""#;
     let command = format!(r#"command = ["sh", "-c", "{waits}", "sh", "{}""#, subject());
     let file = file("", "").replacen(&format!(r#"command = ["{}""#, subject()), &command, 1);
-    let flags = "--nemesis none --time-limit 1";
+    let flags = "--faults none --time-limit 1";
     let ended = audit(&Place::new(), &file, flags).with(69);
-    says(&ended.err, &["ended before it served (exit status: 9)"]);
+    says(
+        &ended.err,
+        &["exited before its health check passed (exit status: 9)"],
+    );
     let ordered = file.replacen("[node]", "[node]\nin_order = true", 1);
     audit(&Place::new(), &ordered, flags).with(0);
 }
 
 /// Programs that name the leader, and parts of the reports about them.
 const LEADERS: &str = r#"
-    echo I know nothing >&2; exit 5 → the program that says who leads ended (exit status: 5) and named no node …     I know nothing
-    echo 127.0.0.1:7001 → and named no node; it wrote `127.0.0.1:7001` … a line with those that lead, of n1, n2, n3
-    sleep 60 → the program that says who leads has run for 3 s and named no node"#;
+    echo I know nothing >&2; exit 5 → the [leader] program exited (exit status: 5) without naming a leader …     I know nothing
+    echo 127.0.0.1:7001 → without naming a leader; it wrote `127.0.0.1:7001` … the leader's name (n1, n2, n3)
+    sleep 60 → the [leader] program ran for 3 s without naming a leader"#;
 
 #[test]
 fn a_program_that_does_not_say_who_leads_is_told() {
@@ -278,17 +284,90 @@ fn a_program_that_does_not_say_who_leads_is_told() {
     }
     // A program that has named the leader may end.
     let leader = "[leader]\ncommand = [\"echo\", \"n1\"]\n";
-    let flags = "--nemesis none --time-limit 1";
+    let flags = "--faults none --time-limit 1";
     audit(&Place::new(), &(file("", "") + leader), flags).with(0);
 }
 
 /// A part of the file with its replacement, the flags, and the expected output.
 const MISTAKES: &str = "\
     timeout_ms = 1000 | timeout = 1 | | unknown field `timeout`, expected one of
-    {listen} | {lisen} | | subject.toml, line 4: there is no placeholder {lisen}: {listen} is meant, perhaps
-    {listen} | {all as x@HOST} | | subject.toml, line 4: `HOST` stands for nothing in {all as x@HOST}: there, ADDRESS is
-    | | --workload set | it serves: register, kv (client.workloads in subject.toml)
-    | | --nemesis late | nemesis `late` must be able to keep copies of messages back";
+    {listen} | {lisen} | | subject.toml, line 4: unknown placeholder {lisen}; did you mean {listen}?
+    {listen} | {all as x@HOST} | | subject.toml, line 4: unknown word `HOST` in {all as x@HOST}; use NODE
+    | | --workload set | choose one of: register, kv (or add it to client.workloads in subject.toml)
+    | | --real-time --jobs 2 | `--jobs 2` needs virtual time
+    | | --nodes n0,n1 | the nodes of a server are named from n1
+    | | --faults late | fault `late` is not available, because this runtime cannot deliver late copies";
+
+#[test]
+fn a_missing_subject_is_explained() {
+    let place = Place::new();
+    says(
+        &place.run("audit file gone.toml").with(74).err,
+        &["cannot read gone.toml"],
+    );
+    says(
+        &place.run("audit etdc").with(64).err,
+        &["did you mean `etcd`?"],
+    );
+
+    let redis = place
+        .command("audit redis")
+        .env("PATH", "/nonexistent")
+        .output();
+    let redis = Ended::from(redis.unwrap()).with(69);
+    says(&redis.err, &["apt install redis-server"]);
+
+    let blocked = Place::with("target", "").run("audit etcd").with(74);
+    says(&blocked.err, &["target/tribunal/subjects", "--out-dir"]);
+}
+
+#[test]
+fn former_names_of_flags_keep_their_meaning() {
+    let place = Place::with("subject.toml", &file("", ""));
+    place.write(
+        "tribunal.toml",
+        "[profile.default]\nnemesis = 'none'\njobs = 4\n",
+    );
+    let flags = "--concurrency 1 --run-limit 20m --time-limit 1 --real-time -v";
+    let mut audit = place.command(&format!("audit subject.toml {flags}"));
+    let ended = audit.env("TRIBUNAL_FILE_NODE_COUNT", "1").output();
+    let ended = Ended::from(ended.unwrap()).with(0);
+    says(&ended.out, &["1 node, workload register, faults none"]);
+}
+
+#[test]
+fn a_client_log_has_the_number_of_the_client_in_the_history() {
+    // Every write has an unknown outcome, so that another client takes over.
+    let client = r#"
+        while read request; do
+            case $request in
+            *read*) echo '{"type":"ok","value":null}' ;;
+            *) echo "$request" >&2; echo '{"type":"info"}' ;;
+            esac
+        done"#;
+    let place = Place::with("client.sh", client);
+    let command = format!(r#""{}", "client""#, subject());
+    let file = file("", "").replace(&command, r#""sh", "{here}/client.sh""#);
+    audit(
+        &place,
+        &file,
+        "--faults none --nodes 1 --clients 2 --time-limit 1 --real-time",
+    );
+
+    let history = place.file("live/0/history.jsonl");
+    let events = history
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap());
+    let unknown: Vec<serde_json::Value> = events
+        .filter(|event: &serde_json::Value| event["type"] == "info")
+        .collect();
+    assert!(unknown.len() > 2, "{history}");
+    for event in unknown {
+        let log = place.file(&format!("nodes/0/client-{}.log", event["process"]));
+        let request: serde_json::Value = serde_json::from_str(&log).unwrap();
+        assert_eq!(request["value"], event["value"]);
+    }
+}
 
 #[test]
 fn what_is_wrong_with_the_file_or_the_flags_is_told() {

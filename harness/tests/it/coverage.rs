@@ -7,13 +7,13 @@ use crate::invocation::Place;
 
 #[test]
 fn a_node_that_hangs_is_named_with_the_time_and_the_reason() {
-    let flags = "--nemesis none --time-limit 5";
+    let flags = "--faults none --time-limit 5";
     let ended = audit(&Place::new(), &file("hangs", ""), flags).with(2);
     says(
         &ended.out,
         &[" UNKNOWN  no client of n2 succeeded after second "],
     );
-    says(&ended.out, &["(no answer in time): it wrote nothing"]);
+    says(&ended.out, &["(no answer in time): its logs are empty"]);
 }
 
 /// Returns a file in which the clients beside n2 reach no node.
@@ -29,7 +29,7 @@ fn unreached() -> String {
 
 #[test]
 fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
-    let flags = "--nemesis none --time-limit 3";
+    let flags = "--faults none --time-limit 3";
     let ended = audit(&Place::new(), &unreached(), flags).with(2);
     let what = "no client of n2 succeeded (connection refused): ";
     says(&ended.out, &[&format!(" UNKNOWN  {what}")]);
@@ -43,7 +43,7 @@ fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
 
 #[test]
 fn faults_for_leaders_need_somebody_who_knows_them() {
-    let flags = "--nemesis pause:primaries --time-limit 3";
+    let flags = "--faults pause:primaries --time-limit 3";
     let ended = audit(&Place::new(), &file("", ""), flags).with(2);
     let text = "faults were for the leader, and nobody knew who leads: a program of [leader] tells";
     says(&ended.out, &[text]);
@@ -51,7 +51,7 @@ fn faults_for_leaders_need_somebody_who_knows_them() {
 
 #[test]
 fn a_program_without_compare_and_set_has_not_been_tested() {
-    let flags = "--workload lin-kv --nemesis none --seeds 0..2";
+    let flags = "--workload lin-kv --faults none --seeds 0..2";
     let ended = audit_program(&Place::new(), flags, &rust("kv-without-cas")).with(2);
     says(&ended.out, &["no cas of lin-kv succeeded", "failed"]);
 }

@@ -19,7 +19,7 @@ fn a_sound_tool_on_a_sound_machine_passes() {
 fn a_run_directory_that_cannot_be_written_is_named() {
     let ended = Place::with("file", "").run("doctor --out file").with(74);
     let ended = ended.says("✗ run directory    cannot write to file");
-    ended.says("what to do: choose another directory with --out");
+    ended.says("what to do: choose another directory with --out-dir");
 }
 
 /// A replacement for `unshare` that behaves as under AppArmor's profile: the program itself has the rights of a
@@ -39,6 +39,6 @@ fn a_namespace_without_powers_is_none() {
     let path = format!("{}:{path}", place.path().display());
     let doctor = place.command("doctor").env("PATH", path).output();
     let ended = Ended::from(doctor.unwrap()).with(0);
-    let ended = ended.says("none, so audits have all nodes on loopback: ");
-    ended.says("power failures and full disks: no, ");
+    let ended = ended.says("unavailable, so audited nodes share the loopback address: ");
+    ended.says("disk faults: no, ");
 }

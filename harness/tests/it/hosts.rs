@@ -17,11 +17,11 @@ run = ["env", "MACHINE={host}"]
 #[test]
 fn nodes_are_started_killed_and_paused_by_a_prefix() {
     let place = Place::new();
-    let flags = "--nemesis kill,pause --time-limit 6";
+    let flags = "--faults kill,pause --time-limit 6";
     let ended = audit(&place, &(apart() + HOSTS), flags).with(0);
     let told = [
         "3 nodes on red, green, blue",
-        "real time (nodes are on",
+        "real time (nodes are on remote hosts",
         "kill ",
         "pause ",
     ];
@@ -45,8 +45,8 @@ fn nodes_that_run_already_are_audited_and_left_alone() {
         })
         .collect();
 
-    let ended = audit(&place, &(apart() + &hosts), "--nemesis none --time-limit 2");
-    let killed = audit(&place, &(apart() + &hosts), "--nemesis kill");
+    let ended = audit(&place, &(apart() + &hosts), "--faults none --time-limit 2");
+    let killed = audit(&place, &(apart() + &hosts), "--faults kill");
     for mut node in nodes {
         assert!(node.try_wait().unwrap().is_none(), "it was ended");
         node.kill().unwrap();
@@ -56,10 +56,7 @@ fn nodes_that_run_already_are_audited_and_left_alone() {
         &ended.with(0).out,
         &["VALID", "3 nodes on red, green, blue"],
     );
-    says(
-        &killed.with(64).err,
-        &["kill nodes, which this runtime cannot"],
-    );
+    says(&killed.with(64).err, &["this runtime cannot kill nodes"]);
 }
 
 #[test]
@@ -68,20 +65,17 @@ fn what_is_wrong_with_machines_is_said() {
         let file = apart() + &HOSTS.replace(old, new);
         audit(&Place::new(), &file, flags).with(64).err
     };
+    says(&wrong("{host}", "it", ""), &["`run` must contain {host}"]);
     says(
-        &wrong("{host}", "it", ""),
-        &["the prefix has to say on which machine"],
+        &wrong("", "", "--nodes 4"),
+        &["lists 3 hosts, but 4 nodes need one each"],
     );
     says(
-        &wrong("", "", "--node-count 4"),
-        &["has 3 hosts, which is too few for 4 nodes"],
+        &wrong("", "", "--virtual-time"),
+        &["(red, green, blue) cannot run in virtual time"],
     );
     says(
-        &wrong("", "", "--virtual"),
-        &["--virtual: nodes are on red"],
-    );
-    says(
-        &wrong("", "", "--nemesis packet"),
-        &["disturb packets, which this runtime cannot"],
+        &wrong("", "", "--faults packet"),
+        &["this runtime cannot disturb packets"],
     );
 }

@@ -21,7 +21,7 @@ fn checker(answer: &str) -> String {
 }
 
 fn judged(answer: &str) -> Ended {
-    let flags = "--nemesis none --time-limit 1";
+    let flags = "--faults none --time-limit 1";
     audit(&Place::new(), &checker(answer), flags)
 }
 
@@ -41,7 +41,7 @@ fn the_worst_answer_of_all_checkers_counts() {
     let unknown = judged("no idea").with(2);
     says(
         &unknown.out,
-        &["the checker mine wrote no idea, and has to write"],
+        &["checker `mine` wrote no idea; expected one JSON object"],
     );
 }
 
@@ -53,7 +53,7 @@ fn clients_do_what_the_users_program_says() {
         .with(0);
     let told = [
         "VALID  linearizable",
-        "2 faults of the file's schedule",
+        "2 faults from the file's schedule",
         "pause 1, reload 1",
     ];
     says(&good.out, &told);
@@ -65,7 +65,7 @@ fn clients_do_what_the_users_program_says() {
     }
 }
 
-/// The same server is audited by a workload that comes along.
+/// The same server is audited by a built-in workload.
 #[test]
 fn a_lock_is_had_by_one_client_at_a_time() {
     let place = Place::new();
@@ -76,7 +76,7 @@ fn a_lock_is_had_by_one_client_at_a_time() {
         .replace("{here}", folder)
         .replace("[\"locks\"]", "[\"lock\"]");
 
-    let flags = "--nemesis none --time-limit 3";
+    let flags = "--faults none --time-limit 3";
     let good = audit(&place, &file, flags).with(0);
     says(&good.out, &["workload lock"]);
     let broken = file.replace("strict = \"yes\"", "strict = \"no\"");
@@ -91,19 +91,19 @@ fn faults_of_the_file_are_drawn_like_others() {
         let begin = format!("begin = [\"sh\", \"-c\", \"{begin}\", \"{{node}}\"]");
         file("", "") + &format!("\n[faults.move]\n{begin}\nend = [\"true\"]\n")
     };
-    let flags = "--nemesis move --time-limit 4";
+    let flags = "--faults move --time-limit 4";
     let ended = audit(&place, &fault("echo $0 moves"), flags);
-    says(&ended.with(0).out, &["nemesis move", "faults      move "]);
+    says(&ended.with(0).out, &["faults move", "faults      move "]);
     let history = place.file("live/0/history.jsonl");
     says(&history, &["\"move n", "\"end move"]);
     says(&place.file("nodes/0/move.log"), &[" moves"]);
 
     let failed = audit(&place, &fault("exit 3"), flags).with(2);
-    says(&failed.out, &["move at n", "exit status: 3"]);
-    let unknown = audit(&place, &fault(""), "--nemesis mvoe").with(64);
+    says(&failed.out, &["move failed at n", "exit status: 3"]);
+    let unknown = audit(&place, &fault(""), "--faults mvoe").with(64);
     says(
         &unknown.err,
-        &["there is no nemesis `mvoe`: did you mean `move`?"],
+        &["unknown fault `mvoe`; did you mean `move`?"],
     );
 }
 
@@ -112,7 +112,7 @@ fn faults_come_when_the_file_wants_them() {
     let schedule = "\n[[schedule]]\nat = \"1s\"\nfault = \"kill\"\nof = \"n2\"\nfor = \"1s\"\n";
     let place = Place::new();
     let ended = audit(&place, &(file("", "") + schedule), "--time-limit 4");
-    says(&ended.out, &["1 fault of the file's schedule", "kill 1"]);
+    says(&ended.out, &["1 fault from the file's schedule", "kill 1"]);
     let history = place.file("live/0/history.jsonl");
     says(&history, &["kill n2, losing nothing", "restart n2"]);
 
@@ -134,9 +134,9 @@ fn faults_come_when_the_file_wants_them() {
     let ended = audit(
         &place,
         &(file("", "") + schedule),
-        "--time-limit 1 --nemesis none",
+        "--time-limit 1 --faults none",
     );
-    says(&ended.with(0).out, &["nemesis none"]);
+    says(&ended.with(0).out, &["faults none"]);
 }
 
 #[test]
@@ -150,21 +150,18 @@ fn what_is_wrong_with_them_is_said_with_its_line() {
             "\n[[schedule]]\nat = \"1s\"\nfor = \"1s\"\n{fields}\n"
         ))
     };
-    says(
-        &schedule("fault = \"flood\""),
-        &["there is no nemesis `flood`"],
-    );
+    says(&schedule("fault = \"flood\""), &["unknown fault `flood`"]);
     says(
         &schedule("fault = \"kill\"\nof = \"n9\""),
-        &["there is no node `n9`; there are n1 to n3"],
+        &["unknown node `n9`; expected n1 to n3"],
     );
     says(
         &schedule("fault = \"packet\"\nof = \"n1\""),
-        &["`packet` strikes nodes of its own choice"],
+        &["`packet` cannot target specific nodes"],
     );
     says(
         &wrong("\n[faults.kill]\nbegin = [\"true\"]\n"),
-        &["`kill` is a fault that comes along"],
+        &["`kill` is a built-in fault"],
     );
     says(
         &wrong("calm_m = 3\n"),
@@ -172,6 +169,6 @@ fn what_is_wrong_with_them_is_said_with_its_line() {
     );
     says(
         &wrong("\n[workload.kv]\nmix = [{ f = \"read\" }]\n"),
-        &["`kv` is a workload that comes along"],
+        &["`kv` is a built-in workload"],
     );
 }

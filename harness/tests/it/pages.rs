@@ -163,16 +163,13 @@ fn every_key_on_the_page_is_one() {
     // The page's server is no program, so the audit ends when everything has been read and checked.
     let audit = "audit file subject.toml --nemesis none --real-time";
     let ended = place.run(audit).with(69);
-    assert!(
-        ended.err.contains("`server` cannot be started"),
-        "{ended:?}"
-    );
+    assert!(ended.err.contains("`server` is not on PATH"), "{ended:?}");
 
     // With too few hosts, no connection is made to any.
     let file = place.read("subject.toml") + &place.read("hosts.toml");
     place.write("subject.toml", file);
     let ended = place.run(&format!("{audit} --nodes 4")).with(64);
-    assert!(ended.err.contains("3 hosts, which is too few"), "{ended:?}");
+    assert!(ended.err.contains("lists 3 hosts"), "{ended:?}");
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::invocation::{Ended, Place};
 #[test]
 fn a_program_with_a_timer_replays() {
     let place = Place::new();
-    let flags = "--virtual --workload echo --node-count 2 --time-limit 2 --seeds 3..4 --check-determinism 3";
+    let flags = "--virtual-time --workload echo --nodes 2 --time-limit 2 --seeds 3..4 --check-determinism 3";
     let ended = audit(&place, flags, &rust("uses-a-timer")).with(0);
     says(
         &ended.out,
@@ -30,8 +30,10 @@ fn a_program_with_a_timer_replays() {
 fn a_stale_read_of_etcd_is_found_and_replays() {
     let place = Place::new();
     // Which seed shows the error depends on the machine.
-    let flags = "--seeds 0..20 --expect invalid --nemesis partition --time-limit 8 --shrink off";
-    let ended = place.run(&format!("audit etcd/serializable -v --virtual {flags}"));
+    let flags = "--seeds 0..20 --expect invalid --faults partition --time-limit 8 --shrink off";
+    let ended = place.run(&format!(
+        "audit etcd/serializable -v --virtual-time {flags}"
+    ));
     let ended = ended.with(0);
     says(&ended.out, &["not linearizable: read → ", "  partition "]);
 
@@ -53,7 +55,7 @@ fn a_program_that_cannot_start_has_no_answer() {
     let place = Place::with("late.sh", "exit 1");
     let ended = audit(
         &place,
-        "--virtual --workload echo --seeds 0..1",
+        "--virtual-time --workload echo --seeds 0..1",
         "sh late.sh",
     );
     assert!(ended.code.is_some_and(|code| code >= 2), "{ended:?}");
@@ -71,7 +73,7 @@ fn store(place: &Place, fault: &str, flags: &str) -> Ended {
 #[test]
 fn a_server_that_forgets_is_found_and_replays() {
     let place = Place::new();
-    let flags = "--nemesis kill --time-limit 3 --rate 100 --seeds 0..5";
+    let flags = "--faults kill --time-limit 3 --rate 100 --seeds 0..5";
     let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
     let told = [
         " INVALID  not linearizable",
@@ -94,7 +96,7 @@ fn a_server_that_forgets_is_found_and_replays() {
 #[test]
 fn a_power_failure_takes_back_what_was_not_synced() {
     let place = Place::new();
-    let flags = "--nemesis disk --time-limit 3 --rate 100 --seeds 0..5";
+    let flags = "--faults disk --time-limit 3 --rate 100 --seeds 0..5";
     let sound = store(&place, "syncs", flags).with(0);
     says(
         &sound.out,
@@ -114,9 +116,10 @@ fn a_power_failure_takes_back_what_was_not_synced() {
 #[test]
 fn nodes_with_addresses_of_their_own_replay() {
     let place = Place::new();
-    let flags = "--virtual --network namespaces --nemesis partition --time-limit 3 --seeds 2..3";
+    let flags =
+        "--virtual-time --network namespaces --faults partition --time-limit 3 --seeds 2..3";
     let ended = audit_file::audit(&place, &audit_file::apart(), flags).with(0);
-    let parts = ["3 nodes with addresses of their own", "partition "];
+    let parts = ["3 nodes in network namespaces", "partition "];
     says(&ended.out, &parts);
     let again = place.run("replay target/tribunal/latest/nodes/2").with(0);
     says(&again.out, &["   VALID  ", "identical: "]);
@@ -146,7 +149,7 @@ fn has_processes(place: &Place, is_enough: impl Fn(usize) -> bool) -> bool {
 fn nothing_is_left_of_an_audit_that_was_killed() {
     let place = Place::new();
     place.write("subject.toml", audit_file::file("syncs", ""));
-    let flags = "--virtual --nemesis disk --time-limit 600";
+    let flags = "--virtual-time --faults disk --time-limit 600";
     let mut audit = place.command(&format!("audit file subject.toml {flags}"));
     let quiet = audit.stdout(Stdio::null()).stderr(Stdio::null());
     let mut audit = quiet.spawn().unwrap();
@@ -163,7 +166,7 @@ fn nothing_is_left_of_an_audit_that_was_killed() {
 #[test]
 fn nobody_goes_past_a_cut() {
     let place = Place::new();
-    let flags = "--nemesis partition --time-limit 3 --seed 2";
+    let flags = "--faults partition --time-limit 3 --seed 2";
     let ended = store(&place, "goes-past", flags).with(0);
     says(&ended.out, &["virtual time", "partition "]);
 }
@@ -175,9 +178,9 @@ fn what_worlds_cannot_run_goes_on_in_real_time() {
     let elsewhere = r#"command = ["sh", "-c", "test $(uname -n) != world && exec \"$@\"", "sh", "#;
     let file = audit_file::file("", "");
     let file = file.replacen("command = [", elsewhere, 1);
-    let ended = audit_file::audit(&place, &file, "--nemesis none --time-limit 1");
+    let ended = audit_file::audit(&place, &file, "--faults none --time-limit 1");
     says(
         &ended.with(0).out,
-        &["real time (n1 ended before it served"],
+        &["real time (n1 exited before its health check passed"],
     );
 }

@@ -80,9 +80,10 @@ impl Client {
             sleep(PAUSE);
         }
 
-        match is_sent {
-            true => (Kind::Info, Value::text("no answer in time")),
-            false => (Kind::Fail, Value::text("no node could be reached")),
+        if is_sent {
+            (Kind::Info, Value::text("no answer in time"))
+        } else {
+            (Kind::Fail, Value::text("no node could be reached"))
         }
     }
 

@@ -127,7 +127,7 @@ impl LiveCluster {
             self.kill(node);
             let stderr = self.options.stderr_file(node);
             let stderr = stderr.display();
-            anyhow::bail!("{node} ended or fell silent before it listened; see {stderr}");
+            anyhow::bail!("{node} exited or timed out before it started listening; see {stderr}");
         }
         self.addresses
             .send_modify(|all| all[node.index()] = address);

@@ -52,7 +52,7 @@ pub enum CrossError {
     #[error(transparent)]
     Replay(#[from] ReplayError),
     /// Real processes cannot take one of the steps.
-    #[error("{step} cannot be produced with real processes: {why}; use `--runtime madsim`")]
+    #[error("{step} cannot be replayed with real processes: {why}; use `--runtime madsim`")]
     Impossible {
         /// The step.
         step: String,

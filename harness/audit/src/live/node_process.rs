@@ -37,14 +37,14 @@ pub struct NodeArgs {
     /// The protocol's configuration, in JSON.
     #[arg(long)]
     cluster_config: String,
-    /// The source of the durations of its timers.
+    /// The seed for the durations of its timers.
     #[arg(long)]
     pub(super) seed: u64,
     /// The number of times that it was started before; it draws other durations each time.
     #[arg(long)]
     pub(super) incarnation: u64,
-    /// The relay through which it reaches its peers. Without one it does nothing of its own accord: its standard input
-    /// says what arrives, which timer fires, and when writes reach the disk.
+    /// The relay through which it reaches its peers. Without one, the node is scripted: its standard input says which
+    /// packets arrive, which timers fire, and when writes reach the disk.
     #[arg(long)]
     relay: Option<SocketAddr>,
 }
@@ -84,14 +84,14 @@ pub(super) fn report(what: &impl Serialize) -> io::Result<()> {
 ///
 /// If the node cannot start, or if its disk fails.
 pub fn run(protocol: &'static dyn Implementation, args: &NodeArgs) -> anyhow::Result<()> {
-    let foreign = || format!("the configuration is not one of {}", protocol.name());
+    let foreign = || format!("invalid configuration for {}", protocol.name());
     let config = serde_json::from_str(&args.cluster_config).with_context(foreign)?;
     let config = protocol.read_config(config).with_context(foreign)?;
     let mut node = protocol
         .node(args.id, &config, None)
         .with_context(foreign)?;
     node.set_seed(args.seed);
-    std::fs::create_dir_all(&args.data).context("cannot make the data directory")?;
+    std::fs::create_dir_all(&args.data).context("cannot create the data directory")?;
     let file = args.data.join(LOG_FILE);
     let (log, cut_bytes) = WriteAheadLog::open(&file, &mut |write| node.recover(write))
         .with_context(|| format!("cannot use the write-ahead log {}", file.display()))?;

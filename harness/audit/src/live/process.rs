@@ -48,7 +48,7 @@ impl ClusterOptions {
         seed: u64,
         directory: PathBuf,
     ) -> anyhow::Result<Self> {
-        let unfit = || format!("the configuration of {} cannot be written", protocol.name());
+        let unfit = || format!("cannot serialize the configuration of {}", protocol.name());
         Ok(Self {
             program: std::env::current_exe().context("cannot find this program")?,
             protocol,
@@ -113,7 +113,10 @@ impl NodeProcess {
         };
 
         let mut child = spawn().context("cannot start a node's process")?;
-        let stdout = child.stdout.take().context("it was given a pipe")?;
+        let stdout = child
+            .stdout
+            .take()
+            .context("the node's process has no standard output")?;
         let (heard, lines) = mpsc::channel();
         thread::spawn(move || {
             let mut lines = BufReader::new(stdout).lines().map_while(Result::ok);
@@ -133,7 +136,7 @@ impl NodeProcess {
         let line = self.lines.recv_timeout(patience);
         let line = line.map_err(|error| match error {
             RecvTimeoutError::Timeout => anyhow::anyhow!("it did not answer in time"),
-            RecvTimeoutError::Disconnected => anyhow::anyhow!("it went away"),
+            RecvTimeoutError::Disconnected => anyhow::anyhow!("it exited"),
         })?;
         Ok(serde_json::from_str(&line)?)
     }

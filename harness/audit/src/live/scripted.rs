@@ -31,8 +31,8 @@ const STEP: Duration = Duration::from_secs(10);
 /// all.
 pub(crate) fn impossible(setup: &Setup, steps: &[Step]) -> Option<(String, &'static str)> {
     if setup.has_disks() {
-        let start = "a start with disks that hold something".to_owned();
-        return Some((start, "processes begin with empty logs"));
+        let start = "a start from non-empty disks".to_owned();
+        return Some((start, "processes start with empty logs"));
     }
     (1..).zip(steps).find_map(|(number, step)| {
         let loss = match step {
@@ -40,16 +40,16 @@ pub(crate) fn impossible(setup: &Setup, steps: &[Step]) -> Option<(String, &'sta
             Step::Clock { .. } => {
                 return Some((
                     format!("step {number}, `{step}`,"),
-                    "processes have real clocks",
+                    "their clocks cannot be changed",
                 ));
             }
             _ => return None,
         };
         let why = match loss {
             CrashLoss::All | CrashLoss::Last(_) => return None,
-            CrashLoss::Torn(_) => "a torn record has a wrong checksum, and is cut off whole",
-            CrashLoss::Some(_) => "a log that is appended to loses its last writes, and no others",
-            CrashLoss::Disk => "a process that is killed keeps its disk",
+            CrashLoss::Torn(_) => "a torn record fails its checksum, and is dropped entirely",
+            CrashLoss::Some(_) => "an append-only log can lose only its last writes",
+            CrashLoss::Disk => "a killed process keeps its disk",
         };
         Some((format!("step {number}, `{step}`,"), why))
     })
@@ -87,7 +87,7 @@ pub(crate) fn run(
             response.with_context(|| {
                 let stderr = options.stderr_file(node);
                 let stderr = stderr.display();
-                format!("{node} did not do its part of step {number}, `{name}` (see {stderr})")
+                format!("{node} failed at step {number}, `{name}` (see {stderr})")
             })
         });
         let response = response.transpose()?.flatten();
@@ -156,7 +156,7 @@ fn different_disk(options: &ClusterOptions, cluster: &Cluster) -> anyhow::Result
         if ours != theirs {
             let file = file.display();
             return Ok(Some(format!(
-                "at the end, the disk of {node} holds in the replay\n    {ours}\n  and {file}\n    {theirs}"
+                "the final disk of {node} differs; in the replay it holds\n    {ours}\n  and {file} holds\n    {theirs}"
             )));
         }
     }

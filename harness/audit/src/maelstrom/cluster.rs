@@ -1,17 +1,17 @@
 //! Decides when messages arrive at the nodes of a cluster, and applies what the nemesis does.
 //!
 //! The [`MaelstromWorld`] knows what can happen. Here the seed decides when it happens. In real time, this module waits
-//! for each moment and watches the nodes in the meantime ([`wall_clock`](super::wall_clock)).
+//! for each moment and watches the nodes in the meantime ([`real_time`](super::real_time)).
 //!
-//! In virtual time, nothing waits. A node gets a message and handles it until it is at rest
-//! ([`quiescence`](super::quiescence)). The messages that it wrote get latencies from the seed. Then the earliest of
+//! In a stepped run, nothing waits. A node gets a message and handles it until it is idle
+//! ([`quiescence`](crate::quiescence)). The messages that it wrote get latencies from the seed. Then the earliest of
 //! all messages in flight is delivered. So the seed decides the order of all messages, and a second of simulated time
 //! takes only as long as the programs need for what happens in it. If the answers of a program depend only on its
 //! input, it does the same in every run of a seed.
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "with --wall-clock the time of a run is real"
+    reason = "with --real-time, a run uses the machine's clock"
 )]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,13 +43,13 @@ const STUCK_NS: u64 = 2_000_000_000;
 /// In real time, how long to wait at most before checking whether to stop.
 const TICK_NS: u64 = 50_000_000;
 
-/// See the [module](self).
+/// Schedules the messages and faults of a run.
 #[derive(Debug)]
 pub(super) struct Cluster {
     pub(super) world: MaelstromWorld,
     /// When the run began, if time is real.
     start: Option<Instant>,
-    /// In virtual time, the time of the current event, in nanoseconds.
+    /// In a stepped run, the time of the current event, in nanoseconds.
     now_ns: u64,
     network: VirtualNetwork,
     /// The messages in flight, by their time of arrival and the order in which they were sent.
@@ -61,7 +61,7 @@ pub(super) struct Cluster {
     held: SortedMap<Node, Vec<MessageKey>>,
     /// True if nodes get messages before they have answered `init`, because some nodes wait for each other before they
     /// answer.
-    is_hasty: bool,
+    delivers_early: bool,
     pub(super) paused: BTreeSet<NodeId>,
     /// Operations that ended as they began.
     ended: Vec<Completion>,
@@ -93,7 +93,7 @@ impl Cluster {
             scheduled: 0,
             doubled: BTreeSet::new(),
             held: SortedMap::new(),
-            is_hasty: false,
+            delivers_early: false,
             paused: BTreeSet::new(),
             ended: Vec::new(),
             events_max: plan.events_max,
@@ -117,22 +117,23 @@ impl Cluster {
                 continue;
             }
             if !self.held.is_empty() {
-                self.is_hasty = true;
+                self.delivers_early = true;
                 self.release();
             } else if self.start.is_none()
                 && let Some(node) = self.world.not_ready()
             {
-                // All nodes are at rest and no message is in flight. So a node that has not answered waits for real
+                // All nodes are idle and no message is in flight. So a node that has not answered waits for real
                 // time, or will never answer.
                 let process = self.world.process(node);
-                let problem = match process.is_some_and(|process| process.writes_within(START)) {
-                    true => NodeProblem::AwaitsTime("takes its time to answer init".into()),
-                    false => NodeProblem::no_init(&format!("nothing came in {START:?}")),
+                let problem = if process.is_some_and(|process| process.writes_within(START)) {
+                    NodeProblem::AwaitsTime("waits for a timer before it answers init".into())
+                } else {
+                    NodeProblem::no_init(&format!("no reply within {START:?}"))
                 };
                 self.world.blame(node, problem);
             }
         }
-        self.is_hasty = false;
+        self.delivers_early = false;
     }
 
     /// Takes a step now, and schedules the messages that follow from it.
@@ -190,7 +191,7 @@ impl Cluster {
 
     /// Returns whether a node accepts messages from others.
     fn takes(&self, node: Node) -> bool {
-        let is_early = || self.is_hasty && self.world.is_up(node);
+        let is_early = || self.delivers_early && self.world.is_up(node);
         !self.paused.contains(&node.id) && (self.world.is_ready(node) || is_early())
     }
 
@@ -209,9 +210,10 @@ impl Cluster {
             }
         }
 
-        let step = match self.doubled.remove(&key) {
-            true => Step::Duplicate(message),
-            false => Step::Deliver(message),
+        let step = if self.doubled.remove(&key) {
+            Step::Duplicate(message)
+        } else {
+            Step::Deliver(message)
         };
         self.take(&step)
     }
@@ -223,7 +225,7 @@ impl Cluster {
         self.take(&Step::Note(text));
     }
 
-    /// Sends a signal to a node's process if time is real. In virtual time, it is enough that the node gets no
+    /// Sends a signal to a node's process if time is real. In a stepped run, it is enough that the node gets no
     /// messages.
     fn signal(&mut self, node: NodeId, signal: Signal) {
         let process = self.world.process(self.world.members().node(node));
@@ -281,7 +283,7 @@ impl SystemUnderTest for Cluster {
         let mut ended = std::mem::take(&mut self.ended);
         while ended.is_empty() && !self.is_broken() {
             if self.start.is_some() {
-                self.look_after_nodes();
+                self.poll_nodes();
             }
             let next_ns = self.agenda.keys().next().map(|(at_ns, _)| *at_ns);
             let Some(at_ns) = next_ns.into_iter().chain(until_ns).min() else {
@@ -365,9 +367,10 @@ impl Pause for Cluster {
 
 impl Cut for Cluster {
     fn cut(&mut self, grudge: &Grudge) {
-        self.note(match grudge.is_empty() {
-            true => "heal the network".to_owned(),
-            false => format!("partition {grudge}"),
+        self.note(if grudge.is_empty() {
+            "heal the network".to_owned()
+        } else {
+            format!("partition {grudge}")
         });
         self.network.cut = grudge.links().map(|(at, from)| (from, at)).collect();
     }
@@ -375,9 +378,10 @@ impl Cut for Cluster {
 
 impl Disturb for Cluster {
     fn disturb(&mut self, rates: PacketRates) {
-        self.note(match rates == PacketRates::default() {
-            true => "calm the packets".to_owned(),
-            false => format!("disturb packets: {rates}"),
+        self.note(if rates == PacketRates::default() {
+            "calm the packets".to_owned()
+        } else {
+            format!("disturb packets: {rates}")
         });
         self.network.rates = rates;
     }

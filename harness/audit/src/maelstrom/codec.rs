@@ -102,7 +102,7 @@ const CODECS: &[WorkloadCodec] = &[
                 _ => return Ok(None),
             };
             let ended = kafka::answered(call, &field(reply, name)?);
-            let wrong = |what| format!("the field {name:?} is {what} here");
+            let wrong = |what| format!("field {name:?} must be {what}");
             ended.map(Some).map_err(wrong)
         },
     },
@@ -173,7 +173,7 @@ fn transaction(call: &Call, reply: &Json, is_list: bool) -> Result<Option<Value>
 
 fn field(reply: &Json, name: &str) -> Result<Value, String> {
     let kind = reply["type"].as_str().unwrap_or_default();
-    let missing = || format!("a {kind} has a field {name:?}");
+    let missing = || format!("{kind} must have the field {name:?}");
     let value = reply.get(name).ok_or_else(missing)?;
     serde_json::from_value(value.clone()).map_err(|error| error.to_string())
 }
@@ -195,7 +195,7 @@ fn read(reply: &Json, name: &str, (shape, shaped): Shape) -> Result<Option<Value
     if reply["type"] != "read_ok" {
         return Ok(None);
     }
-    let wrong = || format!("the field {name:?} of a read_ok is {shape} here");
+    let wrong = || format!("field {name:?} of read_ok must be {shape}");
     shaped(field(reply, name)?).map(Some).ok_or_else(wrong)
 }
 
@@ -224,8 +224,8 @@ mod tests {
             broadcast | final-read | null | {"type":"read"} | {"type":"read_ok","messages":null} | []
             g-set | read | null | {"type":"read"} | {"type":"read_ok","value":null} | []
             lin-kv | read | null | {"key":1,"type":"read"} | {"type":"read_ok","value":null} | nil
-            broadcast | final-read | null | {"type":"read"} | {"type":"read_ok","value":[1]} | a read_ok has a field "messages"
-            pn-counter | read | null | {"type":"read"} | {"type":"read_ok","value":"3"} | the field "value" of a read_ok is an integer here
+            broadcast | final-read | null | {"type":"read"} | {"type":"read_ok","value":[1]} | read_ok must have the field "messages"
+            pn-counter | read | null | {"type":"read"} | {"type":"read_ok","value":"3"} | field "value" of read_ok must be an integer
             kafka | poll | [["poll",{"0":4}]] | {"offsets":{"0":4},"type":"poll"} | {"type":"poll_ok","msgs":{"0":[4]}} | an offset and a message
             kafka | crash | null | null | null | None"#;
         for exchange in exchanges.trim().lines() {

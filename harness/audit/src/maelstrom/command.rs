@@ -11,7 +11,7 @@ impl Plan {
         let config = &self.world.config;
         // A count names the nodes from n0.
         let nodes = if config.from_zero {
-            format!("--node-count {}", config.nodes)
+            format!("--nodes {}", config.nodes)
         } else {
             let names = config.members().all().map(|node| node.to_string());
             format!("--nodes {}", names.collect::<Vec<_>>().join(","))
@@ -20,16 +20,16 @@ impl Plan {
         let mut parts = vec![
             format!("tribunal audit maelstrom --workload {}", config.workload),
             nodes,
-            format!("--nemesis {}", self.nemesis),
+            format!("--faults {}", self.nemesis),
         ];
-        let interval = |us: u64| format!("--nemesis-interval {}", us as f64 / 1e6);
+        let interval = |us: u64| format!("--fault-interval {}", us as f64 / 1e6);
         parts.extend(self.fault_every_us.map(interval));
         parts.extend([
             format!("--latency {}ms", self.latency.mean_us / 1_000),
             format!("--latency-dist {}", self.latency.distribution),
             format!("--topology {}", config.topology),
-            format!("--events-max {}", self.events_max),
-            format!("--node-patience {}ms", self.world.patience.as_millis()),
+            format!("--max-events {}", self.events_max),
+            format!("--node-timeout {}ms", self.world.patience.as_millis()),
         ]);
         parts.extend(load_flags(
             &self.options,

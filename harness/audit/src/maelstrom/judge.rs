@@ -6,6 +6,7 @@ use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, Operations, Outcomes, history_of};
+use tribunal_engine::quantity::counted;
 use tribunal_engine::system::drive::Driven;
 use tribunal_histories::{Digest, EventRecord, History, Trace};
 
@@ -40,8 +41,10 @@ impl EndedRun {
         let ending = match world.failure() {
             Some(failure) => cut_short(failure.to_owned()),
             None if is_out_of_events => {
-                let bound = plan.events_max;
-                cut_short(format!("the run was stopped at its bound of {bound} steps"))
+                let bound = counted(plan.events_max, "step");
+                cut_short(format!(
+                    "the run reached its limit of {bound}; raise `--max-events`"
+                ))
             }
             None => ending(&driven),
         };
@@ -144,8 +147,9 @@ pub(super) fn judge(world: &MaelstromWorld, stop: &dyn Fn() -> bool) -> (History
     {
         judged.parts.retain(|part| part.answer() != Answer::Invalid);
         judged.violated = String::new();
-        let why =
-            format!("{timer}, and virtual time does not wait for it: run again with --wall-clock");
+        let why = format!(
+            "{timer}, and a stepped run does not advance timers; rerun with `--virtual-time` or `--real-time`"
+        );
         let left = vec!["what the program does when its timers fire".to_owned()];
         let verdict = Verdict::unknown("virtual-time", why, left);
         judged.parts.insert(0, verdict);

@@ -1,6 +1,6 @@
 //! The nodes of a cluster by their names.
 //!
-//! Maelstrom names nodes from n0 if their number is given by `--node-count`, as its users do, and otherwise from n1.
+//! Maelstrom names nodes from n0 if their number is given as a count (its `--node-count`), and otherwise from n1.
 //! Some programs contain the names n0 or n1, so n0 is the default for the first node. Everything that a program or a
 //! person reads uses the names that the program was given.
 

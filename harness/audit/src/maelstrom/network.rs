@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_hit_whom_they_may() {
+    fn faults_apply_only_to_eligible_links() {
         let rates = PacketRates {
             loss_ppm: 300_000,
             duplicate_ppm: 300_000,

@@ -19,9 +19,9 @@ use crate::Availability;
 use crate::ending::logs_in;
 use crate::live::capabilities;
 
-/// In virtual time, how long a fault lasts, and the time between two faults, in microseconds. Faults are rarer than for
+/// In a stepped run, how long a fault lasts, and the time between two faults, in microseconds. Faults are rarer than for
 /// our own protocols, because programs take tenths of a real second to start.
-const VIRTUAL_FAULT_US: (u64, u64) = (300_000, 1_500_000);
+const STEPPED_FAULT_US: (u64, u64) = (300_000, 1_500_000);
 
 /// How long a cut lasts in real time, in microseconds. The Raft implementations that are written for Maelstrom elect a
 /// leader after two to four seconds, and then need time to answer.
@@ -107,7 +107,7 @@ impl Plan {
                 selection.nemesis(&powers, Pace::even(around_us), seed)
             }
             None if self.world.is_stepped() => {
-                selection.nemesis(&powers, Pace::even(VIRTUAL_FAULT_US), seed)
+                selection.nemesis(&powers, Pace::even(STEPPED_FAULT_US), seed)
             }
             None => selection.nemesis_in_real_time(&powers, self.fault_time(), seed),
         }
@@ -135,13 +135,13 @@ impl Plan {
             Faults::Selected(selection) => (selection.families(), selection.is_for_leaders()),
             Faults::Network => (Vec::new(), false),
         };
-        let nobody_tells = "nobody tells who of these programs does; choose other faults";
+        let remedy = "Maelstrom programs do not report a leader; choose other faults";
         Demands {
             families,
             clients_stay: true,
             faults_min: if self.world.is_stepped() { 3 } else { 1 },
-            longer_faults: "raise --time-limit or --nemesis-interval",
-            known_leaders: is_for_leaders.then_some(nobody_tells),
+            longer_faults: "raise --time-limit or --fault-interval",
+            known_leaders: is_for_leaders.then_some(remedy),
             ..Demands::of_simulation(self.world.codec.workload())
         }
     }

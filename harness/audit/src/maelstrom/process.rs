@@ -2,7 +2,7 @@
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "the patience that we have with a process that does not come to rest is real time"
+    reason = "timeouts for a process that does not become idle are in real time"
 )]
 
 use std::collections::VecDeque;
@@ -74,7 +74,7 @@ impl NodeProcess {
         stderr: &Path,
         is_watched: bool,
     ) -> io::Result<Self> {
-        let no_program = || io::Error::new(io::ErrorKind::NotFound, "there is no command");
+        let no_program = || io::Error::new(io::ErrorKind::NotFound, "the command is empty");
         let (program, arguments) = command.split_first().ok_or_else(no_program)?;
         fs::create_dir_all(folder)?;
         let stderr = File::options().create(true).append(true).open(stderr)?;
@@ -90,7 +90,7 @@ impl NodeProcess {
             .stderr(stderr)
             .process_group(0);
         if is_watched && std::env::var_os("GOMAXPROCS").is_none() {
-            // By default, Go uses as many processors as it may run on, which is one in virtual time. A new goroutine
+            // By default, Go uses as many processors as it may run on, which is one in a stepped run. A new goroutine
             // would then wait until the monitor notices that the other is blocked. With two processors, it runs at
             // once.
             command.env("GOMAXPROCS", "2");
@@ -98,7 +98,7 @@ impl NodeProcess {
 
         let mut child = command.spawn()?;
         let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(io::Error::other("a child has the pipes that it was given"));
+            return Err(io::Error::other("the child process has no pipes"));
         };
         let id = child.id();
         let node = Self {
@@ -119,8 +119,7 @@ impl NodeProcess {
         // Even if the process has a folder in `/proc`, the state of its threads may be hidden from us.
         match fs::read_to_string(format!("/proc/{id}/task/{id}/syscall")) {
             Err(error) if is_watched => Err(io::Error::other(format!(
-                "virtual time needs to see in /proc when a program is at rest, and it does not show that here ({error}): \
-                 add --wall-clock"
+                "a stepped run needs /proc to tell when a program is idle, but cannot read it ({error}); use `--real-time`"
             ))),
             _ => Ok(node),
         }
@@ -174,12 +173,12 @@ impl NodeProcess {
         taken > 0
     }
 
-    /// Waits until the process is at rest, and reads what it wrote until then. A process that has just started may poll
+    /// Waits until the process is idle, and reads what it wrote until then. A process that has just started may poll
     /// for a while.
     ///
     /// # Errors
     ///
-    /// If it does not come to rest. What it wrote is read all the same.
+    /// If it does not become idle. What it wrote is read all the same.
     pub(super) fn settle(
         &mut self,
         patience: Duration,
@@ -204,13 +203,13 @@ impl NodeProcess {
                 return Err(NodeProblem::floods(self.lines.len(), self.lines.last()));
             }
             let mut activity = self.probe.activity();
-            if activity == ProgramActivity::Naps && !has_begun && !self.naps_for_ever() {
-                activity = ProgramActivity::Runs;
+            if activity == ProgramActivity::Polling && !has_begun && !self.polls_forever() {
+                activity = ProgramActivity::Running;
             }
-            let is_blocked = activity != ProgramActivity::Runs;
+            let is_blocked = activity != ProgramActivity::Running;
             let mut threads = self.probe.threads.iter();
-            let awaits_time =
-                activity == ProgramActivity::Naps || threads.clone().any(|thread| thread.has_timer);
+            let awaits_time = activity == ProgramActivity::Polling
+                || threads.clone().any(|thread| thread.has_timer);
             let will_read = awaits_time || threads.any(|thread| thread.is_listening);
             if is_blocked && will_read && self.unread_bytes() == 0 {
                 // Whatever it wrote before it blocked is in the pipe now.
@@ -220,13 +219,13 @@ impl NodeProcess {
                 if self.partial.is_empty() {
                     return Ok(());
                 }
-                let why = "it has no end, and the program waits for input";
+                let why = "the line does not end with a newline";
                 return Err(NodeProblem::malformed(&self.partial, why));
             }
             let wakes_within = if has_begun { POLLS } else { patience };
             if is_blocked && awaits_time && began.elapsed() > wakes_within {
                 // A program does not need that long to wake up and read, or to start.
-                let why = "waits for a timer, not for input";
+                let why = "waits for a timer instead of input";
                 return Err(NodeProblem::AwaitsTime(why.to_owned()));
             }
             if is_blocked {
@@ -242,7 +241,7 @@ impl NodeProcess {
                 if passed > 20 * patience || passed >= patience && ran() >= patience {
                     let ran_ms = ran().as_millis();
                     return Err(NodeProblem::AwaitsTime(format!(
-                        "has run for {ran_ms} ms on what it was given, and runs on"
+                        "is still busy after {ran_ms} ms of CPU time on one message"
                     )));
                 }
             }
@@ -259,10 +258,10 @@ impl NodeProcess {
 
     /// Returns whether a polling process has polled for so long that it will probably do so forever. Such a process may
     /// do something later.
-    fn naps_for_ever(&mut self) -> bool {
+    fn polls_forever(&mut self) -> bool {
         let is_long = self.napping.get_or_insert_with(Instant::now).elapsed() > POLLS;
         if is_long {
-            let why = "looks every few milliseconds whether it is time for something";
+            let why = "polls every few milliseconds";
             self.probe.timer.get_or_insert_with(|| why.to_owned());
         }
         is_long
@@ -274,8 +273,8 @@ impl NodeProcess {
         self.napping = None;
         while began.elapsed() < 2 * POLLS {
             match self.probe.activity() {
-                ProgramActivity::Rests => return,
-                ProgramActivity::Naps if self.naps_for_ever() => return,
+                ProgramActivity::Idle => return,
+                ProgramActivity::Polling if self.polls_forever() => return,
                 _ => wait_for([&*self], WAIT),
             }
         }
@@ -288,7 +287,7 @@ impl NodeProcess {
             && !self.is_over
         {
             if self.read() {
-                let why = "wrote when nobody had said anything to it";
+                let why = "wrote a message without receiving one";
                 self.probe.timer.get_or_insert_with(|| why.to_owned());
                 return;
             }
@@ -301,12 +300,12 @@ impl NodeProcess {
         // A thread that waits again does something every few seconds.
         self.probe.idle.clear();
         let began = Instant::now();
-        while began.elapsed() < POLLS && self.probe.activity() == ProgramActivity::Runs {
+        while began.elapsed() < POLLS && self.probe.activity() == ProgramActivity::Running {
             wait_for([&*self], WAIT);
         }
 
         if !self.probe.idle.is_empty() {
-            let why = "looks every few seconds whether it is time for something";
+            let why = "wakes up every few seconds";
             self.probe.timer.get_or_insert_with(|| why.to_owned());
         }
     }

@@ -6,7 +6,7 @@
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "the patience that we have with nodes in real time is real"
+    reason = "timeouts for nodes are in real time"
 )]
 
 use std::time::{Duration, Instant};
@@ -38,7 +38,7 @@ pub(super) struct WatchedNode {
 
 impl Cluster {
     /// Reads what nodes wrote, writes what did not fit into their pipes, and checks that they keep to the protocol.
-    pub(super) fn look_after_nodes(&mut self) {
+    pub(super) fn poll_nodes(&mut self) {
         for node in self.world.members().all() {
             let Some(process) = self.world.process(node) else {
                 continue;
@@ -52,9 +52,10 @@ impl Cluster {
             self.world.accept_all(node, &lines);
             self.send_all();
             let is_watched = ended.is_none() && !self.paused.contains(&node.id);
-            let problem = match is_watched {
-                true => self.watch(node, &lines),
-                false => ended,
+            let problem = if is_watched {
+                self.watch(node, &lines)
+            } else {
+                ended
             };
             if let Some(problem) = problem {
                 self.world.blame(node, problem);
@@ -89,18 +90,19 @@ impl Cluster {
 
         // As far as `/proc` shows, the node stays blocked until it gets a message.
         let mut is_stuck =
-            || process.probe.activity() == ProgramActivity::Rests && process.probe.timer.is_none();
+            || process.probe.activity() == ProgramActivity::Idle && process.probe.timer.is_none();
         if !is_ready {
             let waited = watched.started.get_or_insert_with(Instant::now).elapsed();
             if waited > START_MAX {
-                let late = format!("{node} runs and has not answered init within {START_MAX:?}");
+                let late =
+                    format!("{node} is running but did not answer init within {START_MAX:?}");
                 self.world.fail(late);
                 return None;
             }
             // If a program waits for input and no message for it is in flight, it will never answer. If it runs or uses
             // timers, it may still do so.
             let is_silent = waited > START && unread == 0 && !is_awaited && is_stuck();
-            let why = format!("nothing came in {} ms", waited.as_millis());
+            let why = format!("no reply within {} ms", waited.as_millis());
             return is_silent.then(|| NodeProblem::no_init(&why));
         }
 
@@ -108,8 +110,8 @@ impl Cluster {
         match &watched.idle {
             _ if unread == 0 => watched.idle = None,
             Some((since, before)) if unread >= *before => {
-                let is_deaf = since.elapsed() > patience && is_stuck();
-                return is_deaf.then(|| NodeProblem::does_not_read(unread));
+                let is_stalled = since.elapsed() > patience && is_stuck();
+                return is_stalled.then(|| NodeProblem::does_not_read(unread));
             }
             // Fewer bytes are unread than before, so the node reads.
             _ => watched.idle = Some((Instant::now(), unread)),

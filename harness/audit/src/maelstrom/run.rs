@@ -89,9 +89,10 @@ fn workload(plan: &Plan) -> Workload {
     // Maelstrom accepts `--rate 0.5`, but workloads support only whole rates. So operations are generated as fast as
     // possible, and delayed here.
     let is_whole = plan.rate_per_s.fract() == 0.0;
-    options.rate_per_s = match is_whole {
-        true => plan.rate_per_s as u32,
-        false => 1_000_000,
+    options.rate_per_s = if is_whole {
+        plan.rate_per_s as u32
+    } else {
+        1_000_000
     };
     let mut workload = entry.workload(&options);
     if !is_whole {

@@ -27,13 +27,11 @@ pub const SUBJECT: &str = "maelstrom";
 /// Why a trace cannot be replayed.
 #[derive(Debug, thiserror::Error)]
 pub enum ScriptError {
-    #[error("the trace's configuration is not that of an audit: {0}")]
+    #[error("the trace does not have the configuration of a Maelstrom audit: {0}")]
     Config(#[from] serde_json::Error),
     #[error(transparent)]
     Workload(#[from] UnknownWorkload),
-    #[error(
-        "step {0}, `{1}`, means nothing here; the trace was edited, or another version wrote it"
-    )]
+    #[error("cannot parse step {0}, `{1}`; the trace was edited, or written by another version")]
     Step(usize, String),
     /// The program cannot be started.
     #[error("{0}")]
@@ -125,7 +123,7 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
     let events = world.run_log.events().iter().map(timeless);
     let faithful = trace.events().map(timeless).eq(events) && digest == trace.end.digest;
     if first_difference.is_none() && !faithful {
-        first_difference = Some("clients saw something else".to_owned());
+        first_difference = Some("the clients' results".to_owned());
     }
 
     let (history, judged) = judge(&world, &|| false);
@@ -146,11 +144,11 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
 fn differs(world: &MaelstromWorld, step: &Step) -> Option<String> {
     if let Step::Deliver(recorded) | Step::Duplicate(recorded) | Step::Lose(recorded) = step {
         let Some(message) = world.in_flight.get(&recorded.key()) else {
-            return Some("no such message was sent this time".to_owned());
+            return Some("the message was not sent in the replay".to_owned());
         };
         if message.body != recorded.body {
-            return Some(format!("this time the message was {}", message.body));
+            return Some(format!("in the replay, the message was {}", message.body));
         }
     }
-    (!world.is_enabled(step)).then(|| "it cannot happen this time".to_owned())
+    (!world.is_enabled(step)).then(|| "the step is not possible in the replay".to_owned())
 }

@@ -76,12 +76,12 @@ pub struct WorldSetup {
     /// The folder for the nodes' own folders and their standard error.
     pub(crate) folder: PathBuf,
     pub time: Time,
-    /// True if the run ends as soon as it is clear that virtual time does not work for these programs.
+    /// True if the run ends as soon as it is clear that the program cannot be stepped.
     pub(super) is_trial: bool,
 }
 
 impl WorldSetup {
-    /// Returns a setup in virtual time, with seed 0.
+    /// Returns the setup of a stepped run with seed 0.
     pub fn new(config: Config, codec: &'static WorkloadCodec, folder: PathBuf) -> Self {
         Self {
             config,

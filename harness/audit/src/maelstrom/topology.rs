@@ -14,17 +14,17 @@ use crate::output::show_choice;
 pub enum Topology {
     /// A grid, as square as possible: each node has up to four neighbours
     Grid,
-    /// Each node with the one before and the one after it
+    /// A chain: each node has up to two neighbours
     Line,
-    /// Every node with every other
+    /// Every node is a neighbour of every other
     Total,
-    /// A tree with two children for each node
+    /// A binary tree
     Tree,
     /// The same as tree
     Tree2,
-    /// A tree with three children for each node
+    /// A tree with fan-out 3
     Tree3,
-    /// A tree with four children for each node
+    /// A tree with fan-out 4
     Tree4,
 }
 

@@ -1,4 +1,4 @@
-//! Checks before the runs whether the program starts, and whether virtual time works for it.
+//! Checks before the runs whether the program starts, and whether it can be stepped.
 
 use super::cluster::Cluster;
 use super::plan::Plan;
@@ -7,8 +7,7 @@ use super::setup::WorldSetup;
 use crate::Time;
 
 impl Plan {
-    /// Makes the run of a seed in virtual time until it is clear whether that works for the program. If it does not,
-    /// returns why.
+    /// Makes a stepped run of a seed. If the program turns out to depend on timers, stops early and returns the evidence.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<Option<String>, String> {
         let setup = WorldSetup {
             is_trial: true,

@@ -2,10 +2,12 @@
 
 use std::process::ExitStatus;
 
+use tribunal_engine::quantity::counted;
+
 use super::members::Node;
 use crate::output::shown;
 
-/// The name under which a report says that a node violates the protocol.
+/// The property that nodes follow Maelstrom's protocol.
 pub const PROTOCOL: &str = "maelstrom-protocol";
 
 #[derive(Debug)]
@@ -23,10 +25,10 @@ impl NodeProblem {
     pub(super) fn malformed(line: &[u8], why: &str) -> Self {
         let line = shown(&String::from_utf8_lossy(line));
         Self::Violation(
-            format!("wrote a line that is no message: {line}"),
+            format!("wrote a line that is not a message: {line}"),
             format!(
-                "Because every line on standard output is one JSON object with src, dest and body, and this one is not: \
-                 {why}. What is not a message belongs on standard error."
+                "Every line on standard output must be one JSON object with src, dest and body ({why}). \
+                 Write logs to standard error."
             ),
         )
     }
@@ -36,8 +38,7 @@ impl NodeProblem {
         Self::Violation(
             format!("sent a message as {src:?}: {}", shown(line)),
             format!(
-                "Because a message's src is the node that sends it, or the client whose message a node passes on, this \
-                 one's must be {node}: there is no {src:?}."
+                "There is no {src:?}. Set src to {node}, or to the original sender when forwarding a message."
             ),
         )
     }
@@ -45,7 +46,7 @@ impl NodeProblem {
     pub(super) fn not_a_reply(request: &str, reply: &str, why: &str) -> Self {
         Self::Violation(
             format!("answered {} with {}", shown(request), shown(reply)),
-            format!("Because {why}."),
+            format!("The reply is invalid: {why}."),
         )
     }
 
@@ -53,7 +54,7 @@ impl NodeProblem {
     pub(super) fn no_init(why: &str) -> Self {
         Self::Violation(
             format!("did not answer init with init_ok: {why}"),
-            "Because every node must answer its init before anything else happens. Does the program flush its standard \
+            "Every node must answer init before the run starts. Does the program flush its standard \
              output after each line?"
                 .to_owned(),
         )
@@ -63,8 +64,8 @@ impl NodeProblem {
         let last = last.map_or_else(Default::default, |line| String::from_utf8_lossy(line));
         let last = shown(&last);
         Self::Violation(
-            format!("floods: {lines} lines and no end, the last of them {last}"),
-            "Because a node that has handled its input waits for more, and this one goes on writing.".to_owned(),
+            format!("flooded its output with {lines} lines; the last was {last}"),
+            "A node must stop writing once it has handled its input.".to_owned(),
         )
     }
 
@@ -73,11 +74,13 @@ impl NodeProblem {
     pub(super) fn does_not_read(bytes: u64) -> Self {
         Self::Violation(
             match bytes {
-                0 => "stopped reading: it waits, and not for input".to_owned(),
-                _ => format!("stopped reading: {bytes} bytes wait on its standard input"),
+                0 => "stopped reading: it is blocked on something other than its input".to_owned(),
+                _ => format!(
+                    "stopped reading, with {} unread on its standard input",
+                    counted(bytes, "byte")
+                ),
             },
-            "Because a node must read its standard input at all times, and this one waits for something else."
-                .to_owned(),
+            "A node must keep reading its standard input.".to_owned(),
         )
     }
 }

@@ -1,6 +1,6 @@
 //! The nodes of an audit, the messages in flight, and the operations that clients wait for. Named steps change them.
 //!
-//! Steps come from the clock of a run or from a trace. In virtual time, a step ends when its node is at rest, so the
+//! Steps come from the clock of a run or from a trace. In a stepped run, a step ends when its node is idle, so the
 //! same steps always bring a deterministic program to the same state. In real time, a step only delivers its message,
 //! and what nodes write is read later.
 
@@ -34,11 +34,11 @@ pub(super) enum EarlyEnd {
     Violation { node: Node, sentences: Vec<String> },
     /// A failure for which the program may not be to blame.
     Failure(String),
-    /// Time is virtual, but a node cannot continue unless real time passes.
-    Adrift,
+    /// The run is stepped, but a node cannot continue until time passes.
+    NeedsTime,
 }
 
-/// See the [module](self).
+/// The state of a run: its nodes, clients, services and messages in flight.
 #[derive(Debug)]
 pub(super) struct MaelstromWorld {
     pub(super) setup: WorldSetup,
@@ -71,7 +71,7 @@ impl MaelstromWorld {
 
         let end = cleared.err().map(|error| {
             let folder = setup.folder.display();
-            EarlyEnd::Failure(format!("cannot make {folder}: {error}"))
+            EarlyEnd::Failure(format!("cannot create {folder}: {error}"))
         });
 
         let mut run_log = RunLog::new(record);
@@ -195,7 +195,7 @@ impl MaelstromWorld {
             (self.setup.time, message.from, message.to)
         {
             let [from, to] = [from, to].map(|node| host_of_node(node.id));
-            // If this fails, nobody listens.
+            // This fails only if the world does not record messages.
             let _ = hosts::carried(from, to, &*message.body);
         }
     }

@@ -15,7 +15,7 @@ pub type LinkEnds = (NodeId, NodeId);
 /// The longest delay of a message that others should overtake.
 const OVERTAKEN_US_MAX: u64 = 20_000;
 
-/// See the [module](self).
+/// The current partitions and packet faults.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions {
     pub(crate) cuts: LinkCondition<SortedSet<LinkEnds>>,
@@ -41,9 +41,10 @@ impl Conditions {
         }
 
         let mut draw = Draw::keyed(seed, Domain::Link, link, number);
-        let count = match draw.chance(rates.loss_ppm) {
-            true => 0,
-            false => 1 + u64::from(draw.chance(rates.duplicate_ppm)),
+        let count = if draw.chance(rates.loss_ppm) {
+            0
+        } else {
+            1 + u64::from(draw.chance(rates.duplicate_ppm))
         };
         let delay = |_| {
             let mut delay_us = draw.between(0, rates.delay_us_max);

@@ -12,7 +12,7 @@ impl Plan {
         let mut parts = vec![
             format!("tribunal audit file {}", quoted(&path)),
             format!("--workload {}", self.workload.name),
-            format!("--node-count {}", self.nodes),
+            format!("--nodes {}", self.nodes),
             format!("--network {}", self.network.name()),
         ];
 
@@ -21,7 +21,7 @@ impl Plan {
                 let run = earlier.run.display().to_string();
                 parts.push(format!("--schedule-from {}", quoted(&run)));
             }
-            None if self.schedule.is_empty() => parts.push(format!("--nemesis {}", self.nemesis)),
+            None if self.schedule.is_empty() => parts.push(format!("--faults {}", self.nemesis)),
             // The flag would override the file's schedule.
             None => {}
         }

@@ -16,16 +16,16 @@ use tribunal_engine::nemesis::Fault;
 pub struct EarlierFaults {
     /// The run.
     pub(crate) run: PathBuf,
-    /// Faults, and what ended them, each with its time in microseconds.
+    /// The faults and their recoveries, each with its time in microseconds.
     pub faults: Vec<(u64, Fault)>,
 }
 
 const FILE: &str = "faults.json";
 
-/// Leaves the faults of a run in its folder.
+/// Saves the faults of a run in its folder.
 pub(super) fn keep(folder: &Path, faults: &[(u64, Fault)]) {
     let text = serde_json::to_vec(faults).unwrap_or_default();
-    // Without them only another run cannot have the same.
+    // Only `--schedule-from` needs the file, and reports it if it is missing.
     let _ = fs::write(folder.join(FILE), text);
 }
 
@@ -34,11 +34,11 @@ impl EarlierFaults {
     /// the first.
     ///
     /// # Errors
-    /// There is no such run, or it has left none.
+    /// If the run does not exist, or saved no faults.
     pub fn of(run: &Path) -> Result<Self, String> {
         let path = file_of(run).ok_or_else(|| {
             format!(
-                "{} has no {FILE}: name the directory of an audit of a file, or its nodes/SEED",
+                "{} contains no {FILE}; pass the run folder of a server audit, or its nodes/SEED folder",
                 run.display()
             )
         })?;

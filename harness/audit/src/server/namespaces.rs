@@ -45,7 +45,7 @@ fn unshare(network: NetworkKind, users: &[&str]) -> Command {
 /// Checks that we can open a device of this machine. The error says why not.
 fn has_device(path: &str) -> Result<(), String> {
     let opened = File::options().read(true).write(true).open(path);
-    let failed = |error| format!("{path} cannot be opened: {error}");
+    let failed = |error| format!("cannot open {path}: {error}");
     opened.map(drop).map_err(failed)
 }
 
@@ -88,26 +88,27 @@ fn try_users(network: NetworkKind, users: &[&str]) -> Result<(), String> {
     let mut command = unshare(network, users);
     command.arg(program).args([TRIAL, network.name()]);
     let tried = command.stdin(Stdio::null()).output();
-    let tried = tried.map_err(|error| format!("`unshare` of util-linux: {error}"))?;
+    let tried =
+        tried.map_err(|error| format!("cannot run `unshare` ({error}); install util-linux"))?;
     if tried.status.success() {
         return Ok(());
     }
     let why = String::from_utf8_lossy(&tried.stderr);
-    let why = why.lines().next().unwrap_or("unshare fails");
+    let why = why.lines().next().unwrap_or("`unshare` failed");
     Err(why.to_owned())
 }
 
 /// The hidden command by which this program tries what it may do in its current namespaces.
 pub const TRIAL: &str = "try-namespaces";
 
-/// Does what an audit in its own namespaces begins with.
+/// Checks that this process may create a network device or, for loopback, mount a disk.
 pub fn try_namespaces(network: NetworkKind) -> Result<(), String> {
     let tried = match network {
         NetworkKind::Loopback if is_in_world() => return disk::probe(DiskBackend::World(NOWHERE)),
         NetworkKind::Loopback => return disk::probe(DiskBackend::Local),
         NetworkKind::Namespaces => NetworkHost::new(Ipv4Addr::new(10, 0, 0, 1)),
     };
-    let refused = |error| format!("a network device of a namespace's own is refused: {error}");
+    let refused = |error| format!("cannot create a network device in a namespace: {error}");
     tried.map(drop).map_err(refused)
 }
 

@@ -52,13 +52,13 @@ pub struct Plan {
     pub nemesis: Selection,
     /// The rounds of the file's schedule, which replace those that the nemesis would draw.
     pub schedule: Vec<ScheduledRound>,
-    /// The faults of an earlier run, in the place of all others.
+    /// The faults of an earlier run, which replace all others.
     pub repeated: Option<EarlierFaults>,
     /// The additional capabilities of the nemesis.
     pub claimed: BTreeSet<Capability>,
     pub availability: Option<Availability>,
     pub isolation: Option<RequiredLevels>,
-    /// The folder for the nodes' own folders and for what programs write. It has a folder for each seed.
+    /// The folder for the nodes' data and all logs, with a subfolder for each seed.
     pub directory: PathBuf,
     pub limits: Limits,
     /// The cluster of the first run, which is started before anything else.
@@ -67,7 +67,7 @@ pub struct Plan {
 
 impl Plan {
     pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
-        if let Some(powers) = self.settings.remote_powers() {
+        if let Some(powers) = self.settings.remote_capabilities() {
             return self.nemesis_of(&powers, seed);
         }
         let has_own = !self.settings.tables.faults.own.is_empty();
@@ -77,7 +77,7 @@ impl Plan {
         self.nemesis_of(&powers, seed)
     }
 
-    /// Returns the nemesis of a seed, which has these powers.
+    /// Returns the nemesis of a seed, limited to these capabilities.
     fn nemesis_of(
         &self,
         powers: &BTreeSet<Capability>,
@@ -135,24 +135,24 @@ impl Plan {
     /// audit. The error says why not.
     pub fn start_first(&mut self, seed: u64, stop: &dyn Fn() -> bool) -> Result<(), String> {
         let mut cluster = Cluster::new(self, seed)?;
-        let (began, is_told) = (Instant::now(), Cell::new(false));
+        let (began, is_reported) = (Instant::now(), Cell::new(false));
         cluster.start(&|| {
-            if !is_told.get() && began.elapsed() >= SLOW_START {
-                is_told.set(true);
-                let patience_s = self.settings.health_patience().as_secs_f64();
+            if !is_reported.get() && began.elapsed() >= SLOW_START {
+                is_reported.set(true);
+                let timeout_s = self.settings.health_timeout().as_secs_f64();
                 let folder = self.directory.join(seed.to_string());
                 note(&format!(
-                    "still starting: a node has {patience_s} s to serve (timeout_ms in [health]), and writes to {}",
+                    "waiting up to {timeout_s} s for the health checks (timeout_ms in [health]); logs are in {}",
                     folder.display()
                 ));
             }
             stop()
         });
-        if let Some(trouble) = cluster.trouble.take() {
+        if let Some(failure) = cluster.failure.take() {
             cluster.stop();
-            return Err(match trouble.judgement {
+            return Err(match failure.judgement {
                 Judgement::Unknown { why, .. } => why,
-                _ => trouble.sentences.join("\n"),
+                _ => failure.sentences.join("\n"),
             });
         }
 

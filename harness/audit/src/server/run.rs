@@ -34,8 +34,8 @@ pub struct EndedRun {
     pub(super) took_us: u64,
     /// Whether the run was completed, or why not.
     pub(super) ending: Verdict,
-    /// The finding about a node that ended by itself, if there was one.
-    pub(super) fallen: Option<Verdict>,
+    /// The finding about a node that exited unexpectedly, if there was one.
+    pub(super) crashed: Option<Verdict>,
     /// What the power failures of the run destroyed.
     pub(super) damage: Option<String>,
     /// The finding about nodes that communicated in spite of cuts, if there were any.
@@ -106,8 +106,8 @@ impl EndedRun {
         Self {
             healed_after: driven.healed_after,
             took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
-            ending: cluster.trouble.unwrap_or_else(|| ending(&driven)),
-            fallen: cluster.ended,
+            ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
+            crashed: cluster.ended,
             damage: cluster.damages.remark(),
             bypass,
             traffic: cluster.network.traffic().into(),

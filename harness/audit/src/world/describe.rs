@@ -182,7 +182,7 @@ mod tests {
 
     use super::*;
 
-    fn said(bytes: &[u8]) -> Option<String> {
+    fn described(bytes: &[u8]) -> Option<String> {
         describe(&Message {
             at: Duration::ZERO,
             from: 1,
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_of_known_protocols_are_told_in_words() {
+    fn messages_of_known_protocols_are_decoded() {
         let json = br#"{"type":"gossip","values":[3]}"#;
         let command = b"*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$1\r\n5\r\n";
         let mut bus = b"RCmb\0\0\x08\0\0\x01\x1b\x59\0\x05\0\0".to_vec();
@@ -202,7 +202,7 @@ mod tests {
         // A MsgVote of term 3, with a log that ends at entry 41 of term 2.
         let vote = b"12\r\n\0\0\0\0\0\0\0\x0a\x08\x05\x10\x01\x20\x03\x28\x02\x30\x29\r\n";
         let entries = b"2f\r\n\x01\0\0\0\0\0\0\0\x01\0\0";
-        let told = [json, &command[..], &bus, vote, entries, &[0xff, 0xfe, 0xfd]].map(said);
+        let told = [json, &command[..], &bus, vote, entries, &[0xff, 0xfe, 0xfd]].map(described);
         let told = told.map(Option::unwrap_or_default).join("\n");
         insta::assert_snapshot!(told, @r#"
         {"type":"gossip","values":[3]}
@@ -215,10 +215,10 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_say_all_the_time_is_not_told() {
+    fn heartbeats_are_left_out() {
         let heartbeat = b"0c\r\n\0\0\0\0\0\0\0\x04\x08\x08\x20\x02\r\n";
         for idle in [&b"PING\r\n"[..], b"1\r\n\0\r\n", heartbeat] {
-            assert_eq!(said(idle), None);
+            assert_eq!(described(idle), None);
         }
     }
 }

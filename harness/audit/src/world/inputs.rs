@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_that_are_others_or_gone_are_named() {
+    fn changed_and_deleted_files_are_listed() {
         let folder = tempfile::tempdir().unwrap();
         let files = ["same", "other", "gone"].map(|name| folder.path().join(name));
         files.iter().for_each(|path| fs::write(path, "1").unwrap());

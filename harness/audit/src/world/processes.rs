@@ -40,7 +40,7 @@ pub(super) fn live(
     recipe.ended(outcome);
     recipe.write(folder).map_err(|error| error.to_string())?;
     if ending != COMPLETE {
-        return Err(format!("{ending} {}", last_words(folder))
+        return Err(format!("{ending} {}", last_log_line(folder))
             .trim_end()
             .to_owned());
     }
@@ -67,10 +67,10 @@ pub(super) fn run_world(
     let mut pinned = Pinned::to_one_processor();
     let printed = wait_for_end(command, folder, stop, || pinned.unpin())?;
     serde_json::from_slice(&printed).map_err(|_| {
-        let said = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
-        match said.trim() {
-            "" => "the world ended without a result".to_owned(),
-            said => said.to_owned(),
+        let stderr = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
+        match stderr.trim() {
+            "" => "the run in virtual time ended without a result".to_owned(),
+            stderr => stderr.to_owned(),
         }
     })
 }
@@ -84,9 +84,10 @@ fn judge(recipe: &Recipe, folder: &Path, stop: &dyn Fn() -> bool) -> Result<(), 
         .current_dir(&recipe.directory)
         .env(INSIDE, format!("{}:{}", recipe.run, folder.display()));
     wait_for_end(command, &folder, stop, || {})?;
-    match folder.join(outcomes::FILE).exists() {
-        true => Ok(()),
-        false => Err(format!("the run was not judged: {}", last_words(&folder))),
+    if folder.join(outcomes::FILE).exists() {
+        Ok(())
+    } else {
+        Err(format!("cannot judge the run: {}", last_log_line(&folder)))
     }
 }
 
@@ -96,9 +97,9 @@ fn this_program() -> Result<Command, String> {
 }
 
 /// Returns the last line of a run's log.
-fn last_words(folder: &Path) -> String {
-    let said = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
-    said.lines().last().unwrap_or_default().to_owned()
+fn last_log_line(folder: &Path) -> String {
+    let stderr = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
+    stderr.lines().last().unwrap_or_default().to_owned()
 }
 
 /// Waits until a process has ended, or until it should stop. Returns what it printed.
@@ -108,7 +109,7 @@ fn wait_for_end(
     stop: &dyn Fn() -> bool,
     started: impl FnOnce(),
 ) -> Result<Vec<u8>, String> {
-    let failed = |error: std::io::Error| format!("no world can be started: {error}");
+    let failed = |error: std::io::Error| format!("cannot start a run in virtual time: {error}");
     let log = File::options()
         .create(true)
         .append(true)
@@ -135,7 +136,7 @@ fn wait_for_end(
             // This also ends everything in the process's world.
             let _ = process.kill();
             let _ = process.wait();
-            return Err("the run was stopped before its end".to_owned());
+            return Err("the run was stopped early".to_owned());
         }
         pause();
     }
@@ -157,16 +158,17 @@ pub fn worlds_have_disks() -> Result<(), String> {
 fn try_world(arguments: &[&str]) -> Result<(), String> {
     let tried = this_program()?.args(arguments).output();
     let tried = tried.map_err(|error| error.to_string())?;
-    let said = String::from_utf8_lossy(&tried.stderr);
-    match tried.status.success() {
-        true => Ok(()),
-        false => Err(said.trim().to_owned()),
+    let stderr = String::from_utf8_lossy(&tried.stderr);
+    if tried.status.success() {
+        Ok(())
+    } else {
+        Err(stderr.trim().to_owned())
     }
 }
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "the processes of a run are others' and take real time"
+    reason = "child processes run in real time"
 )]
 fn pause() {
     thread::sleep(TICK);

@@ -24,7 +24,7 @@ use super::script::{GIVEN, Script};
 const FILE: &str = "world.json";
 
 /// Variables that differ even between two shells in which the same command is typed.
-const OF_THE_SHELL: [&str; 12] = [
+const SHELL_VARIABLES: [&str; 12] = [
     "_",
     "COLUMNS",
     "DISPLAY",
@@ -39,7 +39,7 @@ const OF_THE_SHELL: [&str; 12] = [
     "TERM",
 ];
 
-/// See the [module](self).
+/// Everything that is needed to repeat a run in virtual time.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Recipe {
     program: PathBuf,
@@ -84,7 +84,7 @@ pub static ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(|| {
 const EARLIER_RUN: &str = "--schedule-from";
 
 fn environment() -> BTreeMap<String, String> {
-    let is_wanted = |name: &str| name != INSIDE && !OF_THE_SHELL.contains(&name);
+    let is_wanted = |name: &str| name != INSIDE && !SHELL_VARIABLES.contains(&name);
     let variables = std::env::vars_os().filter_map(|(name, value)| {
         // A variable that is not valid text cannot be stored in the file.
         Some((name.into_string().ok()?, value.into_string().ok()?))
@@ -136,7 +136,7 @@ impl Recipe {
     }
 
     pub(super) fn write(&self, folder: &Path) -> Result<(), Failure> {
-        fs::create_dir_all(folder).map_err(Failure::cannot("make", folder))?;
+        fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
         write_json(&folder.join(FILE), self)
     }
 
@@ -149,7 +149,7 @@ impl Recipe {
             .environment
             .iter()
             .filter(|variable| !is_same(*variable));
-        let variables = then.map(|(name, _)| format!("the variable {name}"));
+        let variables = then.map(|(name, _)| format!("environment variable {name}"));
         variables.chain(inputs::changed(&self.files)).collect()
     }
 
@@ -159,7 +159,10 @@ impl Recipe {
         environment.insert(INSIDE.to_owned(), self.run.clone());
         // The machine's own folder for temporary files may be read-only in a world.
         environment.insert("TMPDIR".to_owned(), "/tmp".to_owned());
-        let script = { self.script.iter() }.filter_map(|script| serde_json::to_vec(script).ok());
+        let script = self
+            .script
+            .iter()
+            .filter_map(|script| serde_json::to_vec(script).ok());
         let world = World::new(&self.program)
             .args(&self.arguments)
             .environment(environment)
@@ -205,6 +208,8 @@ pub fn run_here(
     let recipe = Recipe::read(folder)?;
     let results = folder.parent().unwrap_or(folder);
     let world = recipe.world(results, serve_disk);
-    let world = { trace.into_iter() }.fold(world, |world, trace| world.trace(trace));
+    let world = trace
+        .into_iter()
+        .fold(world, |world, trace| world.trace(trace));
     world.run().map_err(Failure::unavailable)
 }

@@ -36,7 +36,7 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
         // The world did not reach its end, which may be just what the original run did.
         (Err(why), Some(outcome)) => (outcomes::none(recipe.seed, why), outcome),
         (Err(why), None) => return Err(Failure::unavailable(why)),
-        (Ok(_), None) => unreachable!("what is judged has ended"),
+        (Ok(_), None) => unreachable!("a judged run has an outcome"),
     };
     let then = recipe.outcome.as_ref();
     Ok(Replay {

@@ -1,5 +1,4 @@
-//! The kind of time in which an audit runs. It is virtual if possible, because a seed then always gives the same run.
-//! Otherwise it is real.
+//! The kind of time that an audit chose, and why. It prefers a deterministic kind, in which a seed names one run.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,11 +6,11 @@ use std::time::Duration;
 use tribunal_audit::Time;
 use tribunal_audit::world::can_run_worlds;
 
-/// See the [module](self).
+/// A [`Time`], with the reason if it is real.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Clock {
-    /// Simulated time. The programs have no timers, and their runs are made step by step.
-    Steps,
+    /// One message at a time, for programs without timers.
+    Stepped,
     /// Virtual time. Each run has its own world.
     Virtual,
     /// Real time, for this reason.
@@ -29,12 +28,12 @@ impl Clock {
 
     /// Returns real time, because the user asked for it.
     pub(super) fn real_as_asked() -> Self {
-        Self::Real("as asked".to_owned())
+        Self::Real("--real-time".to_owned())
     }
 
     pub(super) fn time(&self) -> Time {
         match self {
-            Self::Steps => Time::Stepped,
+            Self::Stepped => Time::Stepped,
             Self::Virtual => Time::Virtual,
             Self::Real(_) => Time::Real,
         }
@@ -44,22 +43,22 @@ impl Clock {
         matches!(self, Self::Real(_))
     }
 
-    /// Returns the real time after which a run is stopped, if it may take this long by this clock. In virtual time,
-    /// this only matters if the machine makes no progress: the result of a run must not depend on how busy the machine
-    /// is.
-    pub(super) fn patience(&self, limit: Duration) -> Duration {
+    /// Returns the wall-clock timeout for a run with this limit. A world enforces the limit in virtual time, so its
+    /// timeout is generous: the verdict must not depend on how busy the machine is.
+    pub(super) fn wall_timeout(&self, limit: Duration) -> Duration {
         match self {
             Self::Virtual => 10 * limit,
-            Self::Steps | Self::Real(_) => limit,
+            Self::Stepped | Self::Real(_) => limit,
         }
     }
 }
 
-/// Writes in which time the runs were made: `virtual time`, or `real time (why)`.
+/// Writes `stepped`, `virtual time`, or `real time (why)`.
 impl fmt::Display for Clock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Steps | Self::Virtual => f.write_str("virtual time"),
+            Self::Stepped => f.write_str("stepped"),
+            Self::Virtual => f.write_str("virtual time"),
             Self::Real(why) => write!(f, "real time ({why})"),
         }
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use clap::builder::BoolishValueParser;
 use tribunal_audit::server::{
     EarlierFaults, NODES_MAX, NetworkKind, PROCESSES, Plan, Settings, claimed, enter,
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, shipped,
@@ -15,103 +16,133 @@ use tribunal_audit::world::{
 };
 use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
 use tribunal_engine::quantity::counted;
-use tribunal_engine::{quantity, spelling, sweep};
+use tribunal_engine::{spelling, sweep};
 use tribunal_report::directory::run_directory;
 use tribunal_report::progress::{note, now};
 
 use super::clock::Clock;
-use super::{LoadArgs, NODES, after_help, seconds};
+use super::{LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, nodes};
+use crate::cli::help::{Help, LIMITS, WORKLOAD, WithHelp};
+use crate::cli::values::seconds;
 use crate::cli::{
     AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupt, interrupted, jobs,
 };
 
-const EXAMPLES: &str = "\
-Examples:
-  tribunal audit etcd --nodes 5 --time-limit 60            a subject that comes along
-  tribunal audit file subject.toml                         the client's first workload, every kind of fault in turn
-  tribunal audit file subject.toml --nemesis none --time-limit 3
-  tribunal audit file subject.toml --workload set --nemesis partition,kill --time-limit 30
-  tribunal audit file subject.toml --seeds 0.. --budget 10m
-  tribunal audit file subject.toml --schedule-from target/tribunal/latest
+const HELP: Help = Help {
+    examples: &[
+        (
+            "tribunal audit etcd --nodes 5 --time-limit 60",
+            "a built-in server",
+        ),
+        (
+            "tribunal audit subject.toml",
+            "your server, under all faults",
+        ),
+        (
+            "tribunal audit subject.toml --faults none --time-limit 3",
+            "a quick check of the file",
+        ),
+        (
+            "tribunal audit subject.toml -w set --faults partition,kill",
+            "",
+        ),
+        (
+            "tribunal audit subject.toml --seeds 0.. --budget 10m",
+            "keep going for ten minutes",
+        ),
+    ],
+    common: &[
+        "workload",
+        "nodes",
+        "faults",
+        "clients",
+        "time-limit",
+        "real-time",
+        "seed",
+        "seeds",
+        "jobs",
+        "quiet",
+        "verbose",
+    ],
+    notes: "See docs/audit-reference.md for the keys of a subject file, and `tribunal list file-workloads` for the \
+            operations that its client receives.",
+};
 
-docs/audit-reference.md has what is in the file, and `tribunal list file-workloads` what its client is told.";
-
-/// Audit any program. A file says how to start its nodes, and which client performs the operations
+/// Test a server: a built-in one, or any that a subject file describes
 #[derive(Debug, clap::Args)]
-#[command(after_help = after_help(EXAMPLES), next_help_heading = "What runs")]
+#[command(with_help = HELP, next_help_heading = WORKLOAD)]
 pub(super) struct Args {
-    /// The file that describes the system, or the name of a built-in one: etcd, redis/failover, postgres/serializable
+    /// A subject file, or a built-in server such as etcd; see `tribunal list servers`
     #[arg(value_name = "SUBJECT")]
     file: PathBuf,
 
-    /// The workload, or several, separated by commas, that the file's client supports: see `tribunal list
-    /// file-workloads` [default: the client's first]
+    /// Workloads, separated by commas; see `tribunal list file-workloads` [default: the first in client.workloads]
     #[arg(short, long, value_name = "NAMES", env = "TRIBUNAL_FILE_WORKLOAD")]
     #[arg(value_delimiter = ',')]
     workload: Vec<String>,
 
-    /// The number of nodes: n1, n2, … [default: as in the file]
-    #[arg(long, visible_alias = "nodes", value_name = "N", env = "TRIBUNAL_FILE_NODE_COUNT", value_parser = clap::value_parser!(u8).range(1..=NODES_MAX as i64))]
-    node_count: Option<u8>,
+    /// Number of nodes, or their names, such as n1,n2,n3 [default: from the subject file]
+    #[arg(long, alias = "node-count", value_name = "N|NAMES")]
+    #[arg(env = "TRIBUNAL_FILE_NODES", value_parser = node_count)]
+    nodes: Option<usize>,
 
-    /// The network: all nodes on loopback, or each in its own network namespace with its own address [default: as in
-    /// the file; loopback if this machine has no namespaces]
+    /// Faults, separated by commas, or all, swarm or none; see `tribunal list faults`
+    ///
+    /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk and wipe only if the
+    /// file lists them in faults.survives. Without this flag, the file's [[schedule]] is used if it has one.
+    #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "all")]
+    #[arg(env = "TRIBUNAL_FILE_FAULTS")]
+    faults: String,
+
+    /// Repeat the faults of an earlier run, given as its folder or its nodes/SEED
+    #[arg(long, value_name = "RUN", conflicts_with = "faults")]
+    schedule_from: Option<PathBuf>,
+
+    /// How nodes are connected [default: from the subject file; loopback if namespaces are unavailable]
     #[arg(long, value_name = "KIND", env = "TRIBUNAL_NETWORK")]
     network: Option<NetworkKind>,
 
-    /// Record the packets that arrive in nodes/SEED/packets.pcap of the run's directory, if nodes have their own
-    /// addresses
+    /// Capture packets in nodes/SEED/packets.pcap; needs network namespaces, and runs in real time
     #[arg(long)]
     pcap: bool,
 
     #[command(flatten)]
     load: LoadArgs,
 
-    /// The number of operations per second, of all clients together
+    /// Operations per second, across all clients
     #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
 
-    /// Begin no new operation after this time, in seconds or with a unit [default: 10; 20 with faults, or 30 if the
-    /// file makes them last long]
+    /// Length of one run [default: 10s without faults, otherwise 20s to 30s]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
     time_limit: Option<Duration>,
 
-    /// Change the value of a parameter of the file
+    /// Override one of the subject file's [parameters]
     #[arg(long, value_name = "NAME=VALUE", value_parser = parameter)]
     set: Vec<(String, String)>,
 
-    /// The faults: families of faults, separated by commas, or all, swarm, none: see `tribunal list nemeses`. `all`
-    /// includes the file's own faults, and clock, disk, full-disk and wipe only if the file says that the system
-    /// survives them. Not needed if the file has a schedule
-    #[arg(long, value_name = "NAMES", default_value = "all")]
-    #[arg(env = "TRIBUNAL_FILE_NEMESIS")]
-    nemesis: String,
-
-    /// Repeat the faults of an earlier run at the same times: its directory, or its nodes/SEED
-    #[arg(long, value_name = "RUN", conflicts_with = "nemesis")]
-    schedule_from: Option<PathBuf>,
-
-    /// Run only in virtual time, so that `tribunal replay` can repeat the run of a seed. This is the default if the
-    /// machine and the program allow it, which a first run finds out
-    #[arg(
-        long = "virtual",
-        conflicts_with = "real_time",
-        env = "TRIBUNAL_VIRTUAL"
-    )]
-    #[arg(value_parser = clap::builder::BoolishValueParser::new())]
-    in_virtual_time: bool,
-
-    /// Run in real time. Such runs cannot be replayed
-    #[arg(long, env = "TRIBUNAL_REAL_TIME")]
-    #[arg(value_parser = clap::builder::BoolishValueParser::new())]
+    /// Run in real time; such runs cannot be replayed
+    #[arg(long, env = "TRIBUNAL_REAL_TIME", value_parser = BoolishValueParser::new())]
     real_time: bool,
 
-    #[command(flatten)]
+    /// Run in virtual time (the default where it works), and never fall back to real time
+    #[arg(long, aliases = VIRTUAL_TIME_ALIASES, conflicts_with = "real_time")]
+    #[arg(env = "TRIBUNAL_VIRTUAL_TIME", value_parser = BoolishValueParser::new())]
+    virtual_time: bool,
+
+    #[command(flatten, next_help_heading = LIMITS)]
     seeds: SeedArgs,
 
-    /// Stop a run that takes this much longer than its time limit, and answer UNKNOWN
-    #[arg(long, value_name = "TIME", default_value = "120s", env = "TRIBUNAL_RUN_LIMIT", value_parser = quantity::duration, help_heading = "How much")]
-    run_limit: Duration,
+    /// Stop a run that exceeds its time limit by this much. Its verdict is unknown
+    #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]
+    #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
+    run_timeout: Duration,
+
+    /// Number of parallel runs in virtual time [default: one per core]
+    ///
+    /// Runs in real time are not isolated from each other, so they always run one at a time.
+    #[arg(short, long, value_name = "N", env = "TRIBUNAL_JOBS", value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
 
     #[command(flatten)]
     answer: AnswerArgs,
@@ -122,24 +153,34 @@ struct Faults {
     nemesis: Selection,
     /// The faults that the file wants at given times, unless the user asked for others.
     schedule: Vec<ScheduledRound>,
-    /// Those of an earlier run, in the place of all others.
+    /// The faults of an earlier run, which replace all others.
     repeated: Option<EarlierFaults>,
 }
 
 /// How long operations continue after the last fault of a schedule.
 const AFTER_SCHEDULE: Duration = Duration::from_secs(5);
 
-/// How long the first run in virtual time may take before the user is told how to do without it.
+/// If the first run in virtual time takes this long, a note suggests real time.
 const SLOW_WORLD: Duration = Duration::from_secs(30);
+
+fn node_count(text: &str) -> Result<usize, String> {
+    match nodes(text, NODES_MAX)? {
+        Nodes::Count(count) => Ok(count),
+        Nodes::Named(members) if !members.from_zero => Ok(members.count),
+        Nodes::Named(_) => {
+            Err("the nodes of a server are named from n1, as in n1,n2,n3".to_owned())
+        }
+    }
+}
 
 fn parameter(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=');
-    let (name, value) = parts.ok_or("a parameter is set as in reads=serializable")?;
+    let (name, value) = parts.ok_or("expected NAME=VALUE, such as reads=serializable")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
 /// What to audit: a subject with its parameters, and the faults.
-struct Asked {
+struct Audit {
     settings: Arc<Settings>,
     nodes: usize,
     faults: Faults,
@@ -153,33 +194,36 @@ struct FirstWorld {
 
 impl Args {
     pub(super) fn run(&self, resolved: &Resolved) -> anyhow::Result<Exit> {
-        let asked = self.asked(resolved)?;
+        let audit = self.audit(resolved)?;
         if let Some(run) = inner_run() {
-            let plans = self.plans(&asked, &Clock::Virtual, run.folder())?;
+            let plans = self.plans(&audit, &Clock::Virtual, run.folder())?;
             run.carry_out(&plans)?;
             return Ok(Exit::Valid);
         }
 
-        let name = format!("file-{}", asked.settings.name);
-        let mut clock = self.clock(&asked);
+        self.check_installed()?;
+        let name = format!("file-{}", audit.settings.name);
+        let mut clock = self.clock(&audit);
         let mut first = None;
-        if clock == Clock::Virtual && !self.in_virtual_time {
-            match self.first_world(&asked, &name)? {
+        if clock == Clock::Virtual && !self.virtual_time {
+            match self.first_world(&audit, &name)? {
                 Ok(run) => first = Some(run),
                 Err(why) => clock = Clock::Real(why),
             }
         }
 
+        self.check_jobs(&clock, resolved)?;
+
         // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
-        self.plans(&asked, &clock, Path::new(""))?;
+        self.plans(&audit, &clock, Path::new(""))?;
         let directory = first.as_ref().map(|first| first.directory.clone());
         let mut session = SweepCommand::begin_in(directory, &self.answer, name, resolved)?;
         let folder = session.directory().join(NODES);
-        let mut plans = self.plans(&asked, &clock, &folder)?;
+        let mut plans = self.plans(&audit, &clock, &folder)?;
         let what = self.described(&plans, &clock);
-        let options = self.sweep(&asked, &clock)?;
+        let options = self.sweep(&audit, &clock)?;
         if clock == Clock::Virtual {
-            let worlds = in_virtual_time(plans, &folder, self.limit(&asked));
+            let worlds = in_virtual_time(plans, &folder, self.limit(&audit));
             if let Some(FirstWorld { run, .. }) = first {
                 session.add_time(run.took);
                 worlds[0].keep(run);
@@ -193,23 +237,39 @@ impl Args {
         session.run(&plans, what, &self.seeds, &options)
     }
 
-    fn asked(&self, resolved: &Resolved) -> anyhow::Result<Asked> {
+    /// Refuses `--jobs` in real time. A value from the environment or a profile is meant for all commands, and only
+    /// limits the number of parallel runs.
+    fn check_jobs(&self, clock: &Clock, resolved: &Resolved) -> Result<(), Failure> {
+        match (self.jobs, clock) {
+            (Some(jobs @ 2..), Clock::Real(_)) if resolved.is_typed("jobs") => {
+                Err(Failure::usage(format!(
+                    "`--jobs {jobs}` needs virtual time, but this audit runs in {clock}, where parallel runs would share \
+                 this machine's ports and distort each other's timing; remove `--jobs`"
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn audit(&self, resolved: &Resolved) -> anyhow::Result<Audit> {
         let (path, preset) = self.subject()?;
-        let mut settings = Settings::read(&path).map_err(Failure::usage)?;
+        let mut settings = Settings::read(&path)?;
         let given = self.set.iter().map(|(name, value)| (&**name, &**value));
         for (name, value) in preset.into_iter().chain(given) {
             settings.set(name, value).map_err(Failure::usage)?;
         }
 
-        if let Some(hosts) = settings.other_machines().filter(|_| self.in_virtual_time) {
-            let why = format!("--virtual: nodes are on {hosts}, where time is real");
+        if let Some(hosts) = settings.other_machines().filter(|_| self.virtual_time) {
+            let why = format!(
+                "nodes on remote hosts ({hosts}) cannot run in virtual time; remove `--virtual-time`"
+            );
             return Err(Failure::usage(why).into());
         }
 
-        let nodes = self.node_count.map_or(settings.nodes, usize::from);
+        let nodes = self.nodes.unwrap_or(settings.nodes);
         settings.check(nodes).map_err(Failure::usage)?;
         let faults = self.faults(&settings, nodes, resolved)?;
-        Ok(Asked {
+        Ok(Audit {
             settings: Arc::new(settings),
             nodes,
             faults,
@@ -218,21 +278,21 @@ impl Args {
 
     /// Returns the time in which runs are made. Unless the user chose one, that is virtual time, if nothing prevents
     /// it.
-    fn clock(&self, asked: &Asked) -> Clock {
-        let Asked {
+    fn clock(&self, audit: &Audit) -> Clock {
+        let Audit {
             settings, faults, ..
-        } = asked;
+        } = audit;
         let real = |why: &str| Clock::Real(why.to_owned());
-        if self.in_virtual_time {
+        if self.virtual_time {
             Clock::Virtual
         } else if self.real_time {
             Clock::real_as_asked()
         } else if let Some(why) = entered_because() {
             Clock::Real(why)
         } else if let Some(hosts) = settings.other_machines() {
-            Clock::Real(format!("nodes are on {hosts}"))
+            Clock::Real(format!("nodes are on remote hosts: {hosts}"))
         } else if self.pcap {
-            real("--pcap keeps packets, and virtual time has none")
+            real("needed for --pcap")
         } else if needs_disks(&claimed(&faults.nemesis, &settings.survives))
             && let Err(why) = worlds_have_disks()
         {
@@ -243,21 +303,24 @@ impl Args {
     }
 
     /// Makes the first run in virtual time. The inner error says why real time must be used instead.
-    fn first_world(&self, asked: &Asked, name: &str) -> anyhow::Result<Result<FirstWorld, String>> {
+    fn first_world(&self, audit: &Audit, name: &str) -> anyhow::Result<Result<FirstWorld, String>> {
         let clock = Clock::Virtual;
-        let seed = self.sweep(asked, &clock)?.seeds.start;
+        let seed = self.sweep(audit, &clock)?.seeds.start;
         // Errors in the flags are reported before anything is written.
-        self.plans(asked, &clock, Path::new(""))?;
+        self.plans(audit, &clock, Path::new(""))?;
         interrupt::listen()?;
         let directory = run_directory(&self.answer.out, name)?;
         let folder = directory.join(NODES);
-        let plans = self.plans(asked, &clock, &folder)?;
-        let worlds = in_virtual_time(plans, &folder, self.limit(asked));
+        let plans = self.plans(audit, &clock, &folder)?;
+        let worlds = in_virtual_time(plans, &folder, self.limit(audit));
         let (began, is_told) = (now(), Cell::new(false));
         let stop = || {
             if !is_told.get() && began.elapsed() >= SLOW_WORLD {
                 is_told.set(true);
-                note("the first run is slow in virtual time; --real-time does without it");
+                note(&format!(
+                    "note: seed {seed} is still running in virtual time ({} s elapsed); `--real-time` may be faster",
+                    SLOW_WORLD.as_secs()
+                ));
             }
             interrupted()
         };
@@ -272,37 +335,57 @@ impl Args {
     }
 
     /// Returns the time after which a run is stopped.
-    fn limit(&self, asked: &Asked) -> Duration {
-        self.run_limit + self.time_limit(asked) + asked.settings.start_limit()
+    fn limit(&self, audit: &Audit) -> Duration {
+        self.run_timeout + self.time_limit(audit) + audit.settings.start_limit()
     }
 
-    fn sweep(&self, asked: &Asked, clock: &Clock) -> Result<sweep::Options, Failure> {
-        let run_limit = clock.patience(self.limit(asked));
+    fn sweep(&self, audit: &Audit, clock: &Clock) -> Result<sweep::Options, Failure> {
+        let run_limit = clock.wall_timeout(self.limit(audit));
         let options = self.seeds.sweep(1, run_limit, &self.answer)?;
         Ok(sweep::Options {
-            jobs: if clock.is_real() { 1 } else { jobs(None) },
+            jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
             until_violated: Some(PROCESSES),
             ..options
         })
     }
 
-    /// Returns the file of the subject, which may come with this program, and the parameters that belong to the
-    /// subject's name.
-    fn subject(&self) -> anyhow::Result<(PathBuf, Option<shipped::Parameter>)> {
+    /// Returns the subject file. For a built-in server, unpacks it, and also returns the parameter that its name sets.
+    fn subject(&self) -> Result<(PathBuf, Option<shipped::Parameter>), Failure> {
+        // `etcd`, `etdc` and `redis/failover` are names. `a.toml` and `dir/a` are paths.
+        let is_name = |name: &&str| shipped::is_named(name) || !name.contains(['.', '/']);
         let name = self.file.to_str().filter(|_| !self.file.is_file());
-        let Some(name) = name.filter(|name| shipped::is_named(name)) else {
+        let Some(name) = name.filter(is_name) else {
             return Ok((self.file.clone(), None));
         };
-        let folder = match is_in_world() {
-            // In a world, the directory of runs is read-only.
-            true => std::env::temp_dir().join("subjects"),
-            false => self.answer.out.join("subjects"),
+
+        let folder = if is_in_world() {
+            // In a world, the output directory is read-only.
+            std::env::temp_dir().join("subjects")
+        } else {
+            self.answer.report.out.join("subjects")
         };
-        let unpacked = shipped::unpack(name, &folder)?;
-        Ok(unpacked.ok_or_else(|| {
-            let names = shipped::names();
-            Failure::usage(spelling::unknown("", name, names.into_iter()))
-        })?)
+        let unpacked = shipped::unpack(name, &folder).map_err(|error| {
+            Failure::io(format!(
+                "cannot write the files of `{name}` to {}: {error}; choose another directory with `--out-dir DIR`",
+                folder.display()
+            ))
+        })?;
+        unpacked.ok_or_else(|| {
+            let names = shipped::names().into_iter();
+            Failure::usage(spelling::unknown(
+                "subject file or built-in server ",
+                name,
+                names,
+            ))
+        })
+    }
+
+    /// Checks that a built-in server is installed.
+    fn check_installed(&self) -> Result<(), Failure> {
+        let name = self.file.to_str().filter(|_| !self.file.is_file());
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        name.map_or(Ok(()), |name| shipped::check_installed(name, &path))
+            .map_err(Failure::unavailable)
     }
 
     /// Returns the network for the nodes. If the nodes need their own addresses, this program may have to start again
@@ -311,8 +394,7 @@ impl Args {
         let wanted = self.network.unwrap_or(settings.network);
         let Clock::Real(because) = clock else {
             if self.pcap {
-                let why =
-                    "--pcap: in virtual time there are connections and no packets; say --real-time";
+                let why = "`--pcap` cannot capture packets in virtual time; use `--real-time`";
                 return Err(Failure::usage(why));
             }
             return Ok(wanted);
@@ -324,8 +406,7 @@ impl Args {
         }
 
         if self.pcap && wanted == NetworkKind::Loopback {
-            let why =
-                "--pcap: on loopback there are streams and no packets; say --network namespaces";
+            let why = "`--pcap` cannot capture packets on loopback; add `--network namespaces`";
             return Err(Failure::usage(why));
         }
 
@@ -337,12 +418,13 @@ impl Args {
             Err(why) => why,
         };
         if self.network.is_some() {
-            let why = format!("--network namespaces: {why}; --network loopback does without");
+            let why =
+                format!("network namespaces are unavailable: {why}; use `--network loopback`");
             return Err(Failure::unavailable(why));
         }
 
         note(&format!(
-            "nodes are on loopback, behind a relay that cuts TCP only: {why}"
+            "warning: network namespaces are unavailable ({why}); using loopback, where faults affect only TCP"
         ));
         Ok(NetworkKind::Loopback)
     }
@@ -365,14 +447,17 @@ impl Args {
             });
         }
 
-        let schedule = match resolved.is_default("nemesis") {
-            true => settings.schedule(nodes).map_err(Failure::usage)?,
-            false => Vec::new(),
+        let schedule = if resolved.is_default("faults") {
+            settings.schedule(nodes).map_err(Failure::usage)?
+        } else {
+            Vec::new()
         };
         let nemesis = match &*schedule {
             // The file may have faults of its own, so names are looked up when it has been read.
-            [] => { self.nemesis.parse() }
-                .map_err(|error| Failure::usage(format!("--nemesis {}: {error}", self.nemesis)))?,
+            [] => self
+                .faults
+                .parse()
+                .map_err(|error| Failure::usage(format!("--faults {}: {error}", self.faults)))?,
             rounds => Selection::Families(rounds.iter().map(|round| round.family).collect()),
         };
         Ok(Faults {
@@ -384,7 +469,7 @@ impl Args {
 
     /// Returns the capabilities for faults of disks and clocks that this machine supports. Disks have to be mounted,
     /// for which this program may have to start again in namespaces. Then this function does not return.
-    fn damage(
+    fn optional_faults(
         &self,
         settings: &Settings,
         network: NetworkKind,
@@ -395,13 +480,15 @@ impl Args {
             return Ok(BTreeSet::new());
         }
         let mut claimed = claimed(nemesis, &settings.survives);
-        let missing = |why: String, without: &str| match nemesis {
+        let missing = |why: String, faults: &str| match nemesis {
             Selection::Families(_) => {
-                let why = format!("--nemesis {nemesis}: {why}");
+                let why = format!(
+                    "this machine cannot inject {faults} ({why}); remove them from `--faults {nemesis}`"
+                );
                 Err(Failure::unavailable(why))
             }
             _ => {
-                note(&format!("without {without}: {why}"));
+                note(&format!("warning: skipping {faults}: {why}"));
                 Ok(())
             }
         };
@@ -416,7 +503,7 @@ impl Args {
                 (_, Some(_)) => Ok(()),
             };
             if let Err(why) = mounted {
-                missing(why, "power failures and full disks")?;
+                missing(why, "disk faults")?;
                 claimed.retain(|need| ![Capability::Disk, Capability::Space].contains(need));
             }
         }
@@ -425,16 +512,16 @@ impl Args {
             && clock.is_real()
             && let Err(why) = has_clocks()
         {
-            missing(why, "wrong clocks")?;
+            missing(why, "clock faults")?;
             claimed.remove(&Capability::Clock);
         }
         Ok(claimed)
     }
 
     /// Returns how long new operations begin. If there are faults, that is long enough for several rounds of them.
-    fn time_limit(&self, asked: &Asked) -> Duration {
-        let faults = &asked.faults;
-        let Pace { calm_us, fault_us } = asked.settings.pace;
+    fn time_limit(&self, audit: &Audit) -> Duration {
+        let faults = &audit.faults;
+        let Pace { calm_us, fault_us } = audit.settings.pace;
         let rounds = Duration::from_micros(3 * (calm_us.1 + fault_us.1));
         let repeated = faults.repeated.iter().flat_map(|earlier| &earlier.faults);
         let repeated = repeated.map(|(at_us, _)| *at_us);
@@ -452,15 +539,15 @@ impl Args {
     }
 
     /// Returns the plan for each workload. `directory` will contain a folder for each seed.
-    fn plans(&self, asked: &Asked, clock: &Clock, directory: &Path) -> Result<Vec<Plan>, Failure> {
-        let Asked {
+    fn plans(&self, audit: &Audit, clock: &Clock, directory: &Path) -> Result<Vec<Plan>, Failure> {
+        let Audit {
             settings,
             nodes,
             faults,
-        } = asked;
+        } = audit;
         let network = self.network(settings, clock)?;
-        let claimed = self.damage(settings, network, &faults.nemesis, clock)?;
-        let time_limit = self.time_limit(asked);
+        let claimed = self.optional_faults(settings, network, &faults.nemesis, clock)?;
+        let time_limit = self.time_limit(audit);
         let names = match &*self.workload {
             [] => vec![settings.workloads[0].name],
             names => names.iter().map(|name| name.trim()).collect(),
@@ -475,13 +562,16 @@ impl Args {
                 time: clock.time(),
                 network,
                 captures: self.pcap,
-                options: self.load.options(true, *nodes, self.rate, time_limit),
+                options: self.load.options(clock, *nodes, self.rate, time_limit),
                 nemesis: faults.nemesis.clone(),
                 schedule: faults.schedule.clone(),
                 repeated: faults.repeated.clone(),
                 claimed: claimed.clone(),
                 availability: self.load.availability,
-                isolation: { self.load.consistency_models.clone() }
+                isolation: self
+                    .load
+                    .level
+                    .clone()
                     .filter(|_| workload.name.starts_with("txn-")),
                 directory: directory.to_owned(),
                 limits: Default::default(),
@@ -498,24 +588,24 @@ impl Args {
         let parameters = plans[0].settings.parameters.iter();
         let parameters = parameters.map(|(name, value)| format!(", {name} {value}"));
         format!(
-            "{} ({}{}), {} nodes{}, workload {}, {}, {clock}",
+            "{} ({}{}), {}{}, workload {}, {}, {clock}",
             plans[0].settings.name,
             plans[0].settings.path.display(),
             parameters.collect::<String>(),
-            plans[0].nodes,
+            counted(plans[0].nodes as u64, "node"),
             match (plans[0].settings.other_machines(), plans[0].network) {
                 (Some(hosts), _) => format!(" on {hosts}"),
                 (None, NetworkKind::Loopback) => String::new(),
-                (None, NetworkKind::Namespaces) => " with addresses of their own".to_owned(),
+                (None, NetworkKind::Namespaces) => " in network namespaces".to_owned(),
             },
             names.join(","),
             match &*plans[0].schedule {
                 [] if plans[0].repeated.is_some() => {
                     format!("the faults of an earlier run ({})", plans[0].nemesis)
                 }
-                [] => format!("nemesis {}", plans[0].nemesis),
+                [] => format!("faults {}", plans[0].nemesis),
                 rounds => format!(
-                    "{} of the file's schedule",
+                    "{} from the file's schedule",
                     counted(rounds.len() as u64, "fault")
                 ),
             },

@@ -1,4 +1,4 @@
-//! `tribunal audit`: runs a workload against a foreign system under many seeds, with faults.
+//! `tribunal audit`: runs a workload with faults against real programs.
 
 mod clock;
 mod file;
@@ -8,16 +8,36 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use tribunal_audit::Availability;
-use tribunal_audit::server::shipped;
+use tribunal_audit::maelstrom::Members;
 use tribunal_checkers::transactions::level::RequiredLevels;
-use tribunal_engine::quantity;
+use tribunal_engine::spelling;
 use tribunal_engine::workload::{self, TransactionShape};
 
-use super::{EXIT_CODES, Exit, Resolved};
+use self::clock::Clock;
+use super::help::{Help, WORKLOAD, WithHelp};
+use super::values::seconds;
+use super::{Exit, Resolved};
 
-/// Run a workload with faults against another system, and judge what its clients saw
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal audit etcd --nodes 5", "a built-in server"),
+        (
+            "tribunal audit subject.toml --faults kill,partition",
+            "your own server",
+        ),
+        (
+            "tribunal audit maelstrom -w echo -- ./echo.py",
+            "a Maelstrom program",
+        ),
+    ],
+    common: &[],
+    notes: "`tribunal audit SUBJECT` is short for `tribunal audit file SUBJECT`. `tribunal list servers` shows the \
+            built-in servers.",
+};
+
+/// Test a real server or a Maelstrom program under faults
 #[derive(Debug, clap::Args)]
-#[command(after_help = servers())]
+#[command(with_help = HELP)]
 pub(super) struct Args {
     #[command(subcommand)]
     subject: SubjectArgs,
@@ -41,82 +61,82 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
 }
 
-/// Returns the part of the help text that lists the subjects which come with the program.
-fn servers() -> String {
-    format!(
-        "Examples:\n  tribunal audit etcd --nodes 5\n  tribunal audit subject.toml --nemesis kill,partition\n\n\
-         Servers that the program knows: {}",
-        shipped::names().join(", ")
-    )
-}
-
-/// Returns the arguments, with `file` inserted before a subject that is given by its name or file, as in `tribunal
-/// audit etcd`.
+/// Expands the short form `tribunal audit etcd` to `tribunal audit file etcd`.
 pub(crate) fn with_kind(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments: Vec<_> = arguments.collect();
-    let name = |index: usize| arguments.get(index).and_then(|text| text.to_str());
-    let is_subject = |name: &str| shipped::is_named(name) || name.ends_with(".toml");
-    if name(1) == Some("audit") && name(2).is_some_and(is_subject) {
-        arguments.insert(2, "file".into());
+    let word = |index: usize| arguments.get(index).and_then(|text| text.to_str());
+
+    // Every global flag takes a value.
+    let mut command = 1;
+    while let Some(flag) = word(command).filter(|word| word.starts_with("--")) {
+        command += if flag.contains('=') { 1 } else { 2 };
+    }
+
+    // A misspelled subcommand is left to clap, which suggests the right one.
+    let is_subcommand =
+        |name| spelling::near(name, ["file", "help", "maelstrom"].into_iter()).is_some();
+    let is_subject = |name| !str::starts_with(name, '-') && !is_subcommand(name);
+    if word(command) == Some("audit") && word(command + 1).is_some_and(is_subject) {
+        arguments.insert(command + 1, "file".into());
     }
     arguments
 }
 
 /// The operations of clients, and what is promised to them.
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "What runs")]
+#[command(next_help_heading = WORKLOAD)]
 struct LoadArgs {
-    /// The number of clients, or with an n, the number per node [default: 1n; 2n in real time, so that a node that is
-    /// cut off still answers one client while another waits]
-    #[arg(long, value_name = "N", env = "TRIBUNAL_CONCURRENCY", value_parser = concurrency)]
-    concurrency: Option<Concurrency>,
+    /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs]
+    #[arg(long, alias = "concurrency", value_name = "N", env = "TRIBUNAL_CLIENTS", value_parser = clients)]
+    clients: Option<Clients>,
 
-    /// The most operations of a run, without final reads [default: 150 in virtual time; no limit in real time]
+    /// Maximum number of operations per run, not counting final reads [default: no limit; 150 in stepped runs]
     #[arg(long, value_name = "N", env = "TRIBUNAL_OPS")]
     ops: Option<usize>,
 
-    /// The number of keys, for workloads with several
-    #[arg(long, visible_alias = "key-count", value_name = "N")]
+    /// Number of keys, for workloads that use several
+    #[arg(long, alias = "key-count", value_name = "N")]
     #[arg(default_value = "3", env = "TRIBUNAL_KEYS")]
     keys: u32,
 
     #[command(flatten)]
     transactions: TransactionShape,
 
-    /// The share of operations that must succeed: total, or a number from 0 to 1
-    #[arg(long, value_name = "PART", env = "TRIBUNAL_AVAILABILITY")]
+    /// Require this fraction of operations to succeed: 0 to 1, or `total`
+    #[arg(long, value_name = "FRACTION", env = "TRIBUNAL_AVAILABILITY")]
     availability: Option<Availability>,
 
-    /// The isolation level that the system promises, or several, separated by commas: see `tribunal list levels`. Add
-    /// strong-session- or strong- to a level to also require the order of sessions or of real time [default:
-    /// strict-serializable]
-    #[arg(long, visible_alias = "level", value_name = "LEVEL")]
-    #[arg(env = "TRIBUNAL_CONSISTENCY_MODELS")]
-    consistency_models: Option<RequiredLevels>,
+    /// Isolation levels to check, separated by commas; see `tribunal list levels` [default: strict-serializable]
+    ///
+    /// The prefix strong-session- also requires session order, and strong- requires real-time order.
+    #[arg(
+        long,
+        alias = "consistency-models",
+        value_name = "LEVEL",
+        env = "TRIBUNAL_LEVEL"
+    )]
+    level: Option<RequiredLevels>,
 }
 
 impl LoadArgs {
     /// Returns the options of the workload for this many nodes, at this rate and for this long.
     fn options(
         &self,
-        is_real: bool,
+        clock: &Clock,
         nodes: usize,
         rate_per_s: u32,
         time_limit: Duration,
     ) -> workload::Options {
-        let usual = Concurrency {
-            clients: if is_real { 2 } else { 1 },
-            is_for_each_node: true,
+        // With two clients, a partitioned node can still answer one while the other waits.
+        let default = Clients::PerNode(if *clock == Clock::Stepped { 1 } else { 2 });
+        let concurrency = match self.clients.unwrap_or(default) {
+            Clients::Total(clients) => clients,
+            Clients::PerNode(clients) => clients * nodes,
         };
-
-        let Concurrency {
-            clients,
-            is_for_each_node,
-        } = self.concurrency.unwrap_or(usual);
 
         workload::Options {
             operations: self.ops.unwrap_or(usize::MAX),
-            concurrency: clients * if is_for_each_node { nodes } else { 1 },
+            concurrency,
             keys: self.keys,
             rate_per_s,
             time_limit_us: microseconds(time_limit),
@@ -127,45 +147,63 @@ impl LoadArgs {
     }
 }
 
-fn after_help(examples: &str) -> String {
-    format!("{examples}\n\n{EXIT_CODES}")
-}
+/// The former names of `--virtual-time`. The second is its key in the `run.json` of earlier releases.
+const VIRTUAL_TIME_ALIASES: [&str; 2] = ["virtual", "in-virtual-time"];
 
-/// The folder in the run's directory for the nodes' own folders and for what nodes write.
+/// The subfolder of a run for the nodes' data and logs.
 const NODES: &str = "nodes";
 
+/// The value of `--clients`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Concurrency {
-    clients: usize,
-    is_for_each_node: bool,
+enum Clients {
+    Total(usize),
+    PerNode(usize),
 }
 
-fn concurrency(text: &str) -> Result<Concurrency, String> {
-    let digits = text.strip_suffix('n');
-    match digits.unwrap_or(text).parse() {
-        Ok(0) => Err("at least one is needed".to_owned()),
-        Ok(clients) => Ok(Concurrency {
-            clients,
-            is_for_each_node: digits.is_some(),
-        }),
-        Err(_) => Err("a number, or a number and an n: so many for each node".to_owned()),
+fn clients(text: &str) -> Result<Clients, String> {
+    let per_node = text.strip_suffix('n');
+    match per_node.unwrap_or(text).parse() {
+        Ok(0) => Err("at least one client is needed".to_owned()),
+        Ok(count) if per_node.is_some() => Ok(Clients::PerNode(count)),
+        Ok(count) => Ok(Clients::Total(count)),
+        Err(_) => Err("expected a number such as 6, or 2n for two clients per node".to_owned()),
     }
 }
 
-/// Parses a duration. A number without a unit means seconds, as in Maelstrom.
-fn seconds(text: &str) -> Result<Duration, quantity::NotAQuantity> {
-    counted_in(1.0, text)
+/// The value of `--nodes`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Nodes {
+    Count(usize),
+    Named(Members),
 }
 
-/// Parses a duration. A number without a unit means milliseconds, as in Maelstrom.
-fn milliseconds(text: &str) -> Result<Duration, quantity::NotAQuantity> {
-    counted_in(1e-3, text)
+/// Parses a number of nodes up to `max`, or their names: `n1,n2,n3` or `n0,n1,n2`.
+fn nodes(text: &str, max: usize) -> Result<Nodes, String> {
+    let names: Vec<_> = text.split(',').map(str::trim).collect();
+    let mut clusters = [false, true].into_iter().map(|from_zero| Members {
+        count: names.len(),
+        from_zero,
+    });
+    let named = clusters.find(|members| {
+        let expected = members.all().map(|node| node.to_string());
+        expected.eq(names.iter().copied())
+    });
+
+    match (text.parse(), named) {
+        (Ok(count), _) if (1..=max).contains(&count) => Ok(Nodes::Count(count)),
+        (_, Some(members)) if members.count <= max => Ok(Nodes::Named(members)),
+        _ => Err(format!(
+            "expected a number from 1 to {max}, or consecutive names such as n1,n2,n3"
+        )),
+    }
 }
 
-fn counted_in(unit_s: f64, text: &str) -> Result<Duration, quantity::NotAQuantity> {
-    let number = text.parse::<f64>().ok();
-    let duration = number.and_then(|number| Duration::try_from_secs_f64(number * unit_s).ok());
-    duration.map_or_else(|| quantity::duration(text), Ok)
+/// Parses a duration. A bare number is milliseconds, as in Maelstrom's `--latency`.
+fn milliseconds(text: &str) -> Result<Duration, String> {
+    let duration = seconds(text)
+        .map_err(|_| "expected a duration such as 10 (milliseconds) or 1s".to_owned())?;
+    let is_bare = text.parse::<f64>().is_ok();
+    Ok(if is_bare { duration / 1_000 } else { duration })
 }
 
 fn microseconds(duration: Duration) -> u64 {
@@ -177,13 +215,40 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_as_maelstrom_reads_them() {
-        let read = |text| concurrency(text).map(|read| (read.clients, read.is_for_each_node));
-        assert_eq!((read("2n"), read("7")), (Ok((2, true)), Ok((7, false))));
-        assert!(concurrency("0n").is_err() && concurrency("n").is_err());
-        assert_eq!(seconds("30"), Ok(Duration::from_secs(30)));
-        assert_eq!(seconds("0.5"), Ok(Duration::from_millis(500)));
-        assert_eq!(seconds("500ms"), Ok(Duration::from_millis(500)));
+    fn nodes_are_a_count_or_names() {
+        let named = |count, from_zero| Ok(Nodes::Named(Members { count, from_zero }));
+        assert_eq!(nodes("3", 3), Ok(Nodes::Count(3)));
+        assert_eq!(nodes("n1,n2", 3), named(2, false));
+        assert_eq!(nodes("n0, n1,n2", 3), named(3, true));
+        for text in ["0", "4", "n1,n2,n3,n4", "n2,n1", "a", ""] {
+            assert!(nodes(text, 3).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_subject_needs_no_subcommand() {
+        let expand = |line: &str| with_kind(line.split(' ').map(OsString::from)).join(" ".as_ref());
+        assert_eq!(expand("t audit etdc"), "t audit file etdc");
+        assert_eq!(
+            expand("t --color never audit a.toml"),
+            "t --color never audit file a.toml"
+        );
+        for line in [
+            "t audit file a",
+            "t audit maelstorm",
+            "t audit -h",
+            "t check audit x",
+        ] {
+            assert_eq!(expand(line), line);
+        }
+    }
+
+    #[test]
+    fn numbers_are_parsed_as_in_maelstrom() {
+        assert_eq!(clients("2n"), Ok(Clients::PerNode(2)));
+        assert_eq!(clients("7"), Ok(Clients::Total(7)));
+        assert!(clients("0n").is_err() && clients("n").is_err());
+        assert_eq!(milliseconds("2s"), Ok(Duration::from_secs(2)));
         assert_eq!(milliseconds("30"), Ok(Duration::from_millis(30)));
         assert!(milliseconds("soon").is_err());
     }

@@ -60,9 +60,10 @@ impl MaelstromWorld {
         let thread = self.thread_of(process);
         let (_, call) = self.clients[thread].open.as_ref()?;
         // If a read is not answered, it makes no difference whether it was carried out.
-        let kind = match is_idempotent(call) {
-            true => Kind::Fail,
-            false => Kind::Info,
+        let kind = if is_idempotent(call) {
+            Kind::Fail
+        } else {
+            Kind::Info
         };
         self.has_given_up = true;
         self.complete(thread, kind, Value::text("timeout"))
@@ -114,7 +115,7 @@ impl MaelstromWorld {
             return Ok((Kind::Ok, result.unwrap_or_else(|| call.value.clone())));
         }
         if answer != "error" {
-            return Err(format!("a {kind} is answered by {kind}_ok, or by an error"));
+            return Err(format!("the reply to {kind} must be {kind}_ok or error"));
         }
 
         // A serializer that leaves out zeros writes a timeout without its code, which is 0.
@@ -127,9 +128,10 @@ impl MaelstromWorld {
         }
         let text = reply["text"].as_str().unwrap_or_default();
         let text = Value::text(format!("{code} {name} {text}").trim_end());
-        Ok(match is_definite || is_read && !is_first {
-            true => (Kind::Fail, text),
-            false => (Kind::Info, text),
+        Ok(if is_definite || is_read && !is_first {
+            (Kind::Fail, text)
+        } else {
+            (Kind::Info, text)
         })
     }
 }

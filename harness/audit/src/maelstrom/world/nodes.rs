@@ -14,7 +14,7 @@ use super::super::process::{NodeProcess, START};
 use super::super::service;
 use super::super::violation::NodeProblem;
 use super::{EarlyEnd, MaelstromWorld};
-use crate::output::{end_of_log, shown};
+use crate::output::{cannot_start, end_of_log, shown};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Progress {
@@ -28,7 +28,7 @@ enum Progress {
 }
 
 /// Answers of the harness take no time. So a node that writes something after each of this many answers would never
-/// come to rest.
+/// become idle.
 const ANSWERS_MAX: usize = 1_000;
 
 /// The place of a node, whose process can end and start again.
@@ -38,7 +38,7 @@ pub(super) struct Program {
     progress: Progress,
     last_given: Option<String>,
     to_give: VecDeque<String>,
-    /// Why virtual time does not work for the program, if that was noticed. The text follows the node's name.
+    /// Why the program cannot be stepped, if that was noticed. The text follows the node's name.
     timer: Option<String>,
 }
 
@@ -67,7 +67,7 @@ impl MaelstromWorld {
         self.programs[node.index()].process.as_mut()
     }
 
-    /// Returns why virtual time does not work for these programs, if one of them was seen to depend on real time.
+    /// Returns why the program cannot be stepped, if one of them was seen to depend on real time.
     pub(in super::super) fn timer(&self) -> Option<String> {
         self.members().all().find_map(|node| {
             let program = &self.programs[node.index()];
@@ -90,8 +90,7 @@ impl MaelstromWorld {
             Ok(process) => program.process = Some(process),
             Err(error) => {
                 let program = command.first().map_or("", String::as_str);
-                let why = format!("{node} could not be started: `{program}`: {error}");
-                return self.fail(why);
+                return self.fail(cannot_start(program, &error));
             }
         }
 
@@ -130,7 +129,7 @@ impl MaelstromWorld {
         self.give_next(node);
     }
 
-    /// Delivers the waiting messages of the harness to a node. In virtual time, continues until the node is at rest and
+    /// Delivers the waiting messages of the harness to a node. In a stepped run, continues until the node is idle and
     /// there are no more.
     fn give_next(&mut self, node: Node) {
         let mut answered = 0;
@@ -140,10 +139,10 @@ impl MaelstromWorld {
             else {
                 return;
             };
-            // In virtual time, a node at rest writes nothing until it gets a message. If it did write something, its
+            // In a stepped run, a node idle writes nothing until it gets a message. If it did write something, its
             // own clock must have been the reason.
             if self.setup.is_stepped() && process.read() {
-                let why = "uses a timer (it wrote when nobody had said anything to it)";
+                let why = "uses a timer (it wrote a message without receiving one)";
                 program.timer.get_or_insert_with(|| why.to_owned());
             }
             process.write(&line);
@@ -176,19 +175,21 @@ impl MaelstromWorld {
             // This is no mistake of the program. The run continues in real time.
             NodeProblem::AwaitsTime(why) => {
                 program.timer.get_or_insert(why);
-                self.end.get_or_insert(EarlyEnd::Adrift);
+                self.end.get_or_insert(EarlyEnd::NeedsTime);
                 return;
             }
             _ if is_over => return,
             NodeProblem::Ended(status) if program.progress == Progress::Starting => {
                 let command = self.setup.config.command.join(" ");
-                return self.fail(format!(
-                    "`{command}` ended before it answered init ({status}); the end of its standard error:{stderr}"
-                ));
+                let mut why = format!("`{command}` exited before it answered init ({status})");
+                if !stderr.is_empty() {
+                    why += &format!("; last lines of its standard error:{stderr}");
+                }
+                return self.fail(why);
             }
             NodeProblem::Ended(status) => (
-                format!("ended by itself ({status})"),
-                "Because nobody had killed it, it had to go on until its standard input is closed."
+                format!("exited unexpectedly ({status})"),
+                "No fault killed it, so it should have run until its standard input was closed."
                     .to_owned(),
             ),
             NodeProblem::Violation(what, because) => (what, because),
@@ -196,11 +197,11 @@ impl MaelstromWorld {
         let mut sentences = vec![format!("{node} {what}"), because];
         if let Some(line) = &program.last_given {
             let line = shown(line);
-            sentences.push(format!("The last thing that {node} was given: {line}"));
+            sentences.push(format!("Last message to {node}: {line}"));
         }
 
         if !stderr.is_empty() {
-            sentences.push(format!("The end of its standard error:{stderr}"));
+            sentences.push(format!("Last lines of its standard error:{stderr}"));
         }
         self.end = Some(EarlyEnd::Violation { node, sentences });
     }
@@ -242,7 +243,7 @@ impl MaelstromWorld {
         };
         let body = written.body.get();
         match Endpoint::named(&written.dest, self.members()) {
-            Some(HARNESS) => return self.answer_to_us(node, body),
+            Some(HARNESS) => return self.handle_setup_reply(node, body),
             Some(to) => self.send(from, to, body.to_owned()),
             None => {
                 if let Some(msg_id) = BodyHeader::of(body).msg_id {
@@ -255,7 +256,7 @@ impl MaelstromWorld {
     }
 
     /// Handles a node's answer to `init` or to the workload's first message.
-    fn answer_to_us(&mut self, node: Node, body: &str) -> Result<(), NodeProblem> {
+    fn handle_setup_reply(&mut self, node: Node, body: &str) -> Result<(), NodeProblem> {
         let header = BodyHeader::of(body);
         let greeting = (self.setup.codec).greeting(self.setup.config.topology, self.members());
         let program = &mut self.programs[node.index()];
@@ -269,7 +270,7 @@ impl MaelstromWorld {
             }
             (Progress::Greeted, Some("2")) if !header.kind.ends_with("_ok") => {
                 let greeting = program.last_given.as_deref().unwrap_or_default();
-                let why = "the workload begins when every node has taken this";
+                let why = "every node must acknowledge this message before the workload starts";
                 return Err(NodeProblem::not_a_reply(greeting, body, why));
             }
             (Progress::Starting, Some("1")) | (Progress::Greeted, Some("2")) => {

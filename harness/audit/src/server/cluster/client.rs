@@ -8,7 +8,7 @@ use tribunal_engine::generator::Invocation;
 use crate::quiescence::{ProgramActivity, QuiescenceProbe};
 use crate::server::process::program::{Program, TICK};
 
-/// If a client reads nothing for this long, it is not starting up. It is not listening.
+/// How long a new client may take to read its first request.
 const START_MAX: Duration = Duration::from_secs(30);
 
 /// Returns the name of a client's log, without its extension. `process` is the client's number in the history.
@@ -61,7 +61,7 @@ impl ClientThread {
             return;
         };
         let mut probe = QuiescenceProbe::of(process);
-        while probe.activity() == ProgramActivity::Runs
+        while probe.activity() == ProgramActivity::Running
             && program
                 .child
                 .try_wait()

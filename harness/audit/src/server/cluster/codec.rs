@@ -1,4 +1,4 @@
-//! The requests to clients and their answers, for all workloads that a file's subject can have.
+//! The protocol between Tribunal and a server's clients: one JSON request and one JSON reply for each operation.
 
 use serde::{Deserialize, Deserializer};
 use tribunal_engine::generator::Call;
@@ -10,22 +10,22 @@ const OPERATIONS: &str = r#"
 register         read → a number, or null before the first write
 register         write, value 3 → ok
 register         cas, value [3, 4] → ok, or fail if the value is not 3
-kv               read, key "x" → a number, or null where there is none
+kv               read, key "x" → a number, or null if the key is absent
 kv               write, key "x", value 3 → ok
 kv               cas, key "x", value [3, 4] → ok, or fail if the value is not 3
 kv               delete, key "x" → ok
-append           read, key "x" → a list of numbers, or null where there is none
+append           read, key "x" → a list of numbers, or null if the key is absent
 append           append, key "x", value 3 → ok
 set              read → a list of numbers
 set              add, value 3 → ok
 counter          read → a number
 counter          add, value -3 → ok
-lock             acquire → ok, or fail if another client has it
-lock             release → ok, or fail if this client does not have it
-fenced-lock      acquire → a number that is greater than all before, or fail if another client has it
-fenced-lock      release → ok, or fail if this client does not have it
-bank             read → {"a": 100, "b": 100, …}: what is in each account; a to h have 100 at first
-bank             transfer, value {"from": "a", "to": "b", "amount": 5} → ok, or fail if there is too little in a
+lock             acquire → ok, or fail if another client holds the lock
+lock             release → ok, or fail if this client does not hold the lock
+fenced-lock      acquire → a token greater than all earlier ones, or fail if another client holds the lock
+fenced-lock      release → ok, or fail if this client does not hold the lock
+bank             read → {"a": 100, "b": 100, …}: all balances; accounts a to h start at 100
+bank             transfer, value {"from": "a", "to": "b", "amount": 5} → ok, or fail if the balance of a is too low
 long-fork        txn, value [["w", 3, 1]] → the same
 long-fork        txn, value [["r", 2, null], ["r", 3, null]] → the same with the numbers that were read, or null
 txn-list-append  txn, value [["r", 1, null], ["append", 2, 3]] → the same with the lists that were read
@@ -33,11 +33,11 @@ txn-rw-register  txn, value [["r", 1, null], ["w", 2, 3]] → the same with the 
 unique-ids       generate → the identifier
 queue            enqueue, value 3 → ok
 queue            dequeue → a number, or null when the queue is empty
-queue            drain → a list of all that were left
-kafka            send, key "0", value 3 → the offset at which it is in log 0
-kafka            poll, value {"0": 7} → {"0": [[7, 3], [8, 5]]}: offsets and messages from there on
+queue            drain → a list of the remaining values
+kafka            send, key "0", value 3 → the offset of the message in log 0
+kafka            poll, value {"0": 7} → {"0": [[7, 3], [8, 5]]}: offsets and messages from offset 7 on
 kafka            commit, value {"0": 8} → ok
-kafka            assign, value ["0"] → {"0": 8}: the offset that was committed, or null"#;
+kafka            assign, value ["0"] → {"0": 8}: the committed offset, or null"#;
 
 /// Returns the operations of a workload that a client must understand.
 pub fn operations(workload: &Entry) -> Vec<&'static str> {
@@ -62,14 +62,17 @@ fn result(workload: &Entry, value: &Value) -> (&'static str, bool) {
         "append" => ("a list of numbers, or null", is_list || is_null),
         "set" => ("a list of numbers", is_list),
         "counter" | "fenced-lock" => ("a number", is_number),
-        "bank" => ("what is in each account", matches!(value, Value::Map(_))),
+        "bank" => (
+            "a map from account to balance",
+            matches!(value, Value::Map(_)),
+        ),
         "txn-list-append" => ("the transaction with the lists that were read", true),
         "txn-rw-register" | "long-fork" => {
             ("the transaction with the numbers that were read", true)
         }
         "unique-ids" => ("an identifier", !is_null),
         "queue" => ("a number, null, or a list", is_number || is_null || is_list),
-        _ => ("what the operation asks for", true),
+        _ => ("the result of the operation", true),
     }
 }
 
@@ -99,11 +102,11 @@ enum ReplyKind {
 }
 
 /// Returns an operation that changes little or nothing. It shows whether the client answers at all.
-pub(crate) fn trial(workload: &Entry) -> Call {
+pub(crate) fn warm_up_call(workload: &Entry) -> Call {
     match workload.evidence {
         [["generate"]] => Call::new("generate", Value::Nil, Value::Nil),
         [["send"], ..] => Call::new("assign", Value::Nil, Value::list(["0".into()])),
-        // Nobody has it yet.
+        // No client holds the lock yet.
         [["acquire"], ..] => Call::new("release", Value::Nil, Value::Nil),
         [["enqueue"], ..] => Call::new("dequeue", Value::Nil, Value::Nil),
         [["txn"], ..] => {
@@ -146,14 +149,16 @@ pub(crate) fn completion(
         ReplyKind::Ok if is_own(workload) => {
             return Ok((Kind::Ok, reply.value.unwrap_or_else(|| call.value.clone())));
         }
-        ReplyKind::Ok if !is_asking(workload, call) => return Ok((Kind::Ok, call.value.clone())),
+        ReplyKind::Ok if !has_result(workload, call) => return Ok((Kind::Ok, call.value.clone())),
         ReplyKind::Ok => {}
     }
 
-    let the_value = format!("the value of a {} is", function_of(call));
+    let function = function_of(call);
     let (what, is_right) = result(workload, reply.value.as_ref().unwrap_or(&Value::Nil));
     let Some(value) = reply.value else {
-        return Err(format!("{the_value} {what}, and there is none"));
+        return Err(format!(
+            "`value` is missing; for `{function}` it must be {what}"
+        ));
     };
     if call.function == "txn" {
         let is_list = workload.name == "txn-list-append";
@@ -164,16 +169,16 @@ pub(crate) fn completion(
         "kafka" => kafka::answered(call, &value),
         _ => is_right.then_some(value).ok_or(what),
     };
-    let wrong = |what| format!("{the_value} {what} here");
+    let wrong = |what| format!("for `{function}`, `value` must be {what}");
     result.map(|value| (Kind::Ok, value)).map_err(wrong)
 }
 
-fn is_asking(workload: &Entry, call: &Call) -> bool {
-    const ASKING: [&str; 7] = [
+fn has_result(workload: &Entry, call: &Call) -> bool {
+    const WITH_RESULT: [&str; 7] = [
         "generate", "txn", "dequeue", "drain", "send", "poll", "assign",
     ];
     let is_token = workload.name == "fenced-lock" && call.function == "acquire";
-    is_read(call) || is_token || ASKING.contains(&function_of(call))
+    is_read(call) || is_token || WITH_RESULT.contains(&function_of(call))
 }
 
 /// Returns whether a call changes nothing. If such a call is not answered, it counts as not having happened.
@@ -201,9 +206,9 @@ mod tests {
     }
 
     #[test]
-    fn every_client_is_tried_with_an_operation_that_it_has() {
+    fn the_warm_up_operation_belongs_to_the_workload() {
         for workload in Entry::all(System::Program) {
-            let function = function_of(&trial(workload));
+            let function = function_of(&warm_up_call(workload));
             let mut known = operations(workload).into_iter();
             let is_known = known.any(|operation| operation.starts_with(function));
             assert!(is_known, "{function}, of {}", workload.name);
@@ -229,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_are_taken_at_their_word_or_refused() {
+    fn replies_are_parsed_or_rejected() {
         let step = Value::list(["send".into(), "0".into(), Value::Int(3)]);
         let send = ("kafka", Call::new("send", Value::Nil, Value::list([step])));
         let read = ("register", Call::new("read", Value::Nil, Value::Nil));
@@ -254,15 +259,15 @@ mod tests {
         insta::assert_snapshot!(ends.join("\n"), @r#"
         Ok 3
         Ok nil
-        the value of a read is a number, or null, and there is none
-        the value of a read is a number, or null here
+        `value` is missing; for `read` it must be a number, or null
+        for `read`, `value` must be a number, or null
         unknown field `result`, expected one of `type`, `value`, `error` at line 1 column 21
         expected ident at line 1 column 2
         Ok 3
         Info "gone"
         Ok [["send" "0" [7 3]]]
-        the value of a send is an integer here
-        the value of a send is what the operation asks for, and there is none
+        for `send`, `value` must be an integer
+        `value` is missing; for `send` it must be the result of the operation
         "#);
     }
 }

@@ -9,14 +9,14 @@ use tribunal_histories::{NodeId, SortedMap};
 use crate::server::disk::MountedDisk;
 use crate::server::process::clock::ClockState;
 
-/// See the [module](self).
+/// The state of disk and clock faults in a run.
 #[derive(Default)]
 pub(crate) struct Damages {
     /// For each node, its disk. Empty if no fault needs one.
     pub(crate) disks: Vec<MountedDisk>,
     /// The nodes whose disks are full. They may end because of that.
     pub(crate) full: BTreeSet<NodeId>,
-    /// The nodes that lost their disks and do not serve again yet.
+    /// The nodes whose disks were wiped, and that are not healthy again yet.
     pub(crate) recovering: BTreeSet<NodeId>,
     /// The clocks that are wrong.
     pub(crate) clocks: SortedMap<NodeId, ClockState>,
@@ -41,13 +41,11 @@ impl Damages {
     /// Describes the damage that power failures did, if there were any.
     pub(crate) fn remark(&self) -> Option<String> {
         let failures = counted(self.power_failures, "power failure");
-        let writes = counted(self.lost_writes as u64, "write");
+        let writes = counted(self.lost_writes as u64, "unsynced write");
         match (self.power_failures, self.lost_writes) {
             (0, _) => None,
-            (_, 0) => Some(format!("{failures}, and every write had been synced")),
-            _ => Some(format!(
-                "{failures} took back {writes} that no sync had made durable"
-            )),
+            (_, 0) => Some(format!("{failures}, with no unsynced writes to lose")),
+            _ => Some(format!("{failures} discarded {writes}")),
         }
     }
 }

@@ -24,8 +24,8 @@ const REPLACED: &str = "replaced";
 
 impl Kill for Cluster {
     fn kill(&mut self, node: NodeId) {
-        // If a node has just ended by itself, that is a finding, and must not be taken for a kill.
-        self.look_after_nodes();
+        // If a node has just exited unexpectedly, that is a finding, and must not be taken for a kill.
+        self.poll_nodes();
         self.nodes[node.index()].kill();
     }
 
@@ -94,7 +94,7 @@ impl Damage for Cluster {
 impl Cluster {
     /// Records a failure to damage a disk, because a run without its faults is not the run that was asked for.
     fn damaged(&mut self, node: NodeId, result: io::Result<()>) {
-        let why = |error| format!("the disk of {node} cannot be damaged: {error}");
+        let why = |error| format!("cannot inject a disk fault at {node}: {error}");
         self.needed(result.map_err(why));
     }
 
@@ -131,8 +131,8 @@ impl Cluster {
         }
     }
 
-    /// Sets wrong clocks in the processes that nodes have started in the meantime.
-    pub(crate) fn keep_clocks_wrong(&self) {
+    /// Extends clock faults to the processes that nodes have started since.
+    pub(crate) fn refresh_clocks(&self) {
         for (node, clock) in &self.damages.clocks {
             self.clock_backend
                 .refresh(&self.nodes[node.index()], *clock);
@@ -183,7 +183,7 @@ impl RunOwnFault for Cluster {
 }
 
 impl Cluster {
-    /// Orders the program that begins a fault at a node, or ends it there.
+    /// Queues the program that begins or ends a user-defined fault at a node.
     fn order(&mut self, fault: OwnFault, node: NodeId, is_end: bool) {
         let settings = Arc::clone(&self.plan.settings);
         let mut own = settings.tables.faults.own.iter();
@@ -221,22 +221,22 @@ impl Cluster {
             running: None,
             is_disturbed: false,
         });
-        self.look_after_own_faults();
+        self.poll_own_faults();
     }
 
-    /// Starts the next programs of users' faults, and notes if one failed.
-    pub(crate) fn look_after_own_faults(&mut self) {
-        let serves = |node: NodeId| self.nodes[node.index()].serves();
-        if let Err(failure) = self.own_faults.look_after(serves) {
-            self.trouble.get_or_insert(*failure);
+    /// Starts the next programs of user-defined faults, and notes if one failed.
+    pub(crate) fn poll_own_faults(&mut self) {
+        let serves = |node: NodeId| self.nodes[node.index()].is_healthy();
+        if let Err(failure) = self.own_faults.poll(serves) {
+            self.failure.get_or_insert(*failure);
         }
     }
 
-    /// Waits until the programs of all users' faults have ended.
+    /// Waits until the programs of all user-defined faults have ended.
     pub(crate) fn finish_own_faults(&mut self, stop: &dyn Fn() -> bool) {
-        while !self.own_faults.orders.is_empty() && self.trouble.is_none() && !stop() {
+        while !self.own_faults.orders.is_empty() && self.failure.is_none() && !stop() {
             std::thread::sleep(TICK / 2);
-            self.look_after_own_faults();
+            self.poll_own_faults();
         }
     }
 }

@@ -47,39 +47,39 @@ use crate::Time;
 pub(super) struct Cluster {
     pub(super) plan: Plan,
     pub(super) seed: u64,
-    /// The folder for the nodes' own folders and for what programs write.
+    /// The folder for the nodes' data and all logs.
     folder: PathBuf,
     pub(super) processes: Processes,
     pub(super) network: Network,
     clock_backend: ClockBackend,
     pub(super) nodes: Vec<ServerNode>,
-    /// True once clients have begun. If a node ends by itself after that, the run has failed.
+    /// True once the workload has started. A node that exits after that fails the run.
     has_begun: bool,
-    /// The finding about the first node that ended by itself after that. `fallen` has all such nodes.
+    /// The verdict on the first node that exited during the workload. `crashed` has all such nodes.
     pub(super) ended: Option<Verdict>,
-    fallen: BTreeSet<NodeId>,
-    /// True if there is such a finding. Clients then read once more, and the run is over.
+    crashed: BTreeSet<NodeId>,
+    /// True if a node has crashed. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
     pub(super) clients: Vec<ClientThread>,
-    pub(super) hear: Sender<ClientLine>,
-    pub(super) heard: Receiver<ClientLine>,
-    /// The number of clients that ended without an answer. `None` once any client has answered.
-    pub(super) barren: Option<usize>,
+    pub(super) sender: Sender<ClientLine>,
+    pub(super) receiver: Receiver<ClientLine>,
+    /// The number of clients that exited without a reply. `None` once any client has replied.
+    pub(super) silent_exits: Option<usize>,
     pub(super) start: Instant,
     pub(super) run_log: RunLog,
     /// The first problem that prevents the run from continuing.
-    pub(super) trouble: Option<Verdict>,
-    /// The program that says which node leads, if there is one.
+    pub(super) failure: Option<Verdict>,
+    /// The program that reports the leader, if there is one.
     pub(super) leader: Option<LeaderWatch>,
     pub(super) damages: Damages,
     pub(super) own_faults: OwnFaults,
     /// When the nodes were last checked, and how often so far.
-    pub(super) looked: Instant,
+    pub(super) last_poll: Instant,
     ticks: u64,
     pub(super) log_lengths: LogLengths,
 }
 
-/// The cluster of the first run, from the moment at which its nodes serve until that run begins.
+/// Holds the cluster of the first run between its startup and that run.
 #[derive(Clone, Default)]
 pub struct FirstCluster(Arc<Mutex<Option<Cluster>>>);
 
@@ -136,7 +136,8 @@ impl Cluster {
             fs::canonicalize(&folder)
         };
 
-        let folder = empty().map_err(|error| format!("{}: {error}", folder.display()))?;
+        let folder =
+            empty().map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
         let is_client_cut = plan.settings.tables.client.cut.unwrap_or(true);
         let (processes, clock_backend, disk_backend): (_, _, fn(NodeId) -> _) = match plan.time {
             Time::Virtual => (
@@ -153,7 +154,7 @@ impl Cluster {
         let network = start_network(plan, seed, &folder, &processes)
             .map_err(|error| format!("cannot set up the network: {error}"))?;
 
-        let (hear, heard) = channel();
+        let (sender, receiver) = channel();
         let mut cluster = Self {
             plan: plan.clone(),
             seed,
@@ -164,21 +165,21 @@ impl Cluster {
             nodes: Vec::new(),
             has_begun: false,
             ended: None,
-            fallen: BTreeSet::new(),
+            crashed: BTreeSet::new(),
             is_over: Arc::default(),
-            clients: { 0..plan.options.concurrency }
+            clients: (0..plan.options.concurrency)
                 .map(|_| Default::default())
                 .collect(),
-            hear,
-            heard,
-            barren: Some(0),
+            sender,
+            receiver,
+            silent_exits: Some(0),
             start: Instant::now(),
             run_log: RunLog::new(false),
-            trouble: None,
+            failure: None,
             leader: None,
             damages: Damages::default(),
             own_faults: OwnFaults::default(),
-            looked: Instant::now(),
+            last_poll: Instant::now(),
             ticks: 0,
             log_lengths: LogLengths::default(),
         };
@@ -186,7 +187,8 @@ impl Cluster {
         for node in NodeId::all(plan.nodes) {
             if needs_disks(&plan.claimed) {
                 let disk = MountedDisk::mount(&cluster.data(node), disk_backend(node));
-                let disk = disk.map_err(|error| format!("cannot make the disks: {error}"))?;
+                let disk =
+                    disk.map_err(|error| format!("cannot mount the disk of {node}: {error}"))?;
                 cluster.damages.disks.push(disk);
             }
             let node = cluster.node(node)?;
@@ -205,7 +207,7 @@ impl Cluster {
 
         let command = tables.node.command.get_ref().iter().chain(more);
         let health = tables.health.get_ref();
-        let asking: HealthCheck = match settings.health_port {
+        let health_check: HealthCheck = match settings.health_port {
             Some(port) => {
                 let beside = self.network.host(Some(ProcessOwner::Client(id)));
                 let addresses = &self.network.addresses;
@@ -234,8 +236,8 @@ impl Cluster {
         Ok(ServerNode {
             id,
             start,
-            asking,
-            patience: settings.health_patience(),
+            health_check,
+            health_timeout: settings.health_timeout(),
             program: None,
             health: Arc::default(),
             is_paused: false,
@@ -295,22 +297,23 @@ impl Cluster {
         })
     }
 
-    /// Returns the result. If there is none, the run cannot continue.
+    /// Returns the value, or records the error, which aborts the run.
     pub(super) fn needed<T>(&mut self, result: Result<T, String>) -> Option<T> {
         result
-            .map_err(|why| self.trouble.get_or_insert_with(|| failed(why)))
+            .map_err(|why| self.failure.get_or_insert_with(|| failed(why)))
             .ok()
     }
 
-    /// Starts all nodes, waits until they serve, sets the system up, and starts the clients.
+    /// Starts the nodes, waits for their health checks, runs the setup, and starts the clients.
     pub(super) fn start(&mut self, stop: &dyn Fn() -> bool) {
         let nodes = self.nodes.len();
-        let first = match self.plan.settings.tables.node.in_order {
-            true => 1,
-            false => nodes,
+        let first = if self.plan.settings.tables.node.in_order {
+            1
+        } else {
+            nodes
         };
-        (first..=nodes).for_each(|count| self.wait_until_serve(count, stop));
-        if self.trouble.is_none() && !stop() {
+        (first..=nodes).for_each(|count| self.wait_until_healthy(count, stop));
+        if self.failure.is_none() && !stop() {
             self.set_up();
             self.watch_leaders();
             self.warm_up(stop);
@@ -332,8 +335,7 @@ impl Cluster {
     /// Creates the operations of this run.
     ///
     /// # Errors
-    ///
-    /// If the program that should list them does not.
+    /// If the user's program for the operations fails.
     pub(super) fn workload(&self) -> Result<Workload, String> {
         let (entry, options) = (self.plan.workload, &self.plan.options);
         let Some(table) = self.plan.settings.own_workload(entry) else {
@@ -352,8 +354,8 @@ impl Cluster {
         let timeout = Duration::from_millis(*setup.timeout_ms.get_ref());
         let start = self.program(None, setup.command.get_ref(), &SortedMap::new(), "setup");
         if let Err(why) = start.and_then(|start| start.run(timeout)) {
-            let why = format!("the setup failed: {why}");
-            self.trouble = Some(failed_with_log([why], &self.log("setup")));
+            let why = format!("[setup] failed: {why}");
+            self.failure = Some(failed_with_log([why], &self.log("setup")));
         }
     }
 
@@ -367,18 +369,21 @@ impl Cluster {
         self.leader = self.needed(watch);
     }
 
-    /// Brings what nodes left on other machines.
+    /// Copies the nodes' data from their remote hosts.
     fn fetch_data(&self) {
         for node in &self.nodes {
             if let Some(host) = &node.start.remote
                 && let Err(why) = remote::fetch(host, &node.start.folder)
             {
-                note(&format!("the data of {} stay there: {why}", node.id));
+                note(&format!(
+                    "warning: cannot fetch the data of {} from its host: {why}",
+                    node.id
+                ));
             }
         }
     }
 
-    /// Ends the clients, and then the nodes in the way that the file asks for.
+    /// Kills the clients, and then stops the nodes as `[stop]` specifies.
     pub(super) fn stop(&mut self) {
         self.clients.clear();
         self.leader = None;

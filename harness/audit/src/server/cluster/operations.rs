@@ -30,8 +30,8 @@ use crate::server::process::node::ServerNode;
 use crate::server::process::owner::ProcessOwner;
 use crate::server::process::program::TICK;
 
-/// How many clients may end without an answer before the run is given up, if no client has ever answered.
-const BARREN_MAX: usize = 5;
+/// If this many clients exit before any client has replied, the run is aborted.
+const SILENT_EXITS_MAX: usize = 5;
 
 /// The operation that makes a client end, with an unknown outcome. Another client takes its place.
 const CRASH: &str = "crash";
@@ -51,9 +51,9 @@ impl Cluster {
             &table.environment,
             &client_name(process),
         );
-        let (began, hear) = (Some(Instant::now()), self.hear.clone());
+        let (began, sender) = (Some(Instant::now()), self.sender.clone());
         // After the run is over, nobody listens.
-        let listener = Box::new(move |line| drop(hear.send((thread, began, line))));
+        let listener = Box::new(move |line| drop(sender.send((thread, began, line))));
         let started = start.and_then(|start| start.spawn(Some(listener)));
         let program = self.needed(started);
         let client = &mut self.clients[thread];
@@ -77,7 +77,7 @@ impl Cluster {
     fn take(&mut self, (thread, began, line): ClientLine) -> Option<Completion> {
         let client = &mut self.clients[thread];
         // Lines are ignored if the client was given up, or if the run cannot continue.
-        if client.began != began || self.trouble.is_some() {
+        if client.began != began || self.failure.is_some() {
             return None;
         }
 
@@ -86,27 +86,27 @@ impl Cluster {
         let Some(line) = line else {
             let mut program = client.program.take()?;
             let ended = program.ended_within(Duration::from_millis(200));
-            let closed = "its standard output is closed".to_owned();
+            let closed = "it closed its standard output".to_owned();
             let status = ended.map_or(closed, |status| status.to_string());
-            if let Some(barren) = &mut self.barren {
-                *barren += 1;
-                if *barren >= BARREN_MAX.min(self.clients.len()) {
-                    let what = format!("clients end before they have answered anything ({status})");
+            if let Some(silent_exits) = &mut self.silent_exits {
+                *silent_exits += 1;
+                if *silent_exits >= SILENT_EXITS_MAX.min(self.clients.len()) {
+                    let what = format!("the client exited before its first reply ({status})");
                     let log = self.client_log(thread);
-                    self.trouble = Some(failed_with_log([what], &log));
+                    self.failure = Some(failed_with_log([what], &log));
                 }
             }
-            return call.map(|_| self.unanswered(thread, &format!("the client ended ({status})")));
+            return call.map(|_| self.unanswered(thread, &format!("the client exited ({status})")));
         };
         let workload = self.plan.workload;
         let ended = match &call {
             Some(call) => codec::completion(workload, call, &line),
-            None => Err("nothing was asked".to_owned()),
+            None => Err("no request was pending".to_owned()),
         };
         match ended {
             Ok((kind, value)) => {
                 client.has_answered = true;
-                self.barren = None;
+                self.silent_exits = None;
                 if kind == Kind::Info {
                     self.restart_client(thread, kind);
                 }
@@ -114,18 +114,17 @@ impl Cluster {
             }
             Err(why) => {
                 let request = call.map(|call| codec::request(workload, &call));
-                let request = request.map_or("nothing".to_owned(), |request| shown(&request));
-                let line = shown(&line);
-                let sentences = [
-                    format!("the client wrote a line that is no result: {line}"),
-                    format!(
-                        "It had been told {request}. A result is a line such as {{\"type\":\"ok\",\"value\":3}}, and this one is not: {why}."
-                    ),
+                let client = self.clients[thread].process;
+                let mut sentences = vec![
+                    format!("client {client} wrote an invalid reply: {}", shown(&line)),
+                    format!("Expected one line such as {{\"type\":\"ok\",\"value\":3}}: {why}."),
                 ];
+                sentences
+                    .extend(request.map(|request| format!("The request was {}.", shown(&request))));
                 // What it wrote to its log may arrive shortly after the line.
                 std::thread::sleep(TICK);
                 let log = self.client_log(thread);
-                self.trouble = Some(failed_with_log(sentences, &log));
+                self.failure = Some(failed_with_log(sentences, &log));
                 None
             }
         }
@@ -145,7 +144,7 @@ impl Cluster {
             return;
         }
         let options = Options {
-            generator: once(codec::trial(self.plan.workload)).each_thread(),
+            generator: once(codec::warm_up_call(self.plan.workload)).each_thread(),
             final_generator: sleep(0),
             concurrency: self.clients.len(),
             seed: self.seed,
@@ -238,7 +237,7 @@ impl SystemUnderTest for Cluster {
         client.untaken_ns = Some(self.run_log.now_ns.unwrap_or_default());
         if call.function == CRASH {
             let answer = r#"{"type":"info"}"#.to_owned();
-            let _ = self.hear.send((thread, client.began, Some(answer)));
+            let _ = self.sender.send((thread, client.began, Some(answer)));
         } else if let Some(program) = &mut client.program
             && let Some(stdin) = &mut program.child.stdin
         {
@@ -258,27 +257,27 @@ impl SystemUnderTest for Cluster {
     }
 
     fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {
-        if self.looked.elapsed() >= TICK {
-            self.looked = Instant::now();
-            self.look_after_nodes();
+        if self.last_poll.elapsed() >= TICK {
+            self.last_poll = Instant::now();
+            self.poll_nodes();
         }
         self.note_begun();
         let left_us = until_us.map(|until_us| until_us.saturating_sub(self.now_us()));
         let left = left_us.map_or(TICK, Duration::from_micros).min(TICK);
-        let first = self.heard.recv_timeout(left).ok();
-        let heard: Vec<_> = first.into_iter().chain(self.heard.try_iter()).collect();
-        let completions = heard.into_iter().filter_map(|line| self.take(line));
+        let first = self.receiver.recv_timeout(left).ok();
+        let receiver: Vec<_> = first.into_iter().chain(self.receiver.try_iter()).collect();
+        let completions = receiver.into_iter().filter_map(|line| self.take(line));
         completions.collect()
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
         self.finish_own_faults(stop);
-        self.nodes.iter_mut().for_each(ServerNode::ask_again);
-        self.wait_until_serve(self.nodes.len(), stop);
+        self.nodes.iter_mut().for_each(ServerNode::retry_health_check);
+        self.wait_until_healthy(self.nodes.len(), stop);
     }
 
     fn is_broken(&self) -> bool {
-        self.trouble.is_some()
+        self.failure.is_some()
     }
 
     fn beside(&self, thread: usize) -> Option<NodeId> {
@@ -286,7 +285,9 @@ impl SystemUnderTest for Cluster {
     }
 
     fn leaders(&self) -> Vec<NodeId> {
-        { self.leader.as_ref() }.map_or(Vec::new(), LeaderWatch::leaders)
+        self.leader
+            .as_ref()
+            .map_or(Vec::new(), LeaderWatch::leaders)
     }
 
     fn idle_faults(&self) -> SortedMap<&'static str, u64> {

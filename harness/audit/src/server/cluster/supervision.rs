@@ -1,4 +1,4 @@
-//! Watches the nodes: waits until they serve, and notices if they end although nobody has killed them.
+//! Supervises the nodes: waits for their health checks, and notices when one exits unexpectedly.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -9,33 +9,34 @@ use tribunal_histories::NodeId;
 
 use super::Cluster;
 use crate::server::process::failure::{
-    does_not_serve, ended, ended_early, failed, failed_with_log, went_to_background,
+    ended, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
 };
-use crate::server::process::node::{NodeEnd, ServerNode};
+use crate::server::process::node::{NodeExit, ServerNode};
 use crate::server::process::program::TICK;
 
-/// How many ticks pass between two checks of what nodes have written and which processes they have started.
-const TICKS_A_LOOK: u64 = 10;
+/// The number of ticks between two scans of the nodes' logs and child processes.
+const TICKS_PER_SCAN: u64 = 10;
 
 /// How long to wait for the program that names the leader if there are no faults. Then only a failure of the program
 /// matters.
-const FAIR_WEATHER_PATIENCE: Duration = Duration::from_millis(500);
+const LEADER_TIMEOUT_WITHOUT_FAULTS: Duration = Duration::from_millis(500);
 
 impl Cluster {
-    /// Waits until a leader is known, for as long as nodes may take to serve. Without faults, no leader is needed.
+    /// Waits until a leader is known, for at most the timeout of the health check. Without faults, no leader is needed.
     pub(super) fn wait_for_leader(&mut self, stop: &dyn Fn() -> bool) {
         // Only faults are aimed at leaders.
-        let patience = match self.plan.is_fair_weather() {
-            true => FAIR_WEATHER_PATIENCE,
-            false => self.plan.settings.health_patience(),
+        let timeout = if self.plan.is_fair_weather() {
+            LEADER_TIMEOUT_WITHOUT_FAULTS
+        } else {
+            self.plan.settings.health_timeout()
         };
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         loop {
-            self.look_after_nodes();
+            self.poll_nodes();
             let Some(leader) = &self.leader else {
                 return;
             };
-            if stop() || self.trouble.is_some() || leader.has_named() {
+            if stop() || self.failure.is_some() || leader.has_named() {
                 return;
             }
             if Instant::now() >= deadline {
@@ -47,87 +48,89 @@ impl Cluster {
         if let Some(leader) = &self.leader
             && !self.plan.is_fair_weather()
         {
-            let why = leader.nobody_named(&format!("has run for {} s", patience.as_secs_f64()));
-            self.trouble = Some(failed_with_log(why, &leader.start.log));
+            let why = leader.no_leader_report(&format!("ran for {} s", timeout.as_secs_f64()));
+            self.failure = Some(failed_with_log(why, &leader.start.log));
         }
     }
 
-    /// Starts the first `count` nodes that are down, and waits until they serve or one of them fails to serve in time.
-    pub(crate) fn wait_until_serve(&mut self, count: usize, stop: &dyn Fn() -> bool) {
-        while !stop() && self.trouble.is_none() {
+    /// Starts those of the first `count` nodes that are down, and waits until all are healthy or one times out.
+    pub(crate) fn wait_until_healthy(&mut self, count: usize, stop: &dyn Fn() -> bool) {
+        while !stop() && self.failure.is_none() {
             // A node that ended while others were starting is started again.
             NodeId::all(count).for_each(|node| self.restart(node));
-            self.look_after_nodes();
+            self.poll_nodes();
             for node in &self.nodes {
                 if let Some(Err(why)) = node.health.get() {
-                    let failure = does_not_serve(node.id, node.patience, why, &node.start.log);
-                    self.trouble.get_or_insert(failure);
+                    let (hint, log) = (self.plan.settings.health_hint(), &node.start.log);
+                    let failure = health_check_failed(node.id, node.health_timeout, why, hint, log);
+                    self.failure.get_or_insert(failure);
                 }
             }
-            if self.nodes[..count].iter().all(ServerNode::serves) {
+            if self.nodes[..count].iter().all(ServerNode::is_healthy) {
                 return;
             }
             std::thread::sleep(TICK / 2);
         }
     }
 
-    /// Records which nodes have ended by themselves. Now and then, also checks what else nodes have done.
-    pub(crate) fn look_after_nodes(&mut self) {
+    /// Polls the nodes and the helper programs, and records failures.
+    pub(crate) fn poll_nodes(&mut self) {
         self.ticks += 1;
-        self.look_after_own_faults();
+        self.poll_own_faults();
         if let Some(why) = self.network.take_error() {
-            let why = format!("a link cannot be cut or healed: {why}");
-            self.trouble.get_or_insert_with(|| failed(why));
+            let why = format!("cannot apply or heal a partition: {why}");
+            self.failure.get_or_insert_with(|| failed(why));
         }
-        if self.ticks.is_multiple_of(TICKS_A_LOOK) {
-            self.keep_clocks_wrong();
+        if self.ticks.is_multiple_of(TICKS_PER_SCAN) {
+            self.refresh_clocks();
             self.log_lengths.note(self.now_us());
         }
         if let Some(leader) = &mut self.leader
-            && let Err(why) = leader.look_after()
+            && let Err(why) = leader.poll()
         {
             let failure = failed_with_log(why, &leader.start.log);
-            self.trouble.get_or_insert(failure);
+            self.failure.get_or_insert(failure);
         }
 
         // A node that lost its disk and serves again has relearned what it needs.
         let nodes = &self.nodes;
         let recovering = &mut self.damages.recovering;
-        recovering.retain(|node| !nodes[node.index()].serves());
+        recovering.retain(|node| !nodes[node.index()].is_healthy());
         for index in 0..self.nodes.len() {
             let node = &mut self.nodes[index];
-            let (id, served) = (node.id, node.serves());
-            if let Some(end) = node.has_ended()
+            let (id, served) = (node.id, node.is_healthy());
+            if let Some(end) = node.poll_exit()
                 && !self.damages.full.contains(&id)
             {
-                self.take_end(id, served, &end);
+                self.handle_exit(id, served, &end);
             }
         }
     }
 
-    /// Records that a node has ended although nobody had killed it. During a run, that is a finding, and the run is
-    /// nearly over: the node is started again so that clients can read what is left. If the node ends again, nothing
-    /// can be read.
-    fn take_end(&mut self, node: NodeId, served: bool, end: &NodeEnd) {
+    /// Handles a node that exited although no fault killed it. During the workload that is a finding, and the node is
+    /// restarted once so that clients can do their final reads.
+    fn handle_exit(&mut self, node: NodeId, served: bool, end: &NodeExit) {
         let log = &self.nodes[node.index()].start.log;
         let status = end.status;
         if !end.left.is_empty() {
             let failure = went_to_background(node, end, log);
-            self.trouble.get_or_insert(failure);
+            self.failure.get_or_insert(failure);
         } else if !self.has_begun {
-            let what = match served {
-                true => format!("{node} served and then ended by itself ({status})"),
-                false => format!("{node} ended before it served ({status})"),
+            let what = if served {
+                format!("{node} passed its health check and then exited ({status})")
+            } else {
+                format!("{node} exited before its health check passed ({status})")
             };
-            let failure = ended_early(what, status, log);
-            self.trouble.get_or_insert(failure);
+            let hint = self.plan.settings.port_hint().filter(|_| !served);
+            let failure = exited_early(what, status, hint, log);
+            self.failure.get_or_insert(failure);
         } else {
             self.ended.get_or_insert_with(|| ended(node, status, log));
             self.is_over.store(true, Ordering::Relaxed);
             // The node was started again once, and has now ended again.
-            if !self.fallen.insert(node) {
-                let why = format!("{node} ended again when it had been started again ({status})");
-                self.trouble.get_or_insert_with(|| failed(why));
+            if !self.crashed.insert(node) {
+                let why = format!("{node} exited again after its restart ({status})");
+                self.failure.get_or_insert_with(|| failed(why));
             }
         }
     }

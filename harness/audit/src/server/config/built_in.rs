@@ -1,9 +1,8 @@
-//! The subjects that come with the program. They are real servers, each with a folder that contains a file, a client
-//! and scripts.
+//! The built-in servers. Each has a folder with subject files, a client and scripts.
 //!
-//! `tribunal audit etcd` writes the folder next to the runs and continues as with any other file. So users can change
-//! everything there.
+//! `tribunal audit etcd` unpacks the folder next to the runs, and then treats it like any other subject file.
 
+use std::ffi::OsStr;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -40,6 +39,25 @@ redis/one-primary         redis/one-primary.toml
 zookeeper                 zookeeper/zookeeper.toml
 zookeeper/local           zookeeper/zookeeper.toml  reads=local";
 
+/// For each server or subject: a program or file that it needs, and the Debian packages that provide it.
+const REQUIREMENTS: [(&str, &str, &str); 8] = [
+    ("etcd", "etcd", "etcd-server"),
+    ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
+    ("nats", "nats-server", "nats-server"),
+    ("postgres", "pg_isready", "postgresql"),
+    ("postgres/asynchronous", "patroni", PATRONI),
+    ("postgres/patroni", "patroni", PATRONI),
+    ("redis", "redis-server", "redis-server"),
+    (
+        "zookeeper",
+        "/usr/share/java/zookeeper.jar",
+        "zookeeper default-jre-headless python3-kazoo",
+    ),
+];
+
+const PATRONI: &str = "patroni python3-etcd etcd-server";
+
+/// The name and value of a parameter of a subject file.
 pub type Parameter = (&'static str, &'static str);
 
 /// Returns all subjects with their names, files and parameters.
@@ -61,6 +79,27 @@ pub fn names() -> Vec<&'static str> {
 pub fn is_named(name: &str) -> bool {
     let server = name.split('/').next();
     subjects().any(|(other, ..)| Some(other) == server)
+}
+
+/// Checks that the server of a subject is installed. `path` is the value of `PATH`. The error says how to install it.
+pub fn check_installed(name: &str, path: &OsStr) -> Result<(), String> {
+    let server = name.split('/').next();
+    for (subject, program, packages) in REQUIREMENTS {
+        // Debian installs some servers in /usr/sbin, which is not on a user's PATH.
+        let mut folders = std::env::split_paths(path).chain(["/usr/sbin".into()]);
+        let is_needed = subject == name || Some(subject) == server;
+        if is_needed && !folders.any(|folder| folder.join(program).exists()) {
+            let problem = if Path::new(program).is_absolute() {
+                "does not exist"
+            } else {
+                "is not on PATH"
+            };
+            return Err(format!(
+                "`{program}` {problem}; install it (Debian: `apt install {packages}`)"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Writes the files of a subject. Returns the path of the subject's own file, and its parameter. Returns `None` if
@@ -92,6 +131,19 @@ pub fn unpack(name: &str, under: &Path) -> io::Result<Option<(PathBuf, Option<Pa
 mod tests {
     use super::*;
     use crate::server::Settings;
+
+    #[test]
+    fn a_missing_server_comes_with_an_install_hint() {
+        let folder = tempfile::tempdir().unwrap();
+        let check = || check_installed("redis/failover", folder.path().as_os_str());
+        assert_eq!(
+            check().unwrap_err(),
+            "`redis-server` is not on PATH; install it (Debian: `apt install redis-server`)"
+        );
+
+        fs::write(folder.path().join("redis-server"), "").unwrap();
+        check().unwrap();
+    }
 
     #[test]
     fn every_subject_can_be_read() {

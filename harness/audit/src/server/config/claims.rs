@@ -12,7 +12,7 @@ pub(crate) const CLAIMED: [Capability; 4] = [
     Capability::Wipe,
 ];
 
-/// Returns the capabilities that a run needs for these faults. The faults are those that the user named or, if none
+/// Returns the optional capabilities that a run needs. The faults are those that the user named or, if none
 /// were named, those that the subject claims to survive.
 pub fn claimed(nemesis: &Selection, survives: &[&'static Family]) -> BTreeSet<Capability> {
     let families = match nemesis {

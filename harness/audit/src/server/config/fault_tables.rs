@@ -1,4 +1,4 @@
-//! The table `[faults]` of a subject's file, and the users' own faults in it.
+//! The table `[faults]` of a subject file, and the user-defined faults in it.
 //!
 //! ```toml
 //! [faults]
@@ -14,7 +14,7 @@ use serde::de::{Deserializer, MapAccess, Visitor};
 use toml::Spanned;
 use tribunal_engine::nemesis::{FAMILIES, SELECTIONS, add_family};
 
-use super::error::{CommandLine, Mistake, Text, ensure, usual, wrong};
+use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
 
 #[derive(Debug, Default)]
 pub(crate) struct FaultsTable {
@@ -29,7 +29,7 @@ pub(crate) struct FaultsTable {
 #[derive(Debug, Deserialize)]
 #[serde(
     deny_unknown_fields,
-    expecting = "calm_ms, last_ms, settle_ms, survives, or a table of its own with `begin = [\"PROGRAM\", …]`"
+    expecting = "calm_ms, last_ms, settle_ms, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
 )]
 pub(crate) struct OwnFaultTable {
     pub(crate) begin: CommandLine,
@@ -37,33 +37,33 @@ pub(crate) struct OwnFaultTable {
     /// Which nodes it hits: `one`, `minority`, `majority`, `all` or `primaries`. One of these is drawn for each round.
     #[serde(default)]
     nodes: Vec<Text>,
-    #[serde(default = "usual::<30_000>")]
+    #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }
 
 /// Which nodes a fault hits by default.
-const USUAL_TARGETS: [&str; 2] = ["one", "primaries"];
+const DEFAULT_TARGETS: [&str; 2] = ["one", "primaries"];
 
 impl OwnFaultTable {
-    /// Makes the fault known to nemeses.
-    pub(crate) fn register(&self, name: &Text) -> Result<(), Mistake> {
+    /// Registers the fault, so that `--faults` accepts its name.
+    pub(crate) fn register(&self, name: &Text) -> Result<(), ConfigError> {
         let families = FAMILIES.iter().map(|family| family.name);
         let mut taken = families.chain(SELECTIONS.iter().map(|(name, _)| *name));
-        let why = format!("`{name}` is a fault that comes along: give this one another name");
+        let why = format!("`{name}` is a built-in fault; choose another name");
         ensure(!taken.any(|taken| taken == name.get_ref()), name, why)?;
         let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
-        let why = format!("the name of a fault has letters, digits, - and _: `{name}` has others");
+        let why = format!("invalid fault name `{name}`; use only letters, digits, `-` and `_`");
         ensure(name.get_ref().chars().all(is_plain), name, why)?;
 
         let targets: Vec<&str> = match &*self.nodes {
-            [] => USUAL_TARGETS.to_vec(),
+            [] => DEFAULT_TARGETS.to_vec(),
             nodes => nodes.iter().map(|text| text.get_ref().as_str()).collect(),
         };
         add_family(name.get_ref(), &targets).map_err(|unknown| {
             let mut nodes = self.nodes.iter();
             let place = nodes.find(|text| *text.get_ref() == unknown);
             let why = format!(
-                "`{unknown}` says no nodes; there are: one, minority, majority, all, primaries"
+                "unknown target `{unknown}`; expected one of: one, minority, majority, all, primaries"
             );
             wrong(place.unwrap_or(name), why)
         })
@@ -71,7 +71,7 @@ impl OwnFaultTable {
 }
 
 impl<'de> Deserialize<'de> for FaultsTable {
-    /// Reads a table in which every key that is none of its own is the name of a fault.
+    /// Treats every unknown key as the name of a user-defined fault.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Fields;
 

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 
 use serde::Deserialize;
 
-use super::error::{CommandLine, Mistake, Text, ensure, wrong};
+use super::error::{CommandLine, ConfigError, Text, ensure, wrong};
 use crate::server::process::remote::RemoteHost;
 
 /// The place of a machine's name in the prefix.
@@ -13,25 +13,29 @@ const HOST: &str = "{host}";
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct HostsTable {
-    /// n1 lives on the first, n2 on the second.
+    /// n1 runs on the first, n2 on the second.
     pub(crate) names: CommandLine,
-    /// Where others reach them, if their names do not say it.
+    /// Their IPv4 addresses, if the names do not resolve.
     #[serde(default)]
     addresses: Vec<Text>,
     /// The prefix of a command.
     run: CommandLine,
-    /// True if nodes run already, and are neither started nor ended.
+    /// True if the nodes are already running, so that the audit neither starts nor stops them.
     #[serde(default)]
     pub(crate) attach: bool,
 }
 
 impl HostsTable {
     /// Returns the machines, the first for n1.
-    pub(crate) fn hosts(&self) -> Result<Vec<RemoteHost>, Mistake> {
+    pub(crate) fn hosts(&self) -> Result<Vec<RemoteHost>, ConfigError> {
         let names = self.names.get_ref();
-        ensure(!names.is_empty(), &self.names, "there is no machine")?;
+        ensure(
+            !names.is_empty(),
+            &self.names,
+            "`names` is empty; list one host for each node",
+        )?;
         let is_named = |word: &Text| word.get_ref().contains(HOST);
-        let why = "the prefix has to say on which machine: `run = [\"ssh\", \"{host}\", \"--\"]`";
+        let why = "`run` must contain {host}, as in `run = [\"ssh\", \"{host}\", \"--\"]`";
         ensure(self.run.get_ref().iter().any(is_named), &self.run, why)?;
 
         let hosts = names.iter().enumerate().map(|(place, name)| {
@@ -39,11 +43,15 @@ impl HostsTable {
                 Some(given) => given.get_ref().parse().map_err(|error| {
                     wrong(
                         given,
-                        format!("`{given}` is no address such as 10.0.0.1: {error}"),
+                        format!(
+                            "cannot parse `{given}` ({error}); expected an address such as 10.0.0.1"
+                        ),
                     )
                 })?,
-                None => looked_up(name.get_ref()).ok_or_else(|| {
-                    let why = format!("`{name}` has no IPv4 address here: write it in `addresses`");
+                None => resolve(name.get_ref()).ok_or_else(|| {
+                    let why = format!(
+                        "cannot resolve `{name}` to an IPv4 address; add it to `addresses`"
+                    );
                     wrong(name, why)
                 })?,
             };
@@ -59,7 +67,7 @@ impl HostsTable {
     }
 }
 
-fn looked_up(name: &str) -> Option<Ipv4Addr> {
+fn resolve(name: &str) -> Option<Ipv4Addr> {
     let mut found = (name, 0).to_socket_addrs().ok()?;
     found.find_map(|address| match address {
         SocketAddr::V4(address) => Some(*address.ip()),

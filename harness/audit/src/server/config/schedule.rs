@@ -1,4 +1,4 @@
-//! Faults at given times: the tables `[[schedule]]` of a subject's file.
+//! Faults at given times: the tables `[[schedule]]` of a subject file.
 //!
 //! ```toml
 //! [[schedule]]
@@ -14,7 +14,7 @@ use tribunal_engine::nemesis::{ScheduledRound, Selection, Target};
 use tribunal_engine::quantity;
 use tribunal_histories::NodeId;
 
-use super::error::{Mistake, Text, ensure, wrong};
+use super::error::{ConfigError, Text, ensure, wrong};
 
 /// The word that stands for the current leader.
 const LEADER: &str = "leader";
@@ -33,7 +33,7 @@ pub(crate) struct ScheduleTable {
 #[derive(Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "`leader`, the name of a node such as \"n2\", or a list of them"
+    expecting = "expected \"leader\", a node such as \"n2\", or a list of nodes"
 )]
 enum Names {
     One(String),
@@ -42,11 +42,15 @@ enum Names {
 
 impl ScheduleTable {
     /// Returns the round that this entry describes, for a cluster of this size.
-    pub(crate) fn round(&self, nodes: usize) -> Result<ScheduledRound, Mistake> {
-        let selection: Selection = { self.fault.get_ref().parse() }
+    pub(crate) fn round(&self, nodes: usize) -> Result<ScheduledRound, ConfigError> {
+        let selection: Selection = self
+            .fault
+            .get_ref()
+            .parse()
             .map_err(|error| wrong(&self.fault, format!("{error}")))?;
         let [family] = selection.families()[..] else {
-            let why = "a round has one kind of fault; write a table [[schedule]] for each";
+            let why =
+                "`fault` must name exactly one fault; use a separate [[schedule]] table for each";
             return Err(wrong(&self.fault, why));
         };
 
@@ -54,7 +58,7 @@ impl ScheduleTable {
             None => Target::Drawn,
             Some(of) => {
                 let why = format!(
-                    "`{}` strikes nodes of its own choice: leave `of` out, or take a family such as kill, pause or partition",
+                    "`{}` cannot target specific nodes; remove `of`, or use a fault such as kill, pause or partition",
                     family.name
                 );
                 ensure(family.can_be_aimed(), of, why)?;
@@ -70,7 +74,7 @@ impl ScheduleTable {
     }
 }
 
-fn target(of: &Spanned<Names>, nodes: usize) -> Result<Target, Mistake> {
+fn target(of: &Spanned<Names>, nodes: usize) -> Result<Target, ConfigError> {
     let names = match of.get_ref() {
         Names::One(name) if name == LEADER => return Ok(Target::Leaders),
         Names::One(name) => std::slice::from_ref(name),
@@ -79,18 +83,21 @@ fn target(of: &Spanned<Names>, nodes: usize) -> Result<Target, Mistake> {
     let node = |name: &String| {
         let node: Option<NodeId> = name.parse().ok();
         node.filter(|node| node.index() < nodes).ok_or_else(|| {
-            let why =
-                format!("there is no node `{name}`; there are n1 to n{nodes}, and `{LEADER}`");
+            let why = format!("unknown node `{name}`; expected n1 to n{nodes}, or `{LEADER}`");
             wrong(of, why)
         })
     };
     let named = names.iter().map(node).collect::<Result<Vec<_>, _>>()?;
-    ensure(!named.is_empty(), of, "a fault is for at least one node")?;
+    ensure(
+        !named.is_empty(),
+        of,
+        "`of` is empty; name at least one node",
+    )?;
     Ok(Target::Nodes(named))
 }
 
-fn microseconds(time: &Text) -> Result<u64, Mistake> {
+fn microseconds(time: &Text) -> Result<u64, ConfigError> {
     let parsed = quantity::duration(time.get_ref());
     let duration = parsed.map_err(|error| wrong(time, error.to_string()))?;
-    u64::try_from(duration.as_micros()).map_err(|_| wrong(time, "nobody waits so long"))
+    u64::try_from(duration.as_micros()).map_err(|_| wrong(time, "this duration is too long"))
 }

@@ -1,4 +1,4 @@
-//! The settings of a subject's file, after they were read and checked.
+//! The settings of a subject file, after they were read and checked.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound};
+use tribunal_engine::quantity::counted;
 use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::SortedMap;
+use tribunal_report::exit::Failure;
 
-use super::error::{Mistake, Text, with_line, wrong};
+use super::error::{ConfigError, Text, with_line, wrong};
 use super::tables::Tables;
 use super::template::TemplateVars;
 use super::workload::WorkloadTable;
@@ -21,7 +23,7 @@ use crate::server::process::remote::RemoteHost;
 /// A subject that a file describes.
 #[derive(Debug)]
 pub struct Settings {
-    /// Its name for people. If the file gives none, the name of the file.
+    /// The name in reports. Defaults to the name of the file.
     pub name: String,
     pub path: PathBuf,
     /// The folder that contains the file.
@@ -32,12 +34,12 @@ pub struct Settings {
     pub network: NetworkKind,
     /// The file's own parameters, and their values.
     pub parameters: SortedMap<Text, String>,
-    /// The other machines on which nodes live, if they do.
+    /// The hosts of the nodes. Empty if they run on this machine.
     pub(crate) remote_hosts: Vec<RemoteHost>,
     /// The faults that it claims to survive, in addition to those of processes and links.
     pub survives: Vec<&'static Family>,
     pub(crate) ports: Vec<String>,
-    /// If no command checks the nodes' health, the port at which a node that serves accepts connections.
+    /// The index of the port that a TCP health check connects to.
     pub(crate) health_port: Option<usize>,
     pub(crate) stop_signal: Signal,
     /// The workloads whose operations the client understands. The first is the default.
@@ -51,21 +53,20 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Reads a file. An error names the line, what is wrong with it, and what to do.
-    pub fn read(path: &Path) -> Result<Self, String> {
-        let text = std::fs::read_to_string(path)
-            .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-        Self::parse(path, text)
+    /// Reads and validates a subject file. An error names the line, what is wrong with it, and what to do.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let text = std::fs::read_to_string(path).map_err(Failure::cannot("read", path))?;
+        Self::parse(path, text).map_err(Failure::usage)
     }
 
     pub(crate) fn parse(path: &Path, text: String) -> Result<Self, String> {
         let tables: Tables =
             toml::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?;
         let settings = Self::of(path, &text, tables);
-        settings.map_err(|mistake| with_line(path, &text, mistake))
+        settings.map_err(|error| with_line(path, &text, error))
     }
 
-    fn of(path: &Path, text: &str, tables: Tables) -> Result<Self, Mistake> {
+    fn of(path: &Path, text: &str, tables: Tables) -> Result<Self, ConfigError> {
         tables.check()?;
         let ports = tables.ports()?;
         let hosts = match &tables.hosts {
@@ -101,9 +102,9 @@ impl Settings {
     pub fn check(&self, nodes: usize) -> Result<(), String> {
         let hosts = self.remote_hosts.len();
         if (1..nodes).contains(&hosts) {
-            let path = self.path.display();
+            let (path, listed) = (self.path.display(), counted(hosts as u64, "host"));
             return Err(format!(
-                "{path} has {hosts} hosts, which is too few for {nodes} nodes"
+                "{path} lists {listed}, but {nodes} nodes need one each; add hosts, or use `--nodes {hosts}`"
             ));
         }
         // Each text is filled in once with made-up addresses. This way a wrong placeholder is found now, and not when
@@ -132,9 +133,9 @@ impl Settings {
 
     /// Returns the faults that the file wants at given times, for a cluster with this many nodes.
     pub fn schedule(&self, nodes: usize) -> Result<Vec<ScheduledRound>, String> {
-        let rounds = { self.tables.schedule.iter() }.map(|table| table.round(nodes));
-        let rounds: Result<_, Mistake> = rounds.collect();
-        rounds.map_err(|mistake| with_line(&self.path, &self.text, mistake))
+        let rounds = self.tables.schedule.iter().map(|table| table.round(nodes));
+        let rounds: Result<_, ConfigError> = rounds.collect();
+        rounds.map_err(|error| with_line(&self.path, &self.text, error))
     }
 
     /// Sets a parameter to another value.
@@ -146,21 +147,29 @@ impl Settings {
         let names = self.parameters.keys().map(Text::to_string);
         let names: Vec<_> = names.collect();
         let (path, all) = (self.path.display(), names.join(", "));
-        Err(match names.is_empty() {
-            true => format!("{path} has no [parameters], so there is no `{name}` to set"),
-            false => format!("{path} has no parameter `{name}`; it has: {all}"),
+        Err(if names.is_empty() {
+            format!("cannot set `{name}`: {path} has no [parameters] table")
+        } else {
+            format!("{path} has no parameter `{name}`; expected one of: {all}")
         })
     }
 
     /// Returns a workload, if the client supports it.
     pub fn workload(&self, name: &str) -> Result<&'static Entry, String> {
-        if let Some(known) = self.workloads.iter().find(|known| known.name == name) {
-            return Ok(known);
+        let supported = |name: &str| self.workloads.iter().find(|known| known.name == name);
+        if let Some(workload) = supported(name) {
+            return Ok(workload);
         }
-        Entry::find_for(System::Program, name).map_err(|unknown| unknown.to_string())?;
+
+        // The name may be a synonym, such as `lin-kv` for `kv`.
+        let built_in = Entry::find_for(System::Program, name).map_err(|error| error.to_string())?;
+        if let Some(workload) = supported(built_in.name) {
+            return Ok(workload);
+        }
+
         let names: Vec<_> = self.workloads.iter().map(|known| known.name).collect();
         Err(format!(
-            "the client of {} does not say that it serves `{name}`; it serves: {} (client.workloads in {})",
+            "the client of {} does not support workload `{name}`; choose one of: {} (or add it to client.workloads in {})",
             self.name,
             names.join(", "),
             self.path.display()
@@ -174,24 +183,47 @@ impl Settings {
             .map(|(_, table)| table)
     }
 
-    /// Returns the machines on which nodes live, if they are others: `db1, db2, db3`.
+    /// Returns the names of the remote hosts, if there are any: `db1, db2, db3`.
     pub fn other_machines(&self) -> Option<String> {
         let names: Vec<&str> = self.remote_hosts.iter().map(|host| &*host.name).collect();
         (!names.is_empty()).then(|| names.join(", "))
     }
 
-    /// Returns the powers over nodes on other machines, if they live there.
-    pub(crate) fn remote_powers(&self) -> Option<BTreeSet<Capability>> {
+    /// Returns the faults that remote hosts support, if the nodes run on such.
+    pub(crate) fn remote_capabilities(&self) -> Option<BTreeSet<Capability>> {
         let hosts = self.tables.hosts.as_ref()?;
         let own = [Capability::Own, Capability::Partition];
         let started = [Capability::Kill, Capability::Pause];
-        // Those that are there already are not ours to kill.
+        // Attached nodes are never killed or paused.
         let started = started.into_iter().filter(|_| !hosts.attach);
         Some(own.into_iter().chain(started).collect())
     }
 
-    /// Returns how long a node may take before it serves.
-    pub(crate) fn health_patience(&self) -> Duration {
+    /// Returns advice for a node that does not start, if its command has `{port}` where it probably needs `{listen}`.
+    pub(crate) fn port_hint(&self) -> Option<&'static str> {
+        let node = &self.tables.node;
+        let arguments = node
+            .command
+            .get_ref()
+            .iter()
+            .chain(&node.first)
+            .chain(&node.others);
+        let mut texts = arguments.chain(node.environment.values());
+        let has_listen = texts.clone().any(|text| text.get_ref().contains("{listen"));
+        let has_port = texts.any(|text| text.get_ref().contains("{port}"));
+        (has_port && !has_listen).then_some(
+            "node.command has {port}, where others reach the node, but not {listen}. The server must listen on {listen}.",
+        )
+    }
+
+    /// Returns advice for a node whose health check times out.
+    pub(crate) fn health_hint(&self) -> &'static str {
+        self.port_hint()
+            .unwrap_or("If it needs longer, raise timeout_ms in [health].")
+    }
+
+    /// Returns the timeout of the health check.
+    pub(crate) fn health_timeout(&self) -> Duration {
         Duration::from_millis(*self.tables.health.get_ref().timeout_ms.get_ref())
     }
 
@@ -200,7 +232,7 @@ impl Settings {
     pub fn start_limit(&self) -> Duration {
         let setup = self.tables.setup.as_ref();
         let setup_ms = setup.map_or(0, |setup| *setup.timeout_ms.get_ref());
-        2 * self.health_patience() + Duration::from_millis(setup_ms)
+        2 * self.health_timeout() + Duration::from_millis(setup_ms)
     }
 
     /// Returns how long a client waits for an answer, in microseconds.
@@ -231,7 +263,7 @@ workloads = ["register"]
     }
 
     #[test]
-    fn little_is_needed() {
+    fn omitted_keys_have_defaults() {
         let settings = parse(GOOD).unwrap();
         assert_eq!((&*settings.name, settings.nodes), ("a", 3));
         assert_eq!(settings.ports, ["client"]);
@@ -246,11 +278,14 @@ workloads = ["register"]
         settings.set("reads", "new").unwrap();
         assert_eq!(settings.parameters["reads"], "new");
         let message = settings.set("writes", "new").unwrap_err();
-        assert_eq!(message, "x/a.toml has no parameter `writes`; it has: reads");
+        assert_eq!(
+            message,
+            "x/a.toml has no parameter `writes`; expected one of: reads"
+        );
     }
 
     #[test]
-    fn a_node_that_is_named_must_be_among_those_that_there_will_be() {
+    fn placeholders_must_name_existing_nodes() {
         let text = GOOD.replace("{port}", "{port.n5}");
         let settings = Settings::parse(Path::new("a.toml"), text).unwrap();
         settings.check(5).unwrap();
@@ -258,7 +293,14 @@ workloads = ["register"]
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_its_line_and_what_to_do() {
+    fn a_server_that_listens_on_the_proxy_port_gets_a_hint() {
+        assert_eq!(parse(GOOD).unwrap().port_hint(), None);
+        let settings = parse(&GOOD.replace("{listen}", "{port}")).unwrap();
+        assert!(settings.health_hint().contains("must listen on {listen}"));
+    }
+
+    #[test]
+    fn errors_name_the_line_and_the_remedy() {
         let replaced = [
             ("tcp = \"client\"", "tcp = \"bus\""),
             ("tcp = \"client\"", "timeout_ms = 1"),
@@ -281,20 +323,20 @@ workloads = ["register"]
         let texts = replaced.into_iter().chain(added).chain(before);
         let errors: Vec<_> = texts.map(|text| parse(&text).unwrap_err()).collect();
         insta::assert_snapshot!(errors.join("\n"), @r#"
-        x/a.toml, line 6: there is no port `bus`; node.ports has: client
-        x/a.toml, line 5: [health] wants one of `tcp = "PORT"` and `command = ["PROGRAM", …]`
-        x/a.toml, line 7: nothing is done in 0 ms
-        x/a.toml, line 3: there is no placeholder {pears}: {peers} is meant, perhaps; there are: {node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}; for a brace alone write it twice
-        x/a.toml, line 9: {port.n9} wants a node n9, and there are 3; say `nodes = 9`, or --node-count 9
-        x/a.toml, line 9: `./client.py` depends on where tribunal is started: write `{here}/./client.py`, which is beside this file, or a whole path
+        x/a.toml, line 6: unknown port `bus`; expected one of: client
+        x/a.toml, line 5: [health] needs exactly one of `tcp = "PORT"` and `command = ["PROGRAM", …]`
+        x/a.toml, line 7: timeout_ms must be greater than 0
+        x/a.toml, line 3: unknown placeholder {pears}; did you mean {peers}? The placeholders are {node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}; write {{ and }} for literal braces
+        x/a.toml, line 9: {port.n9} refers to n9, but the cluster has 3 nodes; set `nodes = 9` or use `--nodes 9`
+        x/a.toml, line 9: `./client.py` is a relative path; write `{here}/./client.py` for a path relative to this file, or use an absolute path
         x/a.toml, line 10: there is no workload `heap`; there are: append, unique-ids, set, counter, lock, fenced-lock, long-fork, kv, kafka, queue, register, txn-list-append, txn-rw-register, bank
-        x/a.toml, line 10: a client serves at least one workload
-        x/a.toml, line 12: there is no signal `USR9` here; there are: TERM, INT, QUIT, HUP, KILL
-        x/a.toml, line 12: a parameter's name is a word of small letters, and {host} stands for something else
-        x/a.toml, line 12: `kill` is none of the faults of which a file says that they are survived: clock, disk, full-disk, wipe
-        x/a.toml, line 12: the shortest time comes first, and then the longest
-        x/a.toml, line 1: nodes is from 1 to 16
-        x/a.toml, line 1: there is no network `radio`; there are: loopback, namespaces
+        x/a.toml, line 10: client.workloads is empty; list at least one workload
+        x/a.toml, line 12: unknown signal `USR9`; expected one of: TERM, INT, QUIT, HUP, KILL
+        x/a.toml, line 12: `host` is a built-in placeholder; choose another name for the parameter
+        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe
+        x/a.toml, line 12: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
+        x/a.toml, line 1: `nodes` must be between 1 and 16
+        x/a.toml, line 1: unknown network `radio`; expected one of: loopback, namespaces
         "#);
     }
 }

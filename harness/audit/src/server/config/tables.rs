@@ -1,4 +1,4 @@
-//! The tables of a subject's file, as they are in TOML, and what each of them may contain.
+//! The tables of a subject file, as they are in TOML, and what each of them may contain.
 
 use rustix::process::Signal;
 use serde::Deserialize;
@@ -8,7 +8,7 @@ use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::{NodeId, SortedMap};
 
 use super::claims::CLAIMED;
-use super::error::{CommandLine, Mistake, Text, ensure, named, usual, wrong};
+use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::fault_tables::FaultsTable;
 use super::hosts::HostsTable;
 use super::schedule::ScheduleTable;
@@ -56,7 +56,7 @@ pub(crate) struct Tables {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeTable {
-    /// Nothing if nodes run already.
+    /// Empty if the audit attaches to running nodes.
     #[serde(default = "nothing")]
     pub(crate) command: CommandLine,
     #[serde(default)]
@@ -66,7 +66,7 @@ pub(crate) struct NodeTable {
     #[serde(default)]
     pub(crate) environment: SortedMap<String, Text>,
     ports: Option<Vec<Text>>,
-    /// True if each node starts only after the previous ones serve.
+    /// True if each node starts only after the previous ones are healthy.
     #[serde(default)]
     pub(crate) in_order: bool,
 }
@@ -76,7 +76,7 @@ pub(crate) struct NodeTable {
 pub(crate) struct HealthTable {
     tcp: Option<Text>,
     pub(crate) command: Option<CommandLine>,
-    #[serde(default = "usual::<30_000>")]
+    #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }
 
@@ -91,7 +91,7 @@ pub(crate) struct StopTable {
 #[serde(deny_unknown_fields)]
 pub(crate) struct SetupTable {
     pub(crate) command: CommandLine,
-    #[serde(default = "usual::<30_000>")]
+    #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }
 
@@ -101,10 +101,10 @@ pub(crate) struct ClientTable {
     pub(crate) command: CommandLine,
     #[serde(default)]
     pub(crate) environment: SortedMap<String, Text>,
-    #[serde(default = "usual::<5_000>")]
+    #[serde(default = "default_ms::<5_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
     workloads: Spanned<Vec<Text>>,
-    /// True if a cut between nodes also separates the clients beside them.
+    /// True if a partition also applies to the clients of the partitioned nodes.
     pub(crate) cut: Option<bool>,
 }
 
@@ -118,7 +118,7 @@ pub(crate) struct LeaderTable {
 #[serde(deny_unknown_fields)]
 pub(crate) struct CheckerTable {
     pub(crate) command: CommandLine,
-    #[serde(default = "usual::<60_000>")]
+    #[serde(default = "default_ms::<60_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }
 
@@ -127,7 +127,7 @@ pub(crate) struct CheckerTable {
 pub(crate) struct ModelTable {
     pub(crate) command: CommandLine,
     /// How long an answer may take.
-    #[serde(default = "usual::<5_000>")]
+    #[serde(default = "default_ms::<5_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }
 
@@ -157,7 +157,10 @@ impl Tables {
     /// Returns every command with its owner.
     fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
         let health = self.health.get_ref().command.as_ref();
-        let own = { self.faults.own.iter() }
+        let own = self
+            .faults
+            .own
+            .iter()
             .flat_map(|(_, fault)| [&fault.begin].into_iter().chain(&fault.end));
         let of_nodes = [&self.node.command].into_iter().chain(health).chain(own);
 
@@ -165,8 +168,11 @@ impl Tables {
         let leader = self.leader.as_ref().map(|leader| &leader.command);
         let checkers = self.checker.values().map(|checker| &checker.command);
         let models = self.model.values().map(|model| &model.command);
-        let workloads = { self.workload.values() }.filter_map(|own| own.operations.as_ref());
-        let of_nobody = setup
+        let workloads = self
+            .workload
+            .values()
+            .filter_map(|own| own.operations.as_ref());
+        let unowned = setup
             .into_iter()
             .chain(leader)
             .chain(checkers)
@@ -174,10 +180,10 @@ impl Tables {
             .chain(workloads);
 
         let of_nodes = of_nodes.map(|command| (NODE, command));
-        let of_nobody = of_nobody.map(|command| (None, command));
+        let unowned = unowned.map(|command| (None, command));
         of_nodes
             .chain([(CLIENT, &self.client.command)])
-            .chain(of_nobody)
+            .chain(unowned)
     }
 
     /// Returns every text that may have placeholders, with its owner.
@@ -194,17 +200,22 @@ impl Tables {
     }
 
     /// Finds mistakes in values that need no conversion.
-    pub(crate) fn check(&self) -> Result<(), Mistake> {
+    pub(crate) fn check(&self) -> Result<(), ConfigError> {
         let is_attached = self.hosts.as_ref().is_some_and(|hosts| hosts.attach);
         for (_, command) in self.commands() {
             if is_attached && command.span() == self.node.command.span() {
                 continue;
             }
-            let none = || wrong(command, "a command has at least the name of a program");
+            let none = || {
+                wrong(
+                    command,
+                    "`command` is missing or empty; write `command = [\"PROGRAM\", …]`",
+                )
+            };
             let program = command.get_ref().first().ok_or_else(none)?;
             let name = program.get_ref();
             let why = format!(
-                "`{name}` depends on where tribunal is started: write `{{here}}/{name}`, which is beside this file, or a whole path"
+                "`{name}` is a relative path; write `{{here}}/{name}` for a path relative to this file, or use an absolute path"
             );
             // `redis-server` is looked up in the PATH, and `/usr/bin/redis-server` is found from any folder. `./server`
             // is not, because each node is started in its own folder.
@@ -219,15 +230,21 @@ impl Tables {
         let faults = self.faults.own.iter().map(|(_, fault)| &fault.timeout_ms);
         let all = [health, &self.client.timeout_ms].into_iter().chain(setup);
         for timeout in all.chain(checkers).chain(models).chain(faults) {
-            ensure(*timeout.get_ref() > 0, timeout, "nothing is done in 0 ms")?;
+            ensure(
+                *timeout.get_ref() > 0,
+                timeout,
+                "timeout_ms must be greater than 0",
+            )?;
         }
 
         for name in self.parameters.keys() {
+            let why =
+                format!("invalid parameter name `{name}`; use only lowercase letters and `_`");
+            ensure(is_word(name.get_ref()), name, why)?;
             let why = format!(
-                "a parameter's name is a word of small letters, and {{{name}}} stands for something else"
+                "`{name}` is a built-in placeholder; choose another name for the parameter"
             );
-            let is_free = is_word(name.get_ref()) && !is_taken(name.get_ref());
-            ensure(is_free, name, why)?;
+            ensure(!is_taken(name.get_ref()), name, why)?;
         }
 
         for (name, fault) in &self.faults.own {
@@ -235,28 +252,29 @@ impl Tables {
         }
 
         for name in self.workload.keys() {
-            let why =
-                format!("`{name}` is a workload that comes along: give this one another name");
-            let is_free = Entry::find_for(System::Program, name.get_ref()).is_err();
+            let why = format!("`{name}` is a built-in workload; choose another name");
+            // A synonym of a built-in workload is free: the file's own workload takes precedence.
+            let is_free = Entry::all(System::Program).all(|entry| entry.name != name.get_ref());
             ensure(is_free, name, why)?;
         }
 
         if let Some(nodes) = &self.nodes {
-            let why = format!("nodes is from 1 to {NODES_MAX}");
+            let why = format!("`nodes` must be between 1 and {NODES_MAX}");
             ensure((1..=NODES_MAX).contains(nodes.get_ref()), nodes, why)?;
         }
         Ok(())
     }
 
-    pub(crate) fn ports(&self) -> Result<Vec<String>, Mistake> {
+    pub(crate) fn ports(&self) -> Result<Vec<String>, ConfigError> {
         let Some(ports) = &self.node.ports else {
             return Ok(vec!["client".to_owned()]);
         };
         let mut names: Vec<String> = Vec::new();
         for port in ports {
             let name = port.get_ref();
-            let why =
-                format!("a port's name is a word of small letters, each once: `{name}` is not");
+            let why = format!(
+                "invalid port name `{name}`; names must be unique, with only lowercase letters and `_`"
+            );
             let is_new = !name.is_empty() && is_word(name) && !names.contains(name);
             ensure(is_new, port, why)?;
             names.push(name.clone());
@@ -264,59 +282,59 @@ impl Tables {
         Ok(names)
     }
 
-    pub(crate) fn health_port(&self, ports: &[String]) -> Result<Option<usize>, Mistake> {
+    pub(crate) fn health_port(&self, ports: &[String]) -> Result<Option<usize>, ConfigError> {
         let health = self.health.get_ref();
-        let why = "[health] wants one of `tcp = \"PORT\"` and `command = [\"PROGRAM\", …]`";
+        let why = "[health] needs exactly one of `tcp = \"PORT\"` and `command = [\"PROGRAM\", …]`";
         let is_one = health.tcp.is_some() != health.command.is_some();
         ensure(is_one, &self.health, why)?;
         let numbers: Vec<_> = ports.iter().map(String::as_str).zip(0..).collect();
-        let port = health.tcp.as_ref().map(|port| {
-            let why = format!("there is no port `{port}`; node.ports has");
-            named(port, &numbers, why)
-        });
+        let port = health
+            .tcp
+            .as_ref()
+            .map(|port| named("port", port, &numbers));
         port.transpose()
     }
 
-    pub(crate) fn network(&self) -> Result<NetworkKind, Mistake> {
+    pub(crate) fn network(&self) -> Result<NetworkKind, ConfigError> {
         let kinds =
             [NetworkKind::Loopback, NetworkKind::Namespaces].map(|kind| (kind.name(), kind));
         let Some(name) = &self.network else {
             return Ok(NetworkKind::default());
         };
-        let why = format!("there is no network `{name}`; there are");
-        named(name, &kinds, why)
+        named("network", name, &kinds)
     }
 
     /// Returns the families of faults that the file claims to survive, of those that need such a claim.
-    pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, Mistake> {
+    pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, ConfigError> {
         let is_claim = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
         let claims = FAMILIES.iter().filter(is_claim);
         let claims: Vec<_> = claims.map(|family| (family.name, family)).collect();
-        let claimed = self.faults.survives.iter().map(|name| {
-            let why = format!(
-                "`{name}` is none of the faults of which a file says that they are survived"
-            );
-            named(name, &claims, why)
-        });
+        let claimed = self
+            .faults
+            .survives
+            .iter()
+            .map(|name| named("optional fault", name, &claims));
         claimed.collect()
     }
 
-    pub(crate) fn stop_signal(&self) -> Result<Signal, Mistake> {
+    pub(crate) fn stop_signal(&self) -> Result<Signal, ConfigError> {
         let Some(given) = &self.stop.signal else {
             return Ok(Signal::TERM);
         };
         let short = given.get_ref().trim_start_matches("SIG").to_owned();
-        let why = format!("there is no signal `{given}` here; there are");
-        named(&Spanned::new(given.span(), short), &SIGNALS, why)
+        named("signal", &Spanned::new(given.span(), short), &SIGNALS)
     }
 
-    pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, Mistake> {
+    pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
         let names = &self.client.workloads;
-        let why = "a client serves at least one workload";
+        let why = "client.workloads is empty; list at least one workload";
         ensure(!names.get_ref().is_empty(), names, why)?;
         let checkers: Vec<&str> = self.checker.keys().map(|name| &**name).collect();
         let workloads = names.get_ref().iter().map(|name| {
-            let own = { self.workload.iter() }.find(|(own, _)| own.get_ref() == name.get_ref());
+            let own = self
+                .workload
+                .iter()
+                .find(|(own, _)| own.get_ref() == name.get_ref());
             if let Some((name, own)) = own {
                 let models = self.model.keys().map(|name| &**name).collect();
                 return own.entry(name, &checkers, &models);
@@ -328,7 +346,7 @@ impl Tables {
     }
 
     /// Returns how long faults last, and the calm between them.
-    pub(crate) fn pace(&self) -> Result<Pace, Mistake> {
+    pub(crate) fn pace(&self) -> Result<Pace, ConfigError> {
         Ok(Pace {
             calm_us: between(&self.faults.calm_ms)?,
             fault_us: between(&self.faults.last_ms)?,
@@ -337,12 +355,12 @@ impl Tables {
 }
 
 /// Returns the shortest and the longest time, in microseconds.
-fn between(given_ms: &Option<Spanned<[u64; 2]>>) -> Result<(u64, u64), Mistake> {
+fn between(given_ms: &Option<Spanned<[u64; 2]>>) -> Result<(u64, u64), ConfigError> {
     let Some(given_ms) = given_ms else {
         return Ok((300_000, 1_500_000));
     };
     let [shortest, longest] = *given_ms.get_ref();
-    let why = "the shortest time comes first, and then the longest";
+    let why = "expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0";
     ensure(shortest <= longest && longest > 0, given_ms, why)?;
     Ok((shortest * 1_000, longest * 1_000))
 }

@@ -1,16 +1,19 @@
-//! Replaces placeholders such as `{…}` in the texts of a subject's file.
+//! Replaces placeholders such as `{…}` in the texts of a subject file.
 
 mod suggest;
 
 use std::path::Path;
 
+use tribunal_engine::quantity::counted;
 use tribunal_histories::NodeId;
 
 pub(crate) use self::suggest::is_taken;
-use self::suggest::{ADDRESS, NAMES, NODE, meant, mistake_in_items};
+use self::suggest::{ADDRESS, NAMES, NODE, check_list_pattern, meant};
 use super::settings::Settings;
 use crate::server::network::addresses::Addresses;
 use crate::server::process::owner::ProcessOwner;
+
+const LITERAL_BRACES: &str = "write {{ and }} for literal braces";
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TemplateVars<'a> {
@@ -40,9 +43,7 @@ impl TemplateVars<'_> {
             }
             let inside = rest.strip_prefix('{');
             let Some((name, after)) = inside.and_then(|inside| inside.split_once('}')) else {
-                return Err(format!(
-                    "`{text}` has a brace without another; for a brace alone write it twice"
-                ));
+                return Err(format!("unmatched brace in `{text}`; {LITERAL_BRACES}"));
             };
             filled.push_str(&self.value(name)?);
             rest = after;
@@ -52,8 +53,8 @@ impl TemplateVars<'_> {
 
     fn value(&self, name: &str) -> Result<String, String> {
         let (name, pattern) = name.split_once(" as ").unwrap_or((name, ADDRESS));
-        if let Some(mistake) = mistake_in_items(name, pattern) {
-            return Err(mistake);
+        if let Some(error) = check_list_pattern(name, pattern) {
+            return Err(error);
         }
 
         let parts: Vec<_> = name.split('.').collect();
@@ -103,11 +104,13 @@ impl TemplateVars<'_> {
     fn unknown(&self, name: &str, first: &str) -> String {
         if is_taken(first) {
             let why = match self.owner {
-                Some(ProcessOwner::Node(_)) => "a node's texts take no such part",
-                Some(ProcessOwner::Client(_)) => "a client has no {listen} and no {data}",
-                None => "the setup is no node's: name one, as in {port.n1}",
+                Some(ProcessOwner::Node(_)) => "remove or correct the part after the dot",
+                Some(ProcessOwner::Client(_)) => {
+                    "clients have no {listen} or {data}; use {port} to reach a node"
+                }
+                None => "this program does not belong to a node; name one, as in {port.n1}",
             };
-            return format!("{{{name}}} stands for nothing here: {why}");
+            return format!("{{{name}}} cannot be used here: {why}");
         }
 
         let own = || {
@@ -118,12 +121,10 @@ impl TemplateVars<'_> {
         };
         let usual = NAMES.split(", ").map(|name| name.trim_matches(['{', '}']));
         let meant = meant(first, usual.chain(own()));
-        let meant = meant.map_or(String::new(), |ours| {
-            format!(": {{{ours}}} is meant, perhaps")
-        });
+        let meant = meant.map_or(".".to_owned(), |ours| format!("; did you mean {{{ours}}}?"));
         let own: String = own().map(|name| format!(", {{{name}}}")).collect();
         format!(
-            "there is no placeholder {{{name}}}{meant}; there are: {NAMES}{own}; for a brace alone write it twice"
+            "unknown placeholder {{{name}}}{meant} The placeholders are {NAMES}{own}; {LITERAL_BRACES}"
         )
     }
 
@@ -132,8 +133,9 @@ impl TemplateVars<'_> {
         if (1..=nodes).contains(&number) {
             return Ok(number - 1);
         }
+        let nodes = counted(nodes as u64, "node");
         Err(format!(
-            "{{{whole}}} wants a node {node}, and there are {nodes}; say `nodes = {number}`, or --node-count {number}"
+            "{{{whole}}} refers to {node}, but the cluster has {nodes}; set `nodes = {number}` or use `--nodes {number}`"
         ))
     }
 
@@ -146,10 +148,10 @@ impl TemplateVars<'_> {
         };
         found.ok_or_else(|| match name {
             [name, ..] => format!(
-                "{{{whole}}} wants a port `{name}`; node.ports has: {}",
+                "unknown port `{name}` in {{{whole}}}; add it to node.ports, or use one of: {}",
                 ports.join(", ")
             ),
-            [] => format!("{{{whole}}} wants a port, and node.ports has none"),
+            [] => format!("{{{whole}}} needs a port, but node.ports is empty"),
         })
     }
 
@@ -232,9 +234,9 @@ reads = "old"
         let wrong = |owner, text| TemplateVars { owner, ..vars }.fill(text).unwrap_err();
         assert_eq!(
             wrong(vars.owner, "{port.raft}"),
-            "{port.raft} wants a port `raft`; node.ports has: client, bus"
+            "unknown port `raft` in {port.raft}; add it to node.ports, or use one of: client, bus"
         );
-        assert!(wrong(vars.owner, "{").contains("a brace without another"));
+        assert!(wrong(vars.owner, "{").contains("unmatched brace"));
         assert!(wrong(None, "{port}").contains("name one, as in {port.n1}"));
     }
 }

@@ -8,7 +8,7 @@ use tribunal_engine::generator::seq;
 use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::Value;
 
-use super::error::{CommandLine, Mistake, Text, wrong};
+use super::error::{CommandLine, ConfigError, Text, wrong};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -48,9 +48,9 @@ impl WorkloadTable {
         name: &Text,
         checkers: &[&str],
         models: &BTreeSet<&str>,
-    ) -> Result<&'static Entry, Mistake> {
+    ) -> Result<&'static Entry, ConfigError> {
         if self.operations.is_some() != self.mix.is_empty() {
-            let why = "a workload wants one of `operations = [\"PROGRAM\", …]` and `mix = [{ f = \"NAME\" }, …]`";
+            let why = "a workload needs exactly one of `operations = [\"PROGRAM\", …]` and `mix = [{ f = \"NAME\" }, …]`";
             return Err(wrong(name, why));
         }
 
@@ -58,13 +58,14 @@ impl WorkloadTable {
             Some(model) if models.contains(&**model.get_ref()) => model.get_ref().clone(),
             Some(model) if CheckerEntry::named(model.get_ref()).is_none() => {
                 let why = format!(
-                    "there is no model `{model}`; `tribunal list models` has those that come along, and [model.{model}] would be your own"
+                    "unknown model `{model}`; choose one from `tribunal list models`, or define it in [model.{model}]"
                 );
                 return Err(wrong(model, why));
             }
             Some(model) => model.get_ref().clone(),
             None if checkers.is_empty() => {
-                let why = "nobody would judge it: give it a model, or the file a [checker.NAME]";
+                let why =
+                    "nothing checks this workload; set its `model`, or add a [checker.NAME] table";
                 return Err(wrong(name, why));
             }
             None => checkers.join(", "),

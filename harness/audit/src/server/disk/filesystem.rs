@@ -278,9 +278,10 @@ impl Filesystem for Volume {
         reply: ReplyWrite,
     ) {
         let file = self.file(ino);
-        let by = match flags.contains(WriteFlags::FUSE_WRITE_CACHE) {
-            true => WrittenBy::Memory,
-            false => WrittenBy::Call,
+        let by = if flags.contains(WriteFlags::FUSE_WRITE_CACHE) {
+            WrittenBy::Memory
+        } else {
+            WrittenBy::Call
         };
         let written = file.and_then(|file| self.state().change(ino, &file, offset, data, by));
         answer!(reply, written, () => reply.written(data.len() as u32));
@@ -309,10 +310,11 @@ impl Filesystem for Volume {
             volume.state().unsynced.sync(ino.0, made);
             reply.ok();
         };
-        match delay.is_zero() {
-            true => sync(),
+        if delay.is_zero() {
+            sync()
+        } else {
             // Other requests need not wait for this one.
-            false => drop(std::thread::spawn(sync)),
+            drop(std::thread::spawn(sync))
         }
     }
 
@@ -382,9 +384,12 @@ impl Filesystem for Volume {
         reply: ReplyEmpty,
     ) {
         let is_order = ino == INodeNo::ROOT && name == ORDER;
-        let set = || match is_order {
-            true => self.state().obey(value),
-            false => Err(Errno::OPNOTSUPP.into()),
+        let set = || {
+            if is_order {
+                self.state().obey(value)
+            } else {
+                Err(Errno::OPNOTSUPP.into())
+            }
         };
         answer!(reply, set(), () => reply.ok());
     }

@@ -54,7 +54,7 @@ pub(super) fn probe(backend: DiskBackend) -> Result<(), String> {
         drop(disk);
         Ok(())
     });
-    mounted.map_err(|error| format!("a disk cannot be mounted in a namespace: {error}"))
+    mounted.map_err(|error| format!("cannot mount a FUSE disk in a namespace: {error}"))
 }
 
 impl MountedDisk {
@@ -137,9 +137,10 @@ pub fn serve_disk(device: OwnedFd, folder: File) {
 pub(super) fn clear(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        match entry.file_type()?.is_dir() {
-            true => fs::remove_dir_all(entry.path())?,
-            false => fs::remove_file(entry.path())?,
+        if entry.file_type()?.is_dir() {
+            fs::remove_dir_all(entry.path())?
+        } else {
+            fs::remove_file(entry.path())?
         }
     }
     Ok(())

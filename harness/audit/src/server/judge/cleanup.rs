@@ -28,7 +28,7 @@ pub(crate) fn tidy(folder: &Path, is_evidence: bool) {
         let _ = fs::remove_dir_all(&path);
         if is_evidence {
             note(&format!(
-                "{} was removed: it had {}, and of the nodes' data of a run at most {} are kept",
+                "note: removed {} ({}); at most {} of node data is kept for a run",
                 path.display(),
                 size(bytes),
                 size(DATA_BYTES_MAX)

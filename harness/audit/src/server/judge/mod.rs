@@ -98,19 +98,21 @@ type Exercised = SortedMap<&'static str, u64>;
 impl Judge<'_> {
     /// Returns the verdict on the whole run, the property that it violates, and how often each property was tested.
     fn verdict(&self, history: &History, stop: &dyn Fn() -> bool) -> (Verdict, String, Exercised) {
-        let EndedRun { ending, fallen, .. } = self.run;
+        let EndedRun {
+            ending, crashed, ..
+        } = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, stop);
         remarks.extend(self.run.damage.clone());
-        let is_seen_at_once = !JUDGED_AT_THE_END.contains(&&*judged.violated);
-        if ending.answer() != Answer::Valid && !is_seen_at_once {
+        let is_definite = !JUDGED_AT_THE_END.contains(&&*judged.violated);
+        if ending.answer() != Answer::Valid && !is_definite {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
             judged.violated = String::new();
         }
 
         // What clients saw comes first. A node that has ended may have lost acknowledged operations before that.
         let is_wrong = !judged.violated.is_empty();
-        if let Some(fallen) = fallen {
-            judged.parts.push(fallen.clone());
+        if let Some(crashed) = crashed {
+            judged.parts.push(crashed.clone());
             if !is_wrong {
                 judged.violated = PROCESSES.to_owned();
             }
@@ -120,7 +122,7 @@ impl Judge<'_> {
             let success = succeeded(history);
             if success.answer() == Answer::Valid {
                 remarks.extend_from_slice(&success.sentences[1..]);
-                judged.parts.push(self.answered_at_the_end(history));
+                judged.parts.push(self.check_recovery(history));
             }
             // The first part is the example of what went wrong.
             if success.answer() == Answer::Valid {
@@ -142,17 +144,17 @@ impl Judge<'_> {
         if verdict.answer() == Answer::Valid {
             verdict.sentences.append(&mut remarks);
         }
-        self.add_circumstances(&mut verdict, is_wrong, &violated);
+        self.add_context(&mut verdict, is_wrong, &violated);
         let written = moment_of(&verdict, history).and_then(|us| self.run.log_lengths.excerpt(us));
         verdict.sentences.extend(written);
         (verdict, violated, exercised)
     }
 
     /// Adds the end of a node and any power failures to a verdict about something else.
-    fn add_circumstances(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
-        if let Some(fallen) = self.run.fallen.as_ref().filter(|_| is_wrong) {
-            let (what, log) = (&fallen.sentences[0], &fallen.sentences[2..]);
-            verdict.sentences.push(format!("Besides, {what}."));
+    fn add_context(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
+        if let Some(crashed) = self.run.crashed.as_ref().filter(|_| is_wrong) {
+            let (what, log) = (&crashed.sentences[0], &crashed.sentences[2..]);
+            verdict.sentences.push(format!("In addition, {what}."));
             verdict.sentences.extend_from_slice(log);
         }
 
@@ -163,7 +165,7 @@ impl Judge<'_> {
             let place = verdict.sentences.len().min(1);
             verdict
                 .sentences
-                .insert(place, format!("Before that, {damage}."));
+                .insert(place, format!("Earlier in the run: {damage}."));
         }
     }
 
@@ -176,7 +178,7 @@ impl Judge<'_> {
     ) -> (Judged, Exercised, Vec<String>) {
         let (logs, unread) = match self.logs() {
             Ok(logs) => (logs, None),
-            Err(error) => (None, Some(format!("the logs of the nodes: {error}"))),
+            Err(error) => (None, Some(format!("cannot read the nodes' logs: {error}"))),
         };
         let monitor = logs.as_ref().map(|logs| &logs.monitor);
         let model = self.plan.workload.model;
@@ -187,7 +189,7 @@ impl Judge<'_> {
         };
         let mut judged = match CheckerEntry::named(model) {
             Some(_) => Judged::asked(monitor, history, &request, stop),
-            // Only the file's own programs know what is right.
+            // The user's own model or checkers judge the history.
             None => Judged::of_cluster(monitor),
         };
         self.run_plugins(history, &mut judged, stop);
@@ -280,17 +282,17 @@ impl Judge<'_> {
     }
 
     /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
-    fn answered_at_the_end(&self, history: &History) -> Verdict {
+    fn check_recovery(&self, history: &History) -> Verdict {
         let is_answered = self.run.healed_after.is_some_and(|since| {
             let mut late = history.operations().filter(|late| late.invoked >= since);
             // This does not matter for a workload without final reads.
             since == history.len() || late.any(|late| late.returned.is_some())
         });
         if is_answered {
-            let text = "clients were answered after all faults had ended";
+            let text = "operations succeeded after all faults were healed";
             return holds(LIVENESS, text, 1);
         }
         let unknown = vec!["whether the system recovers".to_owned()];
-        Verdict::unknown(LIVENESS, "no read at the end was answered", unknown)
+        Verdict::unknown(LIVENESS, "no final read succeeded", unknown)
     }
 }

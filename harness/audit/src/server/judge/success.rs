@@ -2,12 +2,12 @@
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::holds;
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{EventRecord, History, Kind, SortedMap};
 
 use crate::output::shown;
 
-/// The name under which a report says that no operation succeeded.
+/// The property that some operation succeeds.
 const SUCCESS: &str = "success";
 
 /// A period without success is reported if it is at least this long, and also a large part of the run.
@@ -52,22 +52,22 @@ pub(crate) fn succeeded(history: &History) -> Verdict {
     let failures = failures(all, all - ok, &others);
     if ok == 0 {
         let why = match all {
-            0 => "no operation ended".to_owned(),
+            0 => "no operation completed".to_owned(),
             _ => format!("no operation succeeded: {failures}"),
         };
-        return Verdict::unknown(SUCCESS, why, vec!["whatever the system does".to_owned()]);
+        return Verdict::unknown(SUCCESS, why, vec!["the behaviour of the system".to_owned()]);
     }
 
-    let mut verdict = holds(SUCCESS, &format!("{ok} of {all} operations succeeded"), ok);
+    let text = format!("{} of {} succeeded", grouped(ok), counted(all, "operation"));
+    let mut verdict = holds(SUCCESS, &text, ok);
     if 2 * ok < all {
         let text = format!("most operations failed: {failures}");
         verdict.sentences.push(text);
     }
 
     if without_success_ns >= WITHOUT_SUCCESS_NS.max(whole_ns / WITHOUT_SUCCESS_PART) {
-        let [barren_s, whole_s] =
-            [without_success_ns, whole_ns].map(|time_ns| time_ns as f64 / 1e9);
-        let text = format!("no operation succeeded for {barren_s:.1} of {whole_s:.1} s");
+        let [gap_s, whole_s] = [without_success_ns, whole_ns].map(|time_ns| time_ns as f64 / 1e9);
+        let text = format!("no operation succeeded for {gap_s:.1} of {whole_s:.1} s");
         verdict.sentences.push(text);
     }
     verdict
@@ -112,12 +112,12 @@ mod tests {
     }
 
     #[test]
-    fn few_successes_and_long_times_without_one_are_told() {
+    fn low_success_rates_and_outages_are_reported() {
         let ok = (Kind::Ok, "");
         let [busy, refused] = ["busy", "refused"].map(|why| (Kind::Fail, why));
-        let mut barren = [ok; 40];
-        barren[5..17].fill(busy);
-        let mut mostly = barren;
+        let mut outage = [ok; 40];
+        outage[5..17].fill(busy);
+        let mut mostly = outage;
         mostly[5..12].fill(ok);
         let runs: [&[_]; 7] = [
             &[],
@@ -125,11 +125,11 @@ mod tests {
             &[refused, refused, (Kind::Info, "")],
             &[ok, busy, ok],
             &[ok, busy, busy],
-            &barren,
+            &outage,
             &mostly,
         ];
         insta::assert_snapshot!(runs.map(judged).join("\n"), @r"
-        unknown: no operation ended; nothing wrong was found, and nothing is proved
+        unknown: no operation completed; nothing wrong was found, and nothing is proved
         unknown: no operation succeeded: 3 of 3 failed with 'refused'; nothing wrong was found, and nothing is proved
         unknown: no operation succeeded: 3 of 3 failed, 2 of them with 'refused'; nothing wrong was found, and nothing is proved
         valid: 2 of 3 operations succeeded

@@ -18,7 +18,7 @@ const LINES_MAX: usize = 3;
 const COLUMNS_MAX: usize = 200;
 
 /// A line that occurs this often, apart from its numbers, says nothing about the moment.
-const USUAL: usize = 20;
+const NOISE_COUNT: usize = 20;
 
 /// Returns a line without its numbers.
 fn shape(line: &str) -> String {
@@ -66,7 +66,11 @@ impl LogLengths {
             for line in String::from_utf8_lossy(&text).lines() {
                 *often.entry(shape(line)).or_default() += 1;
             }
-            let is_rare = |line: &&str| often.get(&shape(line)).is_none_or(|count| *count < USUAL);
+            let is_rare = |line: &&str| {
+                often
+                    .get(&shape(line))
+                    .is_none_or(|count| *count < NOISE_COUNT)
+            };
             let written = String::from_utf8_lossy(&text[from..to]);
             let written: Vec<_> = written.lines().filter(is_rare).collect();
             for line in &written[written.len().saturating_sub(LINES_MAX)..] {
@@ -74,7 +78,7 @@ impl LogLengths {
                 excerpt += &format!("\n    {node}: {}", shown(&short));
             }
         }
-        (!excerpt.is_empty()).then(|| format!("Around that moment the nodes wrote:{excerpt}"))
+        (!excerpt.is_empty()).then(|| format!("Node logs around that time:{excerpt}"))
     }
 }
 
@@ -83,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_found_by_when_the_log_was_how_long() {
+    fn recorded_lengths_locate_the_lines_of_a_moment() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
         let mut lengths = LogLengths::new([log.clone()].into_iter());
@@ -94,7 +98,7 @@ mod tests {
             lengths.note(second * 1_000_000);
         }
         let message = lengths.excerpt(3_000_000).unwrap();
-        let expected = "Around that moment the nodes wrote:\n    n1: second 3";
+        let expected = "Node logs around that time:\n    n1: second 3";
         assert_eq!(message, expected);
     }
 }

@@ -54,10 +54,9 @@ impl JudgedLogs {
 
     /// Records that this many entries are in more than one log.
     pub(super) fn share(mut self, entries: usize) -> Self {
+        let noun = if entries == 1 { "entry" } else { "entries" };
         let entries = grouped(entries as u64);
-        self.text = format!(
-            "the logs that the nodes wrote agree: {entries} entries are in more than one of them"
-        );
+        self.text = format!("the nodes' logs agree: {entries} {noun} compared");
         self
     }
 }
@@ -98,13 +97,13 @@ impl Logs for WrittenLogs {
 }
 
 /// Returns the files of a folder whose names meet a condition, sorted.
-pub(super) fn files(folder: &Path, is_such: impl Fn(&str) -> bool) -> io::Result<Vec<PathBuf>> {
+pub(super) fn files(folder: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Result<Vec<PathBuf>> {
     let entries = std::fs::read_dir(folder)
         .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", folder.display())))?;
     let mut files = Vec::new();
     for entry in entries {
         let entry = entry?;
-        if entry.file_name().to_str().is_some_and(&is_such) {
+        if entry.file_name().to_str().is_some_and(&is_wanted) {
             files.push(entry.path());
         }
     }

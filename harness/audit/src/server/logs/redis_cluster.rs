@@ -60,12 +60,12 @@ pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
     let agree = tables.iter().all(|table| *table == tables[0]);
     let open = Verdict::unknown(
         "convergence",
-        "when the run was over the nodes did not agree on who is a member and who has which slot",
-        vec!["whether they would have, later".to_owned()],
+        "at the end of the run, the nodes disagreed on membership or slot ownership",
+        vec!["whether they would converge later".to_owned()],
     );
     Ok(JudgedLogs {
         text: format!(
-            "the nodes have the same owners of slots, and marked each other as failing {}, by a majority each time",
+            "the nodes agree on slot ownership; a node was marked as failing {}, always by a majority",
             counted(judge.time, "time")
         ),
         open: (!agree).then_some(open),

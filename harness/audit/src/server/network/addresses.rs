@@ -38,7 +38,7 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     let ports: Vec<_> = ports.filter(is_free).take(count).collect();
     if ports.len() < count {
         let last = u32::from(first) + PORTS;
-        let why = format!("no {count} ports are free from {first} to {last}");
+        let why = format!("not enough free ports between {first} and {last} (need {count})");
         return Err(io::Error::new(io::ErrorKind::AddrInUse, why));
     }
     Ok(ports)

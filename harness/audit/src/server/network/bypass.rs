@@ -54,12 +54,12 @@ impl Bypass {
         let mut ports = listen[to.index()].iter().zip(names);
         match ports.find(|(listen, _)| *listen == port) {
             Some((_, name)) => format!(
-                "no cut parted {from} from {to}: it connects to the port at which {to} listens, past the relay; \
-                 tell it {{port.{to}.{name}}}, not {{listen.{name}}}"
+                "{from} bypassed a partition by connecting directly to {to}'s listening port; \
+                 give it {{port.{to}.{name}}} instead of {{listen.{name}}}"
             ),
             None => format!(
-                "no cut parted {from} from {to}: it connects to {to} past the relay, at a port that the subject's file \
-                 does not have; name it in node.ports, and tell nodes the {{port}} of that name"
+                "{from} bypassed a partition by connecting to {to} on a port that the subject file does not declare; \
+                 add it to node.ports, and give the nodes its {{port.NAME}}"
             ),
         }
     }
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_that_speak_to_each_other_directly_are_seen() {
+    fn direct_connections_between_nodes_are_found() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let port = listener.local_addr().unwrap().port();
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).unwrap();
@@ -83,7 +83,10 @@ mod tests {
         let mut server = Command::new("sleep");
         server.arg("60").stdin(OwnedFd::from(accepted));
         server.stdout(OwnedFd::from(listener));
-        let mut server = { server }.spawn().unwrap();
+        let mut command = server;
+        let mut server = command.spawn().unwrap();
+        // The command holds copies of the sockets.
+        drop(command);
         let processes = Processes::new(true);
         let [n1, n2, n3] = [0, 1, 2].map(NodeId);
         let find = |cut| Bypass::find(&processes, &SortedSet::from([cut]));
@@ -94,9 +97,9 @@ mod tests {
         let bypass = find((n2, n1)).unwrap();
         let names = ["client".to_owned(), "peer".to_owned()];
         let text = bypass.explanation(&[vec![1, 2], vec![3, port]], &names);
-        insta::assert_snapshot!(text, @"no cut parted n1 from n2: it connects to the port at which n2 listens, past the relay; tell it {port.n2.peer}, not {listen.peer}");
+        insta::assert_snapshot!(text, @"n1 bypassed a partition by connecting directly to n2's listening port; give it {port.n2.peer} instead of {listen.peer}");
         let text = bypass.explanation(&[vec![1, 2], vec![3, 4]], &names);
-        assert!(text.contains("name it in node.ports"), "{text}");
+        assert!(text.contains("add it to node.ports"), "{text}");
         drop(stream);
         server.kill().unwrap();
         server.wait().unwrap();

@@ -1,4 +1,4 @@
-//! Cuts between nodes on other machines: each machine drops what comes from those that a node is cut off from.
+//! Partitions between remote hosts: each host drops the packets from the hosts that it is cut off from.
 //!
 //! When n1 (10.0.0.1) is cut off from n2 and n3, the machines of n2 and n3 get this table, and that of n1 one with their
 //! addresses:
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use tribunal_engine::nemesis::Grudge;
 use tribunal_histories::{NodeId, SortedMap};
 
-use crate::server::process::remote::{PATIENCE, RemoteHost, tell};
+use crate::server::process::remote::{RemoteHost, TIMEOUT, tell};
 
 /// Removes the table, if there is one.
 const CLEAR: &str = "nft delete table ip tribunal 2>/dev/null; true";
@@ -26,15 +26,15 @@ const CLEAR: &str = "nft delete table ip tribunal 2>/dev/null; true";
 #[derive(Debug)]
 pub(crate) struct Firewall {
     hosts: Vec<RemoteHost>,
-    /// The shells that remove the tables when nobody can write to them any more.
+    /// The shells that remove the tables when their standard input closes.
     guards: Vec<Child>,
 }
 
 impl Firewall {
-    /// Sees that each machine can cut links, if any cuts are wanted.
+    /// Clears old rules on each host, and starts its guard.
     ///
     /// # Errors
-    /// One cannot.
+    /// If a host cannot be reached.
     pub(crate) fn start(hosts: Vec<RemoteHost>) -> Result<Self, String> {
         let guards = hosts.iter().map(|host| {
             host.run(CLEAR)?;
@@ -53,7 +53,7 @@ impl Firewall {
     /// Cuts exactly these links.
     ///
     /// # Errors
-    /// A machine did not do it: the name of the machine, and why.
+    /// If the rules of a host cannot be updated.
     pub(crate) fn cut(&self, grudge: &Grudge) -> Result<(), String> {
         let mut dropped: SortedMap<NodeId, Vec<String>> = SortedMap::new();
         for (at, from) in grudge.links() {
@@ -89,7 +89,7 @@ impl Drop for Firewall {
         for guard in &mut self.guards {
             guard.stdin = None;
             // It has done its work when it ends. A machine that does not answer is not waited for.
-            let deadline = Instant::now() + PATIENCE;
+            let deadline = Instant::now() + TIMEOUT;
             while guard.try_wait().is_ok_and(|ended| ended.is_none()) && Instant::now() < deadline {
                 std::thread::sleep(Duration::from_millis(5));
             }

@@ -27,7 +27,7 @@ use crate::relay::{Carrier, Conditions, LinkEnds, Relay, listen};
 use crate::server::process::owner::{ProcessOwner, Processes};
 
 /// How long TCP waits before it sends a lost packet again: the shortest time that Linux waits.
-const SENT_AGAIN: Duration = Duration::from_millis(200);
+const RETRANSMIT_DELAY: Duration = Duration::from_millis(200);
 
 /// The number of pieces that a link holds. After that, its sender has to wait.
 const HELD_MAX: usize = 64;
@@ -36,7 +36,7 @@ const HELD_MAX: usize = 64;
 const PIECE_BYTES: usize = 16 << 10;
 
 /// While links are cut, the time between two searches for connections that bypass the proxies.
-const LOOKED_EVERY: Duration = Duration::from_millis(200);
+const BYPASS_SCAN_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What all connections share.
 #[derive(Clone)]
@@ -101,7 +101,7 @@ async fn look_for_bypass(shared: ProxyState, bypass: FirstBypass) -> Option<()> 
         if let Ok(Some(found)) = spawn_blocking(find).await {
             let _ = bypass.set(found);
         }
-        tokio::time::sleep(LOOKED_EVERY).await;
+        tokio::time::sleep(BYPASS_SCAN_INTERVAL).await;
     }
     Some(())
 }
@@ -117,7 +117,7 @@ async fn carry(
     let ours = stream.local_addr().ok()?;
     // This takes a while, so other connections are carried in the meantime.
     let processes = shared.processes.clone();
-    let caller = spawn_blocking(move || processes.at_the_end_of([theirs, ours])).await;
+    let caller = spawn_blocking(move || processes.owner_of_connection([theirs, ours])).await;
     let caller = caller.unwrap_or_default();
     let from = caller.and_then(|caller| shared.processes.cut_with(caller));
     let links = from.filter(|from| *from != node);
@@ -195,7 +195,7 @@ impl Direction {
         let copies = conditions.borrow().copies(seed, self.key, number);
         copies.into_iter().min().unwrap_or_else(|| {
             self.carrier.count(|traffic| traffic.lost += 1);
-            SENT_AGAIN
+            RETRANSMIT_DELAY
         })
     }
 
@@ -253,8 +253,8 @@ mod tests {
         (relay, here, there)
     }
 
-    fn hears(stream: &mut Stream, patience: Duration) -> Option<u8> {
-        stream.set_read_timeout(Some(patience)).unwrap();
+    fn hears(stream: &mut Stream, timeout: Duration) -> Option<u8> {
+        stream.set_read_timeout(Some(timeout)).unwrap();
         let mut byte = [0];
         stream.read_exact(&mut byte).ok().map(|()| byte[0])
     }
@@ -279,12 +279,12 @@ mod tests {
 
     #[test]
     fn clients_are_cut_with_the_node_that_they_are_beside_unless_that_is_not_wanted() {
-        for (is_client_cut, patience) in [(true, SILENCE), (false, SOON)] {
+        for (is_client_cut, timeout) in [(true, SILENCE), (false, SOON)] {
             let client = ProcessOwner::Client(N1);
             let (relay, mut here, mut there) = connected(client, is_client_cut);
             relay.cut([(N1, N2)]);
             here.write_all(&[1]).unwrap();
-            assert_eq!(hears(&mut there, patience).is_none(), is_client_cut);
+            assert_eq!(hears(&mut there, timeout).is_none(), is_client_cut);
             assert_eq!(relay.traffic().between_nodes, 0);
         }
     }
@@ -298,9 +298,9 @@ mod tests {
         });
         let began = Instant::now();
         (0..5).for_each(|number| here.write_all(&[number]).unwrap());
-        let heard = [(); 5].map(|()| hears(&mut there, SOON).unwrap());
-        assert_eq!(heard, [0, 1, 2, 3, 4]);
-        assert!(began.elapsed() >= SENT_AGAIN);
+        let received = [(); 5].map(|()| hears(&mut there, SOON).unwrap());
+        assert_eq!(received, [0, 1, 2, 3, 4]);
+        assert!(began.elapsed() >= RETRANSMIT_DELAY);
         assert!(relay.traffic().lost >= 1);
     }
 }

@@ -28,7 +28,7 @@ const CLIENTS: u8 = 101;
 const WATCH: u8 = 201;
 
 /// How long a thread without packets sleeps before it checks whether it should end.
-const LOOKS_EVERY: Timespec = Timespec {
+const POLL_TIMEOUT: Timespec = Timespec {
     tv_sec: 0,
     tv_nsec: 100_000_000,
 };
@@ -96,7 +96,7 @@ impl Switch {
                 Ok(length) => self.carry(from, &buffer[..length], timers),
                 Err(_) => {
                     let mut waits = [PollFd::new(device, PollFlags::IN)];
-                    let _ = poll(&mut waits, Some(&LOOKS_EVERY));
+                    let _ = poll(&mut waits, Some(&POLL_TIMEOUT));
                 }
             }
         }

@@ -14,7 +14,7 @@ use crate::relay::{Conditions, Traffic};
 use crate::server::process::owner::{ProcessOwner, Processes};
 use crate::world::node_on;
 
-/// See the [module](self).
+/// Applies network faults through the world.
 #[derive(Debug)]
 pub(crate) struct VirtualLinks {
     processes: Processes,
@@ -23,7 +23,7 @@ pub(crate) struct VirtualLinks {
 }
 
 /// One out of this many lost packets also breaks its connection.
-const LOST_FOR_A_BREAK: u32 = 50;
+const LOSSES_PER_RESET: u32 = 50;
 
 impl VirtualLinks {
     pub(crate) fn new(processes: Processes) -> Self {
@@ -55,7 +55,7 @@ impl VirtualLinks {
             lost_ppm: rates.loss_ppm,
             overtaken_ppm: rates.reorder_ppm,
             most_us: rates.delay_us_max,
-            broken_ppm: rates.loss_ppm / LOST_FOR_A_BREAK,
+            broken_ppm: rates.loss_ppm / LOSSES_PER_RESET,
         });
     }
 

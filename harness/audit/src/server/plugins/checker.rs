@@ -1,14 +1,13 @@
 //! Checkers that the user provides: programs that read the clients' history and say what is wrong with it.
 //!
 //! A program of `[checker.sessions]` gets the history on its standard input, as it is in `history.jsonl`. It writes one
-//! answer, and ends:
+//! verdict, and exits:
 //!
 //! ```text
 //! {"valid": false, "why": "client 2 read 5 and then 3", "lines": [7, 12]}
 //! ```
-//!
-//! The answer counts as much as that of the workload's own model: the worst answer becomes the verdict on the run. If a
-//! program does not answer, it has decided nothing, and the verdict is Unknown.
+//! The run gets the worst verdict of its model and all checkers. A program that fails or writes anything else makes
+//! the verdict unknown.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -59,7 +58,9 @@ impl<'a> WrittenHistory<'a> {
     fn new(history: &'a History) -> io::Result<Self> {
         let mut text = Vec::new();
         let mut writer = Format::Jsonl.writer(&mut text).map_err(io::Error::other)?;
-        { history.records() }.try_for_each(|event| writer.write(&event))?;
+        history
+            .records()
+            .try_for_each(|event| writer.write(&event))?;
         writer.finish()?;
         let text = String::from_utf8(text).map_err(io::Error::other)?.into();
         Ok(Self { history, text })
@@ -92,9 +93,11 @@ pub(crate) fn check(
 ///
 /// If it has decided nothing. The error says what it did instead.
 fn ask(start: &ProgramStart, history: &Arc<str>, timeout: Duration) -> Result<String, String> {
-    let (hear, heard) = channel();
-    // After the checker was given up, nobody listens any more.
-    let mut program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
+    let (sender, receiver) = channel();
+    // The receiver is gone after a timeout.
+    let mut program = start
+        .spawn(Some(Box::new(move |line| drop(sender.send(line)))))
+        .map_err(|why| format!("did not start: {why}"))?;
     if let Some(mut stdin) = program.child.stdin.take() {
         let history = Arc::clone(history);
         // A checker may end before it has read everything, because it has seen enough.
@@ -105,13 +108,13 @@ fn ask(start: &ProgramStart, history: &Arc<str>, timeout: Duration) -> Result<St
     let mut answer = String::new();
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        match heard.recv_timeout(left) {
+        match receiver.recv_timeout(left) {
             Ok(Some(line)) => answer += &line,
             Ok(None) => break,
             Err(_) => {
                 let timeout_ms = timeout.as_millis();
                 return Err(format!(
-                    "did not end within {timeout_ms} ms (its timeout_ms)"
+                    "did not finish within {timeout_ms} ms; raise its timeout_ms"
                 ));
             }
         }
@@ -133,7 +136,7 @@ fn verdict(name: &str, answer: &str, history: &WrittenHistory<'_>) -> Result<Ver
             "" => "nothing".to_owned(),
             answer => shown(answer),
         };
-        format!("wrote {wrote}, and has to write one answer such as {{\"valid\": true}}: {error}")
+        format!("wrote {wrote}; expected one JSON object such as {{\"valid\": true}} ({error})")
     })?;
 
     // A valid answer needs no reason.
@@ -142,7 +145,7 @@ fn verdict(name: &str, answer: &str, history: &WrittenHistory<'_>) -> Result<Ver
         return Ok(holds(name, &format!("{name} holds"), operations));
     }
     let why = match &*reply.why {
-        "" => format!("the checker {name} says no more"),
+        "" => format!("checker `{name}` gave no reason"),
         why => shown(why),
     };
     match &reply.valid {
@@ -150,10 +153,10 @@ fn verdict(name: &str, answer: &str, history: &WrittenHistory<'_>) -> Result<Ver
         Value::Text(word) if &**word == "unknown" => Ok(Verdict::unknown(
             name,
             why,
-            vec![format!("what {name} is about")],
+            vec![format!("what {name} checks")],
         )),
         other => Err(format!(
-            "says that `valid` is {other}, which is true, false or \"unknown\""
+            "set `valid` to {other}; expected true, false or \"unknown\""
         )),
     }
 }
@@ -169,7 +172,7 @@ fn refuted(
     let last = HEADER_LINES + history.len();
     if let Some(line) = lines.iter().find(|line| !(first..=last).contains(line)) {
         return Err(format!(
-            "names line {line}, and the events are in lines {first} to {last}"
+            "refers to line {line}, but the history's events are on lines {first} to {last}"
         ));
     }
 
@@ -214,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_taken_at_their_word_or_refused() {
+    fn replies_are_parsed_or_rejected() {
         let answers = [
             r#"{"valid": true}"#,
             r#"{"valid": false, "why": "a read of 3", "lines": [3]}"#,
@@ -238,10 +241,10 @@ mod tests {
         valid: mine holds
         invalid: a read of 3 / Line 3: {"process":0,"type":"ok","f":"read","value":3}
         unknown: too long; nothing wrong was found, and nothing is proved
-        error: names line 4, and the events are in lines 2 to 3
-        error: says that `valid` is 1, which is true, false or "unknown"
-        error: wrote {"ok": true}, and has to write one answer such as {"valid": true}: unknown field `ok`, expected one of `valid`, `why`, `lines` at line 1 column 5
-        error: wrote nothing, and has to write one answer such as {"valid": true}: EOF while parsing a value at line 1 column 0
+        error: refers to line 4, but the history's events are on lines 2 to 3
+        error: set `valid` to 1; expected true, false or "unknown"
+        error: wrote {"ok": true}; expected one JSON object such as {"valid": true} (unknown field `ok`, expected one of `valid`, `why`, `lines` at line 1 column 5)
+        error: wrote nothing; expected one JSON object such as {"valid": true} (EOF while parsing a value at line 1 column 0)
         "#);
     }
 

@@ -1,4 +1,4 @@
-//! The programs that begin and end users' own faults during a run.
+//! The programs that begin and end user-defined faults during a run.
 //!
 //! For example, the nemesis begins `upgrade` at n1 and n3 in second 4, and ends it in second 6. Each node has its own
 //! programs, and only one of them runs at a time:
@@ -23,7 +23,7 @@ use tribunal_histories::NodeId;
 use crate::server::process::failure::failed_with_log;
 use crate::server::process::program::{Program, ProgramStart};
 
-/// The programs of users' faults in a run.
+/// The programs of user-defined faults in a run.
 #[derive(Default)]
 pub(crate) struct OwnFaults {
     /// The programs that run, and those that wait for an earlier one at the same node.
@@ -51,15 +51,12 @@ impl OwnFaults {
     /// Starts the programs whose turn it is, and forgets those that have ended. `serves` says whether a node does.
     ///
     /// # Errors
-    /// One failed, or did not end in time.
-    pub(crate) fn look_after(
-        &mut self,
-        serves: impl Fn(NodeId) -> bool,
-    ) -> Result<(), Box<Verdict>> {
+    /// If a program failed or timed out.
+    pub(crate) fn poll(&mut self, serves: impl Fn(NodeId) -> bool) -> Result<(), Box<Verdict>> {
         let mut busy = BTreeSet::new();
         let mut left = Vec::new();
         for mut order in std::mem::take(&mut self.orders) {
-            let is_over = busy.insert(order.node) && order.go_on(serves(order.node))?;
+            let is_over = busy.insert(order.node) && order.poll(serves(order.node))?;
             if !is_over {
                 left.push(order);
             }
@@ -70,8 +67,8 @@ impl OwnFaults {
 }
 
 impl Order {
-    /// Starts the program if it does not run and its node serves. Returns whether it has ended well.
-    fn go_on(&mut self, node_serves: bool) -> Result<bool, Box<Verdict>> {
+    /// Starts the program once its node is healthy. Returns whether it has finished successfully.
+    fn poll(&mut self, node_serves: bool) -> Result<bool, Box<Verdict>> {
         let may_wait = self.since.elapsed() < self.timeout;
         if self.running.is_none() && !node_serves && may_wait {
             return Ok(false);
@@ -81,7 +78,7 @@ impl Order {
         let (what, node) = (&self.what, self.node);
         let failed = |why: String| {
             Box::new(failed_with_log(
-                [format!("{what} at {node}: {why}")],
+                [format!("{what} failed at {node}: {why}")],
                 &self.start.log,
             ))
         };
@@ -100,11 +97,12 @@ impl Order {
                 (self.running, self.is_disturbed) = (None, false);
                 Ok(false)
             }
-            Some(status) => Err(failed(format!("`{command}` ended with {status}"))),
+            Some(status) => Err(failed(format!("`{command}` failed ({status})"))),
             None if began.elapsed() >= self.timeout => {
                 let ms = self.timeout.as_millis();
-                let why =
-                    format!("`{command}` did not end within {ms} ms (timeout_ms of the fault)");
+                let why = format!(
+                    "`{command}` did not finish within {ms} ms; raise the fault's timeout_ms"
+                );
                 Err(failed(why))
             }
             None => Ok(false),
@@ -121,9 +119,9 @@ mod tests {
     use crate::server::process::program::TICK;
 
     /// Looks after the programs until this is so.
-    fn until(faults: &mut OwnFaults, serves: bool, is_so: impl Fn(&OwnFaults) -> bool) {
-        while !is_so(faults) {
-            faults.look_after(|_| serves).unwrap();
+    fn until(faults: &mut OwnFaults, serves: bool, condition: impl Fn(&OwnFaults) -> bool) {
+        while !condition(faults) {
+            faults.poll(|_| serves).unwrap();
             std::thread::sleep(TICK);
         }
     }
@@ -154,11 +152,11 @@ mod tests {
             is_disturbed: false,
         });
 
-        faults.look_after(|_| false).unwrap();
+        faults.poll(|_| false).unwrap();
         assert!(faults.orders[0].running.is_none(), "the node is down");
 
         // The node is killed while the program runs, so that it fails.
-        faults.look_after(|_| true).unwrap();
+        faults.poll(|_| true).unwrap();
         assert!(faults.orders[0].running.is_some());
         until(&mut faults, false, |faults| {
             faults.orders[0].running.is_none()

@@ -1,9 +1,7 @@
 //! The program in `[leader]`, which says which node leads. It writes a line such as `n2` whenever the leader changes.
 //! Faults are aimed at the node that it has named last.
-//!
-//! It may end with exit code 0 after it has named a node, and then that node counts as the leader forever. If it fails
-//! during a run, perhaps because of a fault, it is started again. A program that has never named a node would be
-//! useless without anybody noticing, so in that case the run does not begin.
+//! If it exits with 0 after naming a node, that node remains the leader. If it fails during a run, it is restarted.
+//! If it never names a node, the run does not start.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -32,7 +30,7 @@ struct ProgramOutput {
     leaders: Vec<NodeId>,
     has_named: bool,
     /// The last line that named no node, unless it was empty.
-    strange: Option<String>,
+    unrecognised: Option<String>,
 }
 
 impl LeaderWatch {
@@ -78,7 +76,7 @@ impl LeaderWatch {
     /// # Errors
     ///
     /// If it ended before it had ever named a node. The two texts are the reason and what to do.
-    pub(crate) fn look_after(&mut self) -> Result<(), [String; 2]> {
+    pub(crate) fn poll(&mut self) -> Result<(), [String; 2]> {
         if self.again.is_some_and(|again| again <= Instant::now()) {
             // It has been started before, so this should work.
             let is_started = self.spawn().is_ok();
@@ -94,7 +92,7 @@ impl LeaderWatch {
         std::thread::sleep(TICK);
         self.program = None;
         if !self.has_named() {
-            return Err(self.nobody_named(&format!("ended ({status})")));
+            return Err(self.no_leader_report(&format!("exited ({status})")));
         }
         if !status.success() {
             lock(&self.output).leaders.clear();
@@ -104,18 +102,18 @@ impl LeaderWatch {
     }
 
     /// Returns the report about a program that has named no node. `did` says what the program did.
-    pub(crate) fn nobody_named(&self, did: &str) -> [String; 2] {
+    pub(crate) fn no_leader_report(&self, did: &str) -> [String; 2] {
         let names: Vec<_> = NodeId::all(self.nodes)
             .map(|node| node.to_string())
             .collect();
-        let wrote = match &lock(&self.output).strange {
+        let wrote = match &lock(&self.output).unrecognised {
             Some(line) => format!("; it wrote `{line}`"),
             None => String::new(),
         };
         [
-            format!("the program that says who leads {did} and named no node{wrote}"),
+            format!("the [leader] program {did} without naming a leader{wrote}"),
             format!(
-                "It has to write a line with those that lead, of {}, whenever that changes, and to flush it.",
+                "It must write and flush a line with the leader's name ({}) whenever the leader changes.",
                 names.join(", ")
             ),
         ]
@@ -128,7 +126,7 @@ impl ProgramOutput {
         self.leaders = names.filter(|node: &NodeId| node.index() < nodes).collect();
         self.has_named |= !self.leaders.is_empty();
         if self.leaders.is_empty() && !line.trim().is_empty() {
-            self.strange = Some(shown(line));
+            self.unrecognised = Some(shown(line));
         }
     }
 }
@@ -144,7 +142,7 @@ mod tests {
     #[test]
     fn leaders_are_named_in_a_line() {
         let mut output = ProgramOutput::default();
-        for (line, leaders, strange) in [
+        for (line, leaders, unrecognised) in [
             ("n2 n3 nobody\n", vec![NodeId(1), NodeId(2)], None),
             ("\n", vec![], None),
             ("n9", vec![], Some("n9")),
@@ -152,8 +150,8 @@ mod tests {
         ] {
             output.take(line, 3);
             assert_eq!(
-                (&output.leaders, output.strange.as_deref()),
-                (&leaders, strange)
+                (&output.leaders, output.unrecognised.as_deref()),
+                (&leaders, unrecognised)
             );
         }
     }

@@ -1,4 +1,4 @@
-//! Models of the user's own: a program that knows what an object does next, searched by our checker.
+//! User-defined models: a program provides the transition function, and our linearizability checker does the search.
 //!
 //! A program of `[model.lamp]` reads a state and an operation on a line, and writes the state after it. Null says that
 //! the operation is not possible in this state with its result:
@@ -67,9 +67,9 @@ struct Oracle {
 
 impl Oracle {
     fn start(start: &ProgramStart, timeout: Duration) -> Result<Self, String> {
-        let (hear, answers) = channel();
-        // Nobody listens any more when the history is judged.
-        let program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
+        let (sender, answers) = channel();
+        // The receiver is gone once the history is judged.
+        let program = start.spawn(Some(Box::new(move |line| drop(sender.send(line)))))?;
         Ok(Self {
             program,
             answers,
@@ -101,26 +101,29 @@ impl Oracle {
         let question = serde_json::to_string(&Question { state, operation });
         let question = question.map_err(|error| error.to_string())?;
         if let Some(stdin) = &mut self.program.child.stdin {
-            // One that has ended is heard to have.
+            // If the program has exited, the read below reports it.
             let _ = stdin.write_all(format!("{question}\n").as_bytes());
         }
 
-        let asked = || format!("when it was asked {}", shown(&question));
+        let asked = || format!("in response to {}", shown(&question));
         match self.answers.recv_timeout(self.timeout) {
             Ok(Some(line)) => {
                 let after: Option<NextState> = serde_json::from_str(&line).map_err(|error| {
                     let wrote = shown(&line);
                     format!(
-                        "wrote {wrote} {}, and has to write {{\"state\": …}} or null: {error}",
+                        "wrote {wrote} {}; expected {{\"state\": …}} or null ({error})",
                         asked()
                     )
                 })?;
                 Ok(after.map(|after| after.state))
             }
-            Ok(None) => Err(format!("ended {}", asked())),
+            Ok(None) => Err(format!("exited {}", asked())),
             Err(_) => {
                 let ms = self.timeout.as_millis();
-                Err(format!("did not answer within {ms} ms {}", asked()))
+                Err(format!(
+                    "wrote nothing for {ms} ms {}; flush its output, or raise its timeout_ms",
+                    asked()
+                ))
             }
         }
     }
@@ -134,14 +137,14 @@ impl ProgramModel {
 
 impl Model for ProgramModel {
     const NAME: &'static str = "program";
-    const ABOUT: &'static str = "An object of a file's own.";
+    const ABOUT: &'static str = "A model that a subject file defines.";
     const OPERATIONS: &'static [Shape] = &[];
 
     type State = Value;
     type Op = AskedOperation;
 
     fn new(_initial: &Value, _semantics: Semantics) -> Result<Self, &'static str> {
-        Err("made with its program")
+        Err("this model needs its program")
     }
 
     fn operation(&self, recorded: &Recorded<'_>) -> Result<Option<AskedOperation>, Misfit> {

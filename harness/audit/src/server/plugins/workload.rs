@@ -30,7 +30,7 @@ use crate::server::config::workload::{OperationLine, WorkloadTable};
 use crate::server::process::program::ProgramStart;
 
 /// How long a program may take to list the operations.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The most different names that operations can have.
 const NAMES_MAX: usize = 100;
@@ -62,18 +62,18 @@ fn wanted(options: &Options) -> usize {
 
 /// Returns the first lines of a program, up to `wanted`.
 fn read_operations(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationLine>, String> {
-    let (hear, heard) = channel();
-    // After there are enough operations, nobody listens.
-    let _program = start.spawn(Some(Box::new(move |line| drop(hear.send(line)))))?;
+    let (sender, receiver) = channel();
+    // The receiver is gone once there are enough operations.
+    let _program = start.spawn(Some(Box::new(move |line| drop(sender.send(line)))))?;
 
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     let mut operations = Vec::new();
     while operations.len() < wanted {
         let left = deadline.saturating_duration_since(Instant::now());
-        let Ok(line) = heard.recv_timeout(left) else {
-            let (seconds, count) = (PATIENCE.as_secs(), operations.len());
+        let Ok(line) = receiver.recv_timeout(left) else {
+            let (seconds, count) = (TIMEOUT.as_secs(), operations.len());
             return Err(format!(
-                "wrote {count} of {wanted} operations within {seconds} s, and did not end"
+                "wrote only {count} of {wanted} operations in {seconds} s; it must write them faster, or exit"
             ));
         };
         let Some(line) = line else {
@@ -81,15 +81,14 @@ fn read_operations(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationL
         };
         let operation = serde_json::from_str(&line).map_err(|error| {
             let line = shown(&line);
-            format!(
-                "wrote a line that is no operation such as {{\"f\": \"read\"}}: {line}: {error}"
-            )
+            format!("wrote {line}; expected an operation such as {{\"f\": \"read\"}} ({error})")
         });
         operations.push(operation?);
     }
-    match operations.is_empty() {
-        true => Err("ended without an operation".to_owned()),
-        false => Ok(operations),
+    if operations.is_empty() {
+        Err("exited without writing an operation".to_owned())
+    } else {
+        Ok(operations)
     }
 }
 
@@ -120,7 +119,7 @@ fn known(name: &str) -> Result<&'static str, String> {
     }
     if names.len() >= NAMES_MAX {
         return Err(format!(
-            "operations have more than {NAMES_MAX} names, the last `{}`: what differs belongs into key and value",
+            "operations have more than {NAMES_MAX} different names (such as `{}`); put the varying part in `key` or `value`",
             shown(name)
         ));
     }
@@ -141,7 +140,8 @@ fn in_order(operations: Vec<Weighted>) -> Box<dyn Generator> {
 
 /// Draws from these operations forever, according to their weights.
 fn mixed(operations: Arc<[Weighted]>) -> Box<dyn Generator> {
-    let total: u64 = { operations.iter() }
+    let total: u64 = operations
+        .iter()
         .map(|(_, weight)| u64::from(*weight))
         .sum();
     if total == 0 {
@@ -154,6 +154,6 @@ fn mixed(operations: Arc<[Weighted]>) -> Box<dyn Generator> {
             left = left.saturating_sub(u64::from(*weight));
             is_drawn
         });
-        drawn.expect("what is drawn is below the sum").0.clone()
+        drawn.expect("the draw is below the total weight").0.clone()
     })
 }

@@ -108,15 +108,16 @@ const TRIES: u32 = 100;
 /// Finds the functions, if this machine has any that can be replaced.
 fn find_functions() -> Result<[u64; 3], String> {
     if cfg!(not(target_arch = "x86_64")) {
-        return Err("clocks of processes can be set on Linux on x86-64 only".to_owned());
+        return Err("clock faults need Linux on x86-64".to_owned());
     }
-    let failed = |error: io::Error| format!("the vDSO cannot be read: {error}");
+    let failed = |error: io::Error| format!("cannot read the vDSO: {error}");
     let vdso = vdso(std::process::id().cast_signed()).map_err(failed)?;
     let mut image = vec![0; (vdso.end - vdso.start) as usize];
     let memory = File::open("/proc/self/mem");
     let read = memory.and_then(|memory| memory.read_exact_at(&mut image, vdso.start));
     read.map_err(failed)?;
-    let image = object::File::parse(&*image).map_err(|error| format!("the vDSO: {error}"))?;
+    let image =
+        object::File::parse(&*image).map_err(|error| format!("cannot parse the vDSO: {error}"))?;
 
     // Our function must fit into the place of the old one.
     let place = |name: &str, size: usize| {
@@ -124,7 +125,7 @@ fn find_functions() -> Result<[u64; 3], String> {
         let found = symbols
             .find(|symbol| symbol.name() == Ok(name) && symbol.size() >= size as u64)
             .map(|symbol| symbol.address());
-        found.ok_or_else(|| format!("the vDSO has no place for another {name}"))
+        found.ok_or_else(|| format!("the vDSO has no room to replace {name}"))
     };
 
     Ok([
@@ -175,7 +176,7 @@ fn set(process: i32, clock: ClockState, is_paused: bool) -> io::Result<()> {
         }
         std::thread::sleep(Duration::from_millis(1));
     }
-    Err(io::Error::other("it is busy telling the time"))
+    Err(io::Error::other("the process never left the vDSO"))
 }
 
 /// The length of a jump: its opcode and a distance.

@@ -7,20 +7,20 @@ use std::time::Duration;
 use tribunal_checkers::Verdict;
 use tribunal_histories::NodeId;
 
-use super::node::NodeEnd;
+use super::node::NodeExit;
 use crate::ending::invalid;
 use crate::output::{end_of_log, near};
 
-/// The name under which a report says that a node, or a program beside it, does not do its part.
+/// The property that nodes and helper programs keep running.
 pub const PROCESSES: &str = "processes";
 
 /// What to do with a server that goes to the background.
-const FOREGROUND: &str = "Run it in the foreground, where it can be killed and paused: with an option such as --foreground, \
-                          --nodaemon or `daemonize no`, or the server itself in the place of a script that starts it.";
+const FOREGROUND: &str = "Run it in the foreground, so that it can be killed and paused: use an option such as --foreground, \
+                          --nodaemon or `daemonize no`, or end its start script with `exec`.";
 
 /// Returns the verdict on a failure of something other than the system itself. Nothing is known after that.
 pub(crate) fn failed(why: String) -> Verdict {
-    Verdict::unknown(PROCESSES, why, vec!["what comes after it".into()])
+    Verdict::unknown(PROCESSES, why, vec!["the rest of the run".into()])
 }
 
 /// Returns the same verdict, with the end of the program's log.
@@ -28,43 +28,57 @@ pub(crate) fn failed_with_log(sentences: impl Into<Vec<String>>, log: &Path) -> 
     failed(with_log(sentences.into(), log).join("\n"))
 }
 
-/// Returns the verdict on a node that did not serve in time, for this reason.
-pub(crate) fn does_not_serve(node: NodeId, patience: Duration, why: &str, log: &Path) -> Verdict {
-    let patience_ms = patience.as_millis();
+/// Returns the verdict on a node whose health check timed out, for this reason.
+pub(crate) fn health_check_failed(
+    node: NodeId,
+    timeout: Duration,
+    why: &str,
+    hint: &str,
+    log: &Path,
+) -> Verdict {
+    let timeout_ms = timeout.as_millis();
     let mut sentences = vec![
-        format!("{node} does not serve: after {patience_ms} ms {why}"),
-        "If it needs longer, raise timeout_ms in [health].".to_owned(),
+        format!("{node} did not pass its health check within {timeout_ms} ms: {why}"),
+        hint.to_owned(),
     ];
-    // If a command asks whether the node serves, it has its own log.
+    // A health check command has its own log.
     let asked = log.with_extension("health.log");
     let last = end_of_log(&asked);
     if !last.is_empty() {
-        sentences.push(format!("The end of {}:{last}", near(&asked)));
+        sentences.push(format!("Last lines of {}:{last}", near(&asked)));
     }
     failed_with_log(sentences, log)
 }
 
-/// Returns the verdict on a node that ended although nobody had killed it.
+/// Returns the verdict on a node that exited although no fault killed it.
 pub(crate) fn ended(node: NodeId, status: ExitStatus, log: &Path) -> Verdict {
-    let ended = format!("{node} ended by itself ({status})");
-    let because = "Because nobody had killed it, it had to go on serving.".to_owned();
+    let ended = format!("{node} exited unexpectedly ({status})");
+    let because = "No fault killed it, so it should have kept running.".to_owned();
     invalid(PROCESSES, vec![node], with_log(vec![ended, because], log))
 }
 
 /// Returns the verdict on a node that ended before the audit began. It may have gone to the background unnoticed.
-pub(crate) fn ended_early(what: String, status: ExitStatus, log: &Path) -> Verdict {
+pub(crate) fn exited_early(
+    what: String,
+    status: ExitStatus,
+    hint: Option<&str>,
+    log: &Path,
+) -> Verdict {
     let mut sentences = vec![what];
+    sentences.extend(hint.map(str::to_owned));
     if status.success() {
-        sentences.push(format!("Perhaps it went to the background. {FOREGROUND}"));
+        sentences.push(format!(
+            "It may have forked into the background. {FOREGROUND}"
+        ));
     }
     failed_with_log(sentences, log)
 }
 
 /// Returns the verdict on a node whose command has ended while the programs that it started still run.
-pub(crate) fn went_to_background(node: NodeId, end: &NodeEnd, log: &Path) -> Verdict {
+pub(crate) fn went_to_background(node: NodeId, end: &NodeExit, log: &Path) -> Verdict {
     let (status, left) = (end.status, end.left.join(", "));
     let what = format!(
-        "{node} went to the background: its command ended ({status}), and {left} goes on without it"
+        "{node} forked into the background: its command exited ({status}) and left {left} running"
     );
     failed_with_log([what, FOREGROUND.to_owned()], log)
 }
@@ -78,12 +92,13 @@ pub(crate) fn with_log(mut sentences: Vec<String>, log: &Path) -> Vec<String> {
         .read_dir()
         .is_ok_and(|mut files| files.next().is_some());
 
-    sentences.push(match last.is_empty() {
-        true => format!("Its log, {place}, is empty."),
-        false => format!("The end of {place}:{last}"),
+    sentences.push(if last.is_empty() {
+        format!("Its log, {place}, is empty.")
+    } else {
+        format!("Last lines of {place}:{last}")
     });
     if is_filled {
-        sentences.push(format!("Its own files are in {}.", near(&folder)));
+        sentences.push(format!("Its data is in {}.", near(&folder)));
     }
     sentences
 }

@@ -1,4 +1,4 @@
-//! A node: starts and stops its process, and asks whether it serves.
+//! A node: its process and its health check.
 
 use std::net::{SocketAddr, TcpStream};
 use std::process::ExitStatus;
@@ -11,16 +11,16 @@ use tribunal_histories::NodeId;
 use super::netns::NetworkHost;
 use super::program::{Program, ProgramStart};
 
-const ASKED_EVERY: Duration = Duration::from_millis(30);
+const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(30);
 
-/// Asks a node whether it serves, and waits this long for the answer. The error says why it does not.
+/// Runs a node's health check once, with a timeout. The error says why it failed.
 pub(crate) type HealthCheck = Arc<dyn Fn(Duration) -> Result<(), String> + Send + Sync>;
 
-/// The result, once it is known: the node serves, or it did not serve in time, and why.
+/// Set once the health check has passed or timed out.
 type Health = OnceLock<Result<(), String>>;
 
-/// How a node's command ended that nobody had killed.
-pub(crate) struct NodeEnd {
+/// The unexpected exit of a node's command.
+pub(crate) struct NodeExit {
     pub(crate) status: ExitStatus,
     /// The names of the programs that it started and that still run: the server went to the background.
     pub(crate) left: Vec<String>,
@@ -29,35 +29,34 @@ pub(crate) struct NodeEnd {
 pub(crate) struct ServerNode {
     pub(crate) id: NodeId,
     pub(crate) start: ProgramStart,
-    pub(crate) asking: HealthCheck,
-    pub(crate) patience: Duration,
+    pub(crate) health_check: HealthCheck,
+    pub(crate) health_timeout: Duration,
     pub(crate) program: Option<Program>,
     pub(crate) health: Arc<Health>,
     pub(crate) is_paused: bool,
 }
 
 impl ServerNode {
-    /// Starts its process, and begins to ask whether it serves. Does nothing if the node is up.
+    /// Starts the process and its health check. Does nothing if the node is up.
     pub(crate) fn start(&mut self) -> Result<(), String> {
         if !self.is_up() {
             self.program = Some(self.start.spawn(None)?);
-            self.ask();
+            self.start_health_check();
         }
         Ok(())
     }
 
-    /// Begins to ask whether it serves. This ends when it does, when the time is up, or when the answer is no longer
-    /// needed.
-    fn ask(&mut self) {
+    /// Repeats the health check in the background until it passes, times out, or is no longer needed.
+    fn start_health_check(&mut self) {
         self.health = Arc::default();
-        let (asking, patience) = (Arc::clone(&self.asking), self.patience);
+        let (health_check, health_timeout) = (Arc::clone(&self.health_check), self.health_timeout);
         let answer = Arc::downgrade(&self.health);
         std::thread::spawn(move || {
             let began = Instant::now();
-            let left = || patience.saturating_sub(began.elapsed());
+            let left = || health_timeout.saturating_sub(began.elapsed());
             let mut reason = None;
             while answer.strong_count() > 0 {
-                let health = asking(left().max(ASKED_EVERY));
+                let health = health_check(left().max(HEALTH_CHECK_INTERVAL));
                 if health.is_ok() || left().is_zero() {
                     // The time of the last check may have been too short for an answer, but an earlier one says why.
                     let health = health.map_err(|last| reason.unwrap_or(last));
@@ -65,16 +64,16 @@ impl ServerNode {
                     return;
                 }
                 reason = health.err();
-                // A node that takes longer is asked less often, so it may be known to serve a little later.
-                std::thread::sleep(ASKED_EVERY.max(began.elapsed() / 10).min(left()));
+                // Back off while a node is slow to start.
+                std::thread::sleep(HEALTH_CHECK_INTERVAL.max(began.elapsed() / 10).min(left()));
             }
         });
     }
 
-    /// Asks again whether a node serves that did not serve in time, perhaps because of the faults at that time.
-    pub(crate) fn ask_again(&mut self) {
+    /// Restarts a health check that timed out, perhaps because of a fault.
+    pub(crate) fn retry_health_check(&mut self) {
         if let Some(Err(_)) = self.health.get() {
-            self.ask();
+            self.start_health_check();
         }
     }
 
@@ -82,24 +81,25 @@ impl ServerNode {
         self.program.is_some()
     }
 
-    pub(crate) fn serves(&self) -> bool {
+    pub(crate) fn is_healthy(&self) -> bool {
         matches!(self.health.get(), Some(Ok(())))
     }
 
-    /// If its process has ended although nobody killed it, returns how. The node then counts as down.
-    pub(crate) fn has_ended(&mut self) -> Option<NodeEnd> {
+    /// If the process has exited unexpectedly, returns how. The node then counts as down.
+    pub(crate) fn poll_exit(&mut self) -> Option<NodeExit> {
         let status = self.program.as_mut()?.child.try_wait().ok().flatten()?;
         // These programs are killed with the node, so they must be found before that.
-        let left = match status.success() {
-            true => self.start.processes.running(self.id),
-            false => Vec::new(),
+        let left = if status.success() {
+            self.start.processes.running(self.id)
+        } else {
+            Vec::new()
         };
         self.kill();
-        Some(NodeEnd { status, left })
+        Some(NodeExit { status, left })
     }
 
     pub(crate) fn signal(&self, signal: Signal) {
-        // A machine that does not answer is noticed when the node does not serve, or serves on.
+        // An unreachable host shows up in the next health check.
         let _ = self.start.signal(self.id, signal);
     }
 
@@ -141,6 +141,6 @@ pub(crate) fn accepts(
 ) -> Result<(), String> {
     let connect = || TcpStream::connect_timeout(&address, timeout).map(drop);
     let port = address.port();
-    let failed = |error| format!("a connection to its port {port} fails: {error}");
+    let failed = |error| format!("cannot connect to port {port}: {error}");
     NetworkHost::enter(host, connect).map_err(failed)
 }

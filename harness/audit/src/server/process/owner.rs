@@ -27,7 +27,7 @@ pub(crate) const VARIABLE: &str = "TRIBUNAL_PROCESS";
 pub(crate) enum ProcessOwner {
     /// A process of a node.
     Node(NodeId),
-    /// A client beside this node.
+    /// A client of this node.
     Client(NodeId),
 }
 
@@ -52,7 +52,7 @@ impl fmt::Display for ProcessOwner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Node(node) => write!(f, "{node}"),
-            Self::Client(node) => write!(f, "a client beside {node}"),
+            Self::Client(node) => write!(f, "a client of {node}"),
         }
     }
 }
@@ -128,20 +128,20 @@ impl Processes {
         all.into_iter().map(|(process, _)| process).collect()
     }
 
-    /// Returns the running programs of a node, such as `redis-server (process 4711)`.
+    /// Returns the running programs of a node, such as `redis-server (pid 4711)`.
     pub(crate) fn running(&self, node: NodeId) -> Vec<String> {
         let running = self.of(node).into_iter().filter_map(|process| {
             let stat = Process::new(process).ok()?.stat().ok()?;
             // A process that has ended is still listed until its parent has asked for its exit code.
             let is_over = ['Z', 'X'].contains(&stat.state);
-            (!is_over).then(|| format!("{} (process {process})", stat.comm))
+            (!is_over).then(|| format!("{} (pid {process})", stat.comm))
         });
         running.collect()
     }
 
     /// Returns the owner of the process at the first of these two ends of a connection. Returns `None` if the process
     /// is not ours.
-    pub(crate) fn at_the_end_of(&self, ends: [SocketAddr; 2]) -> Option<ProcessOwner> {
+    pub(crate) fn owner_of_connection(&self, ends: [SocketAddr; 2]) -> Option<ProcessOwner> {
         let ends = ends.map(canonical);
         let mut sockets = sockets();
         let socket =
@@ -242,7 +242,7 @@ mod tests {
             let (accepted, theirs) = listener.accept().unwrap();
             let ours = accepted.local_addr().unwrap();
             let processes = Processes::new(true);
-            let owner = || processes.at_the_end_of([theirs, ours]);
+            let owner = || processes.owner_of_connection([theirs, ours]);
             assert_eq!(owner(), None);
             let client = ProcessOwner::Client(NodeId(2));
             processes.began(std::process::id(), client);
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn children_belong_to_whom_their_parents_belong_to_and_daemons_to_whose_mark_they_carry() {
+    fn children_are_owned_through_their_parents_and_daemons_through_their_mark() {
         let processes = Processes::new(true);
         let node = ProcessOwner::Node(NodeId(0));
         let is_nodes = |process: u32| processes.all().contains(&(process.cast_signed(), node));

@@ -16,6 +16,7 @@ use super::guard::Guard;
 use super::netns::NetworkHost;
 use super::owner::{ProcessOwner, Processes, VARIABLE};
 use super::remote::{self, RemoteHost};
+use crate::output::cannot_start;
 
 /// The time between two checks of the programs, and of whether the run should stop.
 pub(crate) const TICK: Duration = Duration::from_millis(20);
@@ -76,11 +77,11 @@ impl ProgramStart {
             NetworkHost::enter(self.host.as_deref(), || command.spawn())
         };
         let child: io::Result<Child> = spawn();
-        let mut child = child.map_err(|error| format!("`{program}` cannot be started: {error}"))?;
+        let mut child = child.map_err(|error| cannot_start(program, &error))?;
         if self.remote.is_some() {
             let (folder, pid) = (&self.folder, self.pid_file());
             let script = remote::script(&self.command, &self.environment, folder, &pid);
-            // A shell that has ended is seen to have.
+            // If the shell has exited, the caller notices that.
             let _ = remote::tell(&mut child, &script);
         }
         if let Some(owner) = self.owner {
@@ -99,8 +100,7 @@ impl ProgramStart {
             && self.outlives_us()
         {
             let guard = Guard::new(program.child.id(), &self.processes.mark(owner));
-            program.guard =
-                Some(guard.map_err(|error| format!("`sh` cannot be started: {error}"))?);
+            program.guard = Some(guard.map_err(|error| cannot_start("sh", &error))?);
         }
         Ok(program)
     }
@@ -132,8 +132,8 @@ impl ProgramStart {
         let (words, timeout_ms) = (self.command.join(" "), timeout.as_millis());
         match ended {
             Some(status) if status.success() => Ok(()),
-            Some(status) => Err(format!("`{words}` ended with {status}")),
-            None => Err(format!("`{words}` did not end within {timeout_ms} ms")),
+            Some(status) => Err(format!("`{words}` failed ({status})")),
+            None => Err(format!("`{words}` did not finish within {timeout_ms} ms")),
         }
     }
 }
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_heard_to_the_end() {
+    fn the_listener_gets_every_line() {
         let folder = tempfile::tempdir().unwrap();
         let start = ProgramStart {
             command: ["printf", "one\\ntwo"].map(str::to_owned).to_vec(),
@@ -200,10 +200,10 @@ mod tests {
             host: None,
             remote: None,
         };
-        let (hear, heard) = std::sync::mpsc::channel();
-        let listener = Box::new(move |line| hear.send(line).unwrap());
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let listener = Box::new(move |line| sender.send(line).unwrap());
         let _program = start.spawn(Some(listener)).unwrap();
-        let lines: Vec<Option<String>> = heard.iter().collect();
+        let lines: Vec<Option<String>> = receiver.iter().collect();
         assert_eq!(lines, [Some("one\n".into()), Some("two".into()), None]);
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes on other machines: what is done to a node is done by a shell there, behind a prefix such as `ssh db1 --`.
+//! Nodes on remote hosts. Every action runs in a shell on the host, behind a prefix such as `ssh db1 --`.
 //!
 //! The shell reads what to do from its standard input, so that nothing has to be quoted for `ssh`, which hands on a text,
 //! or for `docker exec -i`, which hands on words. For n1, whose command is `redis-server --port 7001`, it reads this,
@@ -12,9 +12,8 @@
 //! setsid sh -c "cat <&3; kill -9 -$node" &
 //! wait $node
 //! ```
-//!
-//! `cat` ends when nobody is left who could write to that standard input: the audit was over, or killed, or the
-//! connection broke. So nothing goes on there without us.
+//! `cat` exits when that standard input closes: the audit ended, was killed, or lost its connection. So no process
+//! outlives the audit.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -25,10 +24,10 @@ use std::{fs, io, io::Write};
 use rustix::process::Signal;
 use tribunal_histories::SortedMap;
 
-/// The time in which a machine does what it is told, if that takes no time itself.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+/// The timeout for a short command on a host.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A machine on which a node lives.
+/// A remote machine that runs a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RemoteHost {
     pub(crate) name: String,
@@ -48,32 +47,33 @@ impl RemoteHost {
         command
     }
 
-    /// Has a shell do something there, and returns what it wrote.
+    /// Runs a shell script on the host, and returns its output.
     ///
     /// # Errors
-    /// It did not end well, or not in time.
+    /// If the script fails or times out.
     pub(crate) fn run(&self, script: &str) -> Result<String, String> {
         let failed = |why: &dyn std::fmt::Display| format!("{}: {why}", self.name);
         let mut shell = self.shell();
         shell.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = shell.spawn().map_err(|error| failed(&error))?;
-        // A shell that has ended cannot be told anything, and says why.
+        // If the shell has exited, its standard error says why.
         let _ = tell(&mut child, script);
         child.stdin = None;
 
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while child.try_wait().is_ok_and(|ended| ended.is_none()) {
             if Instant::now() >= deadline {
                 let _ = child.kill();
                 let _ = child.wait();
-                return Err(failed(&"no answer within 10 s"));
+                return Err(failed(&"no response within 10 s"));
             }
             std::thread::sleep(Duration::from_millis(5));
         }
         let output = child.wait_with_output().map_err(|error| failed(&error))?;
-        match output.status.success() {
-            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-            false => Err(failed(&String::from_utf8_lossy(&output.stderr).trim())),
+        if output.status.success() {
+            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        } else {
+            Err(failed(&String::from_utf8_lossy(&output.stderr).trim()))
         }
     }
 
@@ -124,7 +124,7 @@ fn word(path: &Path) -> String {
     shell_words::quote(&path.display().to_string()).into_owned()
 }
 
-/// Brings a node's folder here, unless its machine has the same files.
+/// Moves a node's folder to this machine, unless the host shares our file system.
 pub(crate) fn fetch(host: &RemoteHost, folder: &Path) -> Result<(), String> {
     let mark = folder.with_extension("here");
     fs::write(&mark, "").map_err(|error| error.to_string())?;
@@ -182,13 +182,13 @@ mod tests {
         shell.stdin = None;
         let began = Instant::now();
         while host().run(&running).is_ok() {
-            assert!(began.elapsed() < PATIENCE, "it goes on");
+            assert!(began.elapsed() < TIMEOUT, "it goes on");
         }
         shell.wait().unwrap();
     }
 
     #[test]
-    fn a_failure_is_told_with_the_machines_name() {
+    fn errors_name_the_host() {
         assert_eq!(host().run("echo one; echo two").unwrap(), "one\ntwo\n");
         assert_eq!(
             host().run("echo gone >&2; exit 3").unwrap_err(),

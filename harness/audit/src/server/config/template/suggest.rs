@@ -48,7 +48,7 @@ pub(super) fn meant<'a>(
 }
 
 /// Explains what is wrong with the pattern of a list, as in `{all as rabbit@HOST}`. Returns `None` if nothing is.
-pub(super) fn mistake_in_items(name: &str, pattern: &str) -> Option<String> {
+pub(super) fn check_list_pattern(name: &str, pattern: &str) -> Option<String> {
     let is_ours = |word: &&str| [ADDRESS, NODE].contains(word);
     let is_meant = |word: &&str| {
         let is_near = |ours| word.len() > 3 && damerau_levenshtein(word, ours) <= 2;
@@ -56,14 +56,14 @@ pub(super) fn mistake_in_items(name: &str, pattern: &str) -> Option<String> {
     };
     let words = || pattern.split(|letter: char| !letter.is_ascii_alphanumeric());
     let what = match words().find(is_meant) {
-        Some(word) => format!("`{word}` stands for nothing in {{{name} as {pattern}}}"),
+        Some(word) => format!("unknown word `{word}` in {{{name} as {pattern}}}"),
         None if !words().any(|word| is_ours(&word)) => {
-            format!("{{{name} as {pattern}}} says the same of every node")
+            format!("{{{name} as {pattern}}} is the same for every node")
         }
         None => return None,
     };
     Some(format!(
-        "{what}: there, ADDRESS is a node's host and port, and NODE its name; in {{hosts as ADDRESS}} it is the host alone"
+        "{what}; use NODE for a node's name and ADDRESS for its host and port (only its host in {{hosts as ADDRESS}})"
     ))
 }
 
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_of_others_and_misspelled_ones_are_understood() {
+    fn synonyms_and_typos_get_suggestions() {
         let known = ["node", "listen", "host", "hosts", "peers", "all", "reads"];
         for (name, ours) in [
             ("lisen", Some("listen")),
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn items_of_lists_have_words_that_there_are() {
+    fn list_patterns_need_known_words() {
         let good = [
             "ADDRESS",
             "NODE=http://ADDRESS",
@@ -95,16 +95,16 @@ mod tests {
             "NODE",
         ];
         for pattern in good {
-            assert_eq!(mistake_in_items("all", pattern), None, "{pattern}");
+            assert_eq!(check_list_pattern("all", pattern), None, "{pattern}");
         }
         for (pattern, part) in [
-            ("rabbit@HOST", "`HOST` stands for nothing"),
-            ("NODE=http://HOST:PORT", "`HOST` stands for nothing"),
-            ("http://ADRESS", "`ADRESS` stands for nothing"),
-            ("node=http://address", "says the same of every node"),
+            ("rabbit@HOST", "unknown word `HOST`"),
+            ("NODE=http://HOST:PORT", "unknown word `HOST`"),
+            ("http://ADRESS", "unknown word `ADRESS`"),
+            ("node=http://address", "is the same for every node"),
         ] {
-            let mistake = mistake_in_items("all", pattern).unwrap();
-            assert!(mistake.contains(part), "{mistake}");
+            let error = check_list_pattern("all", pattern).unwrap();
+            assert!(error.contains(part), "{error}");
         }
     }
 }
