@@ -16,7 +16,7 @@ pub fn duration(text: &str) -> Result<Duration, NotAQuantity> {
 /// Parses a size in memory: `64KiB`, `512MiB`, `2GiB`.
 pub fn bytes(text: &str) -> Result<usize, NotAQuantity> {
     let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)];
-    scaled(text, &units, "a size in memory", "2GiB")
+    scaled(text, &units, "a memory size", "2GiB")
 }
 
 fn scaled<T: TryFrom<u64>>(
@@ -36,7 +36,7 @@ fn scaled<T: TryFrom<u64>>(
         let units: Vec<_> = units.iter().map(|(name, _)| *name).collect();
         let units = units.join(", ");
         NotAQuantity(format!(
-            "`{text}` is not {what}: a number and one of {units}, as in {example}"
+            "`{text}` is not {what}; expected a whole number and a unit ({units}), such as {example}"
         ))
     })
 }
@@ -81,7 +81,7 @@ mod tests {
         }
         assert_eq!(
             bytes("2GB").unwrap_err().to_string(),
-            "`2GB` is not a size in memory: a number and one of KiB, MiB, GiB, as in 2GiB"
+            "`2GB` is not a memory size; expected a whole number and a unit (KiB, MiB, GiB), such as 2GiB"
         );
     }
 

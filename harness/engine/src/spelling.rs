@@ -4,7 +4,7 @@ use strsim::damerau_levenshtein;
 
 /// Returns the known name that is closest to a misspelled one, if there is one.
 pub fn near<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    // Of a short word, too little would be left after two mistakes.
+    // Two edits would leave too little of a short word.
     let mistakes_max = if name.chars().count() < 5 { 1 } else { 2 };
     let distances = known.map(|known| (damerau_levenshtein(name, known), known));
     let near = distances.filter(|(distance, _)| *distance <= mistakes_max);
@@ -17,9 +17,9 @@ pub fn unknown<'a>(what: &str, name: &str, known: impl Iterator<Item = &'a str>)
     let all = known.join(", ");
     match near(name, known.into_iter()) {
         Some(meant) => {
-            format!("there is no {what}`{name}`: did you mean `{meant}`? There are: {all}")
+            format!("unknown {what}`{name}`; did you mean `{meant}`? Expected one of: {all}")
         }
-        None => format!("there is no {what}`{name}`; there are: {all}"),
+        None => format!("unknown {what}`{name}`; expected one of: {all}"),
     }
 }
 
@@ -28,11 +28,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_mistypes_a_name_is_told_the_right_one() {
+    fn a_typo_gets_a_suggestion() {
         let known = ["raft", "paxos", "zab"];
         assert_eq!(
             unknown("protocol ", "rfat", known.into_iter()),
-            "there is no protocol `rfat`: did you mean `raft`? There are: raft, paxos, zab"
+            "unknown protocol `rfat`; did you mean `raft`? Expected one of: raft, paxos, zab"
         );
         assert_eq!(near("pxaos9", known.into_iter()), Some("paxos"));
         assert_eq!(near("gossip", known.into_iter()), None);

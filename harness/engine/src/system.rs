@@ -186,7 +186,7 @@ pub trait RunOwnFault {
 
 /// A fault that the subject does not support.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("this system cannot be made to {fault}; choose another nemesis")]
+#[error("this system does not support the fault `{fault}`; choose other faults")]
 pub struct CannotInject {
     /// The fault.
     pub fault: Fault,

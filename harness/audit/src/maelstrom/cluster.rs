@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_engine::generator::Invocation;
-use tribunal_engine::nemesis::{Grudge, PacketRates};
+use tribunal_engine::nemesis::{Fault, Grudge, PacketRates};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
 use tribunal_histories::{NodeId, SortedMap};
@@ -218,11 +218,9 @@ impl Cluster {
         self.take(&step)
     }
 
-    /// Records what the nemesis does, with the names that the cluster gives its nodes.
-    fn note(&mut self, text: String) {
-        let named = self.world.run_log.named;
-        let text = named.map_or(text.clone(), |named| named(&text));
-        self.take(&Step::Note(text));
+    /// Records a fault as a step, with the names that the cluster gives its nodes.
+    fn note(&mut self, fault: &Fault) {
+        self.take(&Step::Note(fault.describe(self.world.members().names())));
     }
 
     /// Sends a signal to a node's process if time is real. In a stepped run, it is enough that the node gets no
@@ -347,13 +345,17 @@ impl Kill for Cluster {
 
 impl Pause for Cluster {
     fn pause(&mut self, node: NodeId) {
-        self.note(format!("pause {node}"));
+        self.note(&Fault::Pause {
+            nodes: [node].into(),
+        });
         self.paused.insert(node);
         self.signal(node, Signal::STOP);
     }
 
     fn resume(&mut self, node: NodeId) {
-        self.note(format!("resume {node}"));
+        self.note(&Fault::Resume {
+            nodes: [node].into(),
+        });
         self.paused.remove(&node);
         self.watched[node.index()] = WatchedNode::default();
         self.signal(node, Signal::CONT);
@@ -367,10 +369,10 @@ impl Pause for Cluster {
 
 impl Cut for Cluster {
     fn cut(&mut self, grudge: &Grudge) {
-        self.note(if grudge.is_empty() {
-            "heal the network".to_owned()
+        self.note(&if grudge.is_empty() {
+            Fault::Heal
         } else {
-            format!("partition {grudge}")
+            Fault::Partition(grudge.clone())
         });
         self.network.cut = grudge.links().map(|(at, from)| (from, at)).collect();
     }
@@ -378,10 +380,10 @@ impl Cut for Cluster {
 
 impl Disturb for Cluster {
     fn disturb(&mut self, rates: PacketRates) {
-        self.note(if rates == PacketRates::default() {
-            "calm the packets".to_owned()
+        self.note(&if rates == PacketRates::default() {
+            Fault::PacketCalm
         } else {
-            format!("disturb packets: {rates}")
+            Fault::Packet(rates)
         });
         self.network.rates = rates;
     }

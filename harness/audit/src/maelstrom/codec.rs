@@ -213,7 +213,7 @@ mod tests {
         }
         assert_eq!(Entry::all(System::Maelstrom).count(), CODECS.len());
         let error = WorkloadCodec::find("txn").unwrap_err();
-        insta::assert_snapshot!(error, @"there is no workload `txn`; there are: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka, txn-list-append, txn-rw-register");
+        insta::assert_snapshot!(error, @"unknown workload `txn`; expected one of: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka, txn-list-append, txn-rw-register");
     }
 
     #[test]
@@ -226,7 +226,7 @@ mod tests {
             lin-kv | read | null | {"key":1,"type":"read"} | {"type":"read_ok","value":null} | nil
             broadcast | final-read | null | {"type":"read"} | {"type":"read_ok","value":[1]} | read_ok must have the field "messages"
             pn-counter | read | null | {"type":"read"} | {"type":"read_ok","value":"3"} | field "value" of read_ok must be an integer
-            kafka | poll | [["poll",{"0":4}]] | {"offsets":{"0":4},"type":"poll"} | {"type":"poll_ok","msgs":{"0":[4]}} | an offset and a message
+            kafka | poll | [["poll",{"0":4}]] | {"offsets":{"0":4},"type":"poll"} | {"type":"poll_ok","msgs":{"0":[4]}} | [offset, message] pairs
             kafka | crash | null | null | null | None"#;
         for exchange in exchanges.trim().lines() {
             let words: Vec<_> = exchange.trim().split(" | ").collect();

@@ -6,6 +6,7 @@
 
 use std::fmt;
 
+use tribunal_engine::nemesis::NodeNames;
 use tribunal_histories::NodeId;
 
 /// A node: its position in the cluster, which nemeses use, and whether names begin with n0.
@@ -44,39 +45,15 @@ impl Members {
         Node { id, from_zero }
     }
 
+    pub(super) fn names(self) -> NodeNames {
+        if self.from_zero {
+            NodeNames::FromZero
+        } else {
+            NodeNames::FromOne
+        }
+    }
+
     pub(super) fn named(self, name: &str) -> Option<Node> {
         self.all().find(|node| node.to_string() == name)
-    }
-}
-
-/// Converts a text of a nemesis, which names nodes from n1, to a cluster whose first node is n0.
-pub(super) fn named_from_zero(text: &str) -> String {
-    let renamed = |word: &str| {
-        let name = word.trim_end_matches([' ', ',']);
-        let Ok(place) = name.parse::<NodeId>() else {
-            return word.to_owned();
-        };
-        format!("n{}{}", place.index(), &word[name.len()..])
-    };
-    text.split_inclusive(' ').map(renamed).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn faults_are_told_in_the_names_of_the_cluster() {
-        for (counted_from_one, text) in [
-            ("partition n1 n2 | n3", "partition n0 n1 | n2"),
-            (
-                "n1 drops n3, n2 drops n3 n10",
-                "n0 drops n2, n1 drops n2 n9",
-            ),
-            ("kill n2, losing nothing", "kill n1, losing nothing"),
-            ("disturb packets: 1.5 % lost", "disturb packets: 1.5 % lost"),
-        ] {
-            assert_eq!(named_from_zero(counted_from_one), text);
-        }
     }
 }

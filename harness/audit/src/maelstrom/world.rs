@@ -17,7 +17,7 @@ use tribunal_engine::system::RunLog;
 use tribunal_histories::SortedMap;
 use tribunal_virtual_time::hosts;
 
-use super::members::{Members, Node, named_from_zero};
+use super::members::{Members, Node};
 use super::message::{Endpoint, Message, MessageKey, gist};
 use super::service::Services;
 use super::setup::WorldSetup;
@@ -75,7 +75,7 @@ impl MaelstromWorld {
         });
 
         let mut run_log = RunLog::new(record);
-        run_log.named = setup.config.from_zero.then_some(named_from_zero);
+        run_log.set_node_names(setup.config.members().names());
         let nodes = 0..setup.config.nodes;
         Self {
             run_log,

@@ -18,7 +18,7 @@ const CLOCK: Family = Family {
     name: "clock",
     needs: &[Capability::Clock],
     strikes: &["clock rate", "clock bump"],
-    about: "Makes clocks wrong. Nodes then time out too early or too late, so elections collide and leases overlap. \
+    about: "Skews clocks. Nodes then time out too early or too late, so elections collide and leases overlap. \
             Safety must not depend on clocks.",
     variants: &[
         Variant::new(
@@ -38,7 +38,7 @@ const CLOCK: Family = Family {
         ),
         Variant::new(
             "strobe",
-            "some clocks jump ahead and back again and again",
+            "some clocks jump back and forth repeatedly",
             strobe,
         ),
     ],
@@ -133,7 +133,7 @@ const FULL_DISK: Family = Family {
     name: "full-disk",
     needs: &[Capability::Space],
     strikes: &["full disk"],
-    about: "Fills disks, so that no file can grow. A node may end because of this, and is started again when there is \
+    about: "Fills disks, so that no file can grow. A node may exit because of this, and is restarted once there is \
             space. It must not acknowledge what it could not write. Only for real processes.",
     variants: &[
         Variant::on(ONE, |round| fill(round, one)),
@@ -189,13 +189,13 @@ pub(super) const LATE: Family = Family {
     needs: &[Capability::Late],
     strikes: &["late copies"],
     about: "Delivers copies of messages up to three seconds late: after crashes and elections, in another term, or to \
-            a node that leads for the second time. Finds nodes that take an answer for the answer to another question. \
-            Finds the most together with other faults. `swarm` adds it to some of the seeds.",
+            a node that leads for the second time. Finds nodes that match a reply to the wrong request. \
+            Most effective together with other faults. `swarm` adds it to some of the seeds.",
     variants: &[
-        Variant::new("few", "1 to 10 % of messages arrive once more", |round| {
+        Variant::new("few", "1 to 10 % of messages get a late copy", |round| {
             copy(round, 10_000, 100_000)
         }),
-        Variant::new("many", "10 to 50 % of messages arrive once more", |round| {
+        Variant::new("many", "10 to 50 % of messages get a late copy", |round| {
             copy(round, 100_000, 500_000)
         }),
     ],
@@ -235,11 +235,9 @@ const LOSS: Variant = Variant::new("loss", "1 to 30 % of messages are lost", |ro
     disturb(round, [300_000, 0, 0], 0)
 });
 
-const REORDER: Variant = Variant::new(
-    "reorder",
-    "1 to 50 % of messages are overtaken by others",
-    |round| disturb(round, [0, 0, 500_000], 0),
-);
+const REORDER: Variant = Variant::new("reorder", "1 to 50 % of messages are reordered", |round| {
+    disturb(round, [0, 0, 500_000], 0)
+});
 
 const DELAY: Variant = Variant::new(
     "delay",
@@ -273,8 +271,8 @@ pub(super) const PARTITION: Family = Family {
     name: "partition",
     needs: &[Capability::Partition],
     strikes: &["partition"],
-    about: "Cuts links between nodes, and heals them. Finds leaders that answer although they are cut off, majorities \
-            that stop, and writes of a minority that survive.",
+    about: "Partitions the network, and heals it. Finds isolated leaders that keep answering, majorities that stall, \
+            and minority writes that survive.",
     variants: &[
         Variant::new("one", "one node is cut off from all others", |round| {
             split(round, 1)
@@ -376,7 +374,7 @@ const PAUSE: Family = Family {
     name: "pause",
     needs: &[Capability::Pause],
     strikes: &["pause"],
-    about: "Stops processes and continues them, as SIGSTOP and SIGCONT do. A process that continues does not know that \
+    about: "Pauses and resumes processes, as SIGSTOP and SIGCONT do. A resumed process does not know that \
             time has passed. Finds leaders that were replaced during a pause, and still answer from memory.",
     variants: &[
         Variant::on(ONE, |round| pause(round, one)),
@@ -438,7 +436,7 @@ fn minority(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
     some(round, count)
 }
 
-const MAJORITY: (&str, &str) = ("majority", "so many nodes that no majority remains");
+const MAJORITY: (&str, &str) = ("majority", "enough nodes that no majority remains");
 
 fn majority(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
     let least = round.context.nodes / 2 + 1;

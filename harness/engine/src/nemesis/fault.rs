@@ -6,9 +6,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeId;
 
-use super::grudge::names;
 use super::own_fault::{OVER, OwnFault};
-use super::{Grudge, NemesisContext};
+use super::{Grudge, NemesisContext, NodeNames};
 
 /// What a runtime must be able to do, so that certain faults can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -41,13 +40,13 @@ impl fmt::Display for Capability {
             Self::Clock => "skew clocks",
             Self::Disk => "lose unsynced writes",
             Self::Kill => "kill nodes",
-            Self::Late => "keep copies of messages back",
-            Self::Own => "run programs of a file",
+            Self::Late => "deliver late copies of messages",
+            Self::Own => "run the programs of a subject file",
             Self::Packet => "disturb packets",
-            Self::Partition => "cut links",
+            Self::Partition => "partition the network",
             Self::Pause => "pause nodes",
             Self::Space => "fill disks",
-            Self::Wipe => "lose whole disks",
+            Self::Wipe => "wipe disks",
         })
     }
 }
@@ -332,8 +331,24 @@ impl Fault {
 /// Writes the fault as a line of a trace: `kill n2, losing all unsynced writes`.
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(f, NodeNames::FromOne)
+    }
+}
+
+impl Fault {
+    /// Like `to_string`, with these names for the nodes.
+    #[doc(hidden)]
+    pub fn describe(&self, names: NodeNames) -> String {
+        let mut text = String::new();
+        // Writing to a string cannot fail.
+        let _ = self.write(&mut text, names);
+        text
+    }
+
+    fn write(&self, f: &mut dyn fmt::Write, node_names: NodeNames) -> fmt::Result {
+        let names = |nodes: &BTreeSet<NodeId>| node_names.list(nodes);
         match self {
-            Self::Partition(grudge) => write!(f, "partition {grudge}"),
+            Self::Partition(grudge) => write!(f, "partition {}", grudge.describe(node_names)),
             Self::Heal => f.write_str("heal the network"),
             Self::Kill { nodes, loss } => write!(f, "kill {}, {loss}", names(nodes)),
             Self::Restart { nodes } => write!(f, "restart {}", names(nodes)),
@@ -370,6 +385,22 @@ impl fmt::Display for Fault {
 mod tests {
     use super::*;
     use crate::nemesis::tests::{context, nodes};
+
+    #[test]
+    fn nodes_can_be_named_from_zero() {
+        let groups = [vec![NodeId(0), NodeId(1)], vec![NodeId(2)]];
+        let partition = Fault::Partition(Grudge::complete(&groups));
+        assert_eq!(partition.to_string(), "partition n1 n2 | n3");
+        assert_eq!(
+            partition.describe(NodeNames::FromZero),
+            "partition n0 n1 | n2"
+        );
+
+        let pause = Fault::Pause {
+            nodes: nodes(&[0, 9]),
+        };
+        assert_eq!(pause.describe(NodeNames::FromZero), "pause n0 n9");
+    }
 
     #[test]
     fn only_what_is_possible_is_left() {

@@ -9,6 +9,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, SortByIndex, SortedMap};
 
+use super::NodeNames;
+
 /// For each node, the nodes whose packets it drops. So a link can be cut in one direction only.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Grudge {
@@ -76,6 +78,19 @@ impl Grudge {
         cuts
     }
 
+    /// Like `to_string`, with these names for the nodes.
+    pub(super) fn describe(&self, names: NodeNames) -> String {
+        if let Some(groups) = self.groups() {
+            let groups: Vec<_> = groups.iter().map(|group| names.list(group)).collect();
+            return groups.join(" | ");
+        }
+
+        let drops = self.drops.iter();
+        let drops = drops
+            .map(|(node, dropped)| format!("{} drops {}", names.list([node]), names.list(dropped)));
+        drops.collect::<Vec<_>>().join(", ")
+    }
+
     /// Returns the groups if the grudge is complete, or `None` if it is not, or if too few nodes are named to tell.
     fn groups(&self) -> Option<Vec<Vec<NodeId>>> {
         let mut groups: Vec<_> = self.cuts().into_values().collect();
@@ -88,20 +103,6 @@ impl Grudge {
 /// drops n3 n4`.
 impl fmt::Display for Grudge {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (parts, separator): (Vec<String>, _) = match self.groups() {
-            Some(groups) => (groups.iter().map(names).collect(), " | "),
-            None => {
-                let drops = self.drops.iter();
-                let drops = drops.map(|(node, dropped)| format!("{node} drops {}", names(dropped)));
-                (drops.collect(), ", ")
-            }
-        };
-        f.write_str(&parts.join(separator))
+        f.write_str(&self.describe(NodeNames::FromOne))
     }
-}
-
-/// Joins the names of nodes: `n1 n3`.
-pub(super) fn names<'a>(nodes: impl IntoIterator<Item = &'a NodeId>) -> String {
-    let names: Vec<String> = nodes.into_iter().map(NodeId::to_string).collect();
-    names.join(" ")
 }

@@ -34,12 +34,12 @@ const KINDS: [Kind; 3] = [
     Kind {
         name: "clock bump",
         variants: &["clock", "clock:bump", "clock:strobe"],
-        about: "clocks that jump",
+        about: "clock jumps",
     },
     Kind {
         name: "clock rate",
         variants: &["clock", "clock:fast", "clock:slow"],
-        about: "clocks that go fast or slow",
+        about: "clock drift",
     },
 ];
 
@@ -83,7 +83,7 @@ mod tests {
             let selection: Selection = faults.parse().expect(faults);
             let told = selection.describe_left_out(LeftOut::of(&config));
             told.unwrap_or_default()
-                .replace(": leases do not survive them", "")
+                .replace(": leases do not tolerate them", "")
         };
         let (off, on, lease) = (
             ("lease_reads", "false"),
@@ -92,11 +92,11 @@ mod tests {
         );
 
         assert_eq!(told(&raft, off, "swarm"), "");
-        assert_eq!(told(&raft, on, "swarm"), "pauses, clocks that jump");
+        assert_eq!(told(&raft, on, "swarm"), "pauses, clock jumps");
         assert_eq!(told(&raft, on, "clock:fast,partition"), "");
-        let all = "pauses, clocks that jump, clocks that go fast or slow";
+        let all = "pauses, clock jumps, clock drift";
         assert_eq!(told(&multi_paxos, lease, "swarm"), all);
-        let some = "pauses, clocks that go fast or slow";
+        let some = "pauses, clock drift";
         assert_eq!(told(&multi_paxos, lease, "clock:slow,pause"), some);
         assert_eq!(told(&multi_paxos, lease, "kill"), "");
     }

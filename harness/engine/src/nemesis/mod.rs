@@ -1,6 +1,6 @@
 //! Nemeses decide which faults happen, and when.
 //!
-//! For example, `--nemesis partition,kill` with seed 7:
+//! For example, `--faults partition,kill` with seed 7:
 //!
 //! | ms | family | round | fault |
 //! |---|---|---|---|
@@ -23,6 +23,7 @@ mod family;
 mod fault;
 mod grudge;
 mod leases;
+mod node_names;
 mod own;
 mod own_fault;
 mod pace;
@@ -40,6 +41,8 @@ pub use fault::{Capability, DiskLoss, Fault, PacketRates};
 pub(crate) use fault::{ENDS, is_end, is_ended_by};
 pub use grudge::Grudge;
 pub use leases::LeftOut;
+#[doc(hidden)]
+pub use node_names::NodeNames;
 pub use own::add_family;
 pub use own_fault::OwnFault;
 pub use pace::Pace;

@@ -1,7 +1,7 @@
 //! Faults of the user's own, which programs begin and end.
 //!
 //! A subject's file has `[faults.upgrade]` with two programs. From then on `upgrade` is a family like any other:
-//! `--nemesis upgrade,partition` draws rounds of both. In a history, the first two events are one round of it:
+//! `--faults upgrade,partition` draws rounds of both. In a history, the first two events are one round of it:
 //!
 //! ```text
 //! upgrade        upgrade n2

@@ -95,9 +95,10 @@ impl Turns {
         let (turn, place) = ((number - 1) / count, (number - 1) % count);
         let (family, variants) = &self.families[place as usize];
 
-        let (shortest, longest) = match family.is_cut() {
-            true => self.time.cut_us,
-            false => self.time.pace.fault_us,
+        let (shortest, longest) = if family.is_cut() {
+            self.time.cut_us
+        } else {
+            self.time.pace.fault_us
         };
         let duration_us = draw.between(shortest, longest).max(1);
 

@@ -138,9 +138,10 @@ impl Nemesis {
         self.lanes.clear();
         (self.strikes, self.strike) = (None, Lane::default());
         // A node that has lost its disk recovers only with the help of the others.
-        let stay_down = match context.recovering.is_empty() {
-            true => self.stay_down,
-            false => NodeSet::EMPTY,
+        let stay_down = if context.recovering.is_empty() {
+            self.stay_down
+        } else {
+            NodeSet::EMPTY
         };
         self.stay_down = stay_down;
         let (down, up): (BTreeSet<_>, BTreeSet<_>) =

@@ -48,7 +48,9 @@ impl Family {
 
     /// Returns the variant that hits the leader.
     fn aimed(&self) -> Option<&'static Variant> {
-        { self.variants.iter() }.find(|variant| variant.name == PRIMARIES)
+        self.variants
+            .iter()
+            .find(|variant| variant.name == PRIMARIES)
     }
 }
 

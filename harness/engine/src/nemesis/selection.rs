@@ -29,17 +29,20 @@ pub enum Selection {
     Swarm,
 }
 
-/// The selections other than families, with their descriptions for `tribunal list nemeses`.
+/// The selections other than families, with their descriptions for `tribunal list faults`.
 pub const SELECTIONS: &[(&str, &str)] = &[
-    (ALL, "All families at once, each at its own pace."),
+    (
+        ALL,
+        "All supported faults at once, each on its own schedule.",
+    ),
     (
         NONE,
-        "No faults. What fails without faults is easiest to understand. Probes that need faults are not required.",
+        "No faults, which gives the simplest failures. Probes that need faults are not required.",
     ),
     (
         SWARM,
-        "Each seed has its own random subset of the families and variants, each at a random pace. One fault can hide \
-         what another would reveal, so over many seeds this finds more than all faults at once. (Groce and others, \
+        "Each seed gets a random subset of the faults and their variants, at random frequencies. One fault can mask \
+         another, so over many seeds this finds more bugs than all faults at once. (Groce and others, \
          ISSTA 2012.)",
     ),
 ];
@@ -57,12 +60,12 @@ impl NotASelection {
     fn of(name: &str) -> Self {
         Self(match name {
             ALL | NONE | SWARM => {
-                format!("nemesis `{name}` stands alone: it cannot be in a list with others")
+                format!("`{name}` cannot be combined with other faults; use it alone")
             }
             _ => {
                 let families = all_families().map(|family| family.name);
-                let unknown = spelling::unknown("nemesis ", name, families);
-                format!("{unknown}, or alone: {ALL}, {NONE}, {SWARM}")
+                let unknown = spelling::unknown("fault ", name, families);
+                format!("{unknown}; or {ALL}, {NONE} or {SWARM}")
             }
         })
     }
@@ -70,7 +73,9 @@ impl NotASelection {
 
 /// The runtime does not support a selected fault.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("nemesis `{family}` must be able to {capability}, which this runtime cannot")]
+#[error(
+    "fault `{family}` is not available, because this runtime cannot {capability}; choose other faults"
+)]
 pub struct MissingCapability {
     /// The selected family.
     pub family: &'static str,
@@ -179,11 +184,15 @@ impl Selection {
             let families = all_families().filter(|family| family.strikes.contains(kind));
             families.min_by_key(|family| family.name != *kind)
         };
-        let families = { kinds.iter().filter_map(family) }.map(|family| (family.name, family));
+        let families = kinds
+            .iter()
+            .filter_map(family)
+            .map(|family| (family.name, family));
         let families: BTreeMap<_, _> = families.collect();
-        match families.is_empty() {
-            true => Self::None,
-            false => Self::Families(families.into_values().collect()),
+        if families.is_empty() {
+            Self::None
+        } else {
+            Self::Families(families.into_values().collect())
         }
     }
 
@@ -214,7 +223,7 @@ impl Selection {
         };
         let kinds = left_out.kinds.iter().filter(is_selected);
         let kinds: Vec<_> = kinds.map(|kind| kind.about).collect();
-        (!kinds.is_empty()).then(|| format!("{}: leases do not survive them", kinds.join(", ")))
+        (!kinds.is_empty()).then(|| format!("{}: leases do not tolerate them", kinds.join(", ")))
     }
 
     /// Returns the nemesis for a seed, on a runtime with these capabilities.
@@ -289,8 +298,9 @@ impl Selection {
         seed: u64,
     ) -> Result<Nemesis, MissingCapability> {
         let chosen = self.chosen(capabilities, seed)?;
-        let (away, others): (Vec<_>, Vec<_>) =
-            { chosen.into_iter() }.partition(|(family, _)| family.takes_nodes_away());
+        let (away, others): (Vec<_>, Vec<_>) = chosen
+            .into_iter()
+            .partition(|(family, _)| family.takes_nodes_away());
         let usual = others
             .into_iter()
             .map(|(family, variants)| Lane::of(seed, key(family), time.pace, variants));

@@ -170,9 +170,10 @@ impl Target<'_> {
 
     /// Picks a leader, or another node if there is none.
     fn leader(&mut self) -> NodeId {
-        match self.context.leaders.is_empty() {
-            true => self.other(),
-            false => *self.draw.pick(&self.context.leaders),
+        if self.context.leaders.is_empty() {
+            self.other()
+        } else {
+            *self.draw.pick(&self.context.leaders)
         }
     }
 

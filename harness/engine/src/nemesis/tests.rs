@@ -157,9 +157,9 @@ fn selections_are_read_and_written() {
     let wrong = ["prtition", "kill,none", ""]
         .map(|text| text.parse::<Selection>().unwrap_err().to_string());
     insta::assert_snapshot!(wrong.join("\n"), @"
-    there is no nemesis `prtition`: did you mean `partition`? There are: clock, disk, full-disk, kill, late, packet, partition, pause, wipe, or alone: all, none, swarm
-    nemesis `none` stands alone: it cannot be in a list with others
-    there is no nemesis ``; there are: clock, disk, full-disk, kill, late, packet, partition, pause, wipe, or alone: all, none, swarm
+    unknown fault `prtition`; did you mean `partition`? Expected one of: clock, disk, full-disk, kill, late, packet, partition, pause, wipe; or all, none or swarm
+    `none` cannot be combined with other faults; use it alone
+    unknown fault ``; expected one of: clock, disk, full-disk, kill, late, packet, partition, pause, wipe; or all, none or swarm
     ");
     let mut no_disk = everything();
     no_disk.remove(&Capability::Disk);
@@ -167,7 +167,7 @@ fn selections_are_read_and_written() {
         let selection: Selection = text.parse().expect(text);
         selection.nemesis(&no_disk, Pace::default(), 1)
     };
-    insta::assert_snapshot!(with("disk").unwrap_err(), @"nemesis `disk` must be able to lose unsynced writes, which this runtime cannot");
+    insta::assert_snapshot!(with("disk").unwrap_err(), @"fault `disk` is not available, because this runtime cannot lose unsynced writes; choose other faults");
     let all = with("all").expect("what is missing is left out");
     for (_, fault) in run(all, 5, 10_000_000) {
         assert!(!matches!(fault, Fault::DiskSlow { .. }), "{fault}");

@@ -3,15 +3,18 @@
 use tribunal_histories::{Digest, EventRecord, Kind, Process, TraceLine, Value};
 
 use crate::generator::Call;
-use crate::nemesis::Fault;
+use crate::nemesis::{Fault, NodeNames};
 
 /// Everything that happened, in order.
 #[derive(Debug, Default)]
 pub struct RunLog {
     /// The time of the next event, in nanoseconds since the start. `None` if there is no time.
     pub now_ns: Option<u64>,
-    /// Converts the names of nodes in faults, if the subject's nodes are not named n1, n2, ….
+    /// Rewrites the text of each fault.
+    #[deprecated(note = "use `RunLog::set_node_names`")]
+    #[doc(hidden)]
     pub named: Option<fn(&str) -> String>,
+    node_names: NodeNames,
     /// The history that clients saw, and what the nemesis did.
     events: Vec<EventRecord>,
     /// The faults, each with its time in microseconds.
@@ -29,6 +32,11 @@ impl RunLog {
             lines: record.then(Vec::new),
             ..Self::default()
         }
+    }
+
+    /// Sets the names that nodes have in the descriptions of faults.
+    pub fn set_node_names(&mut self, names: NodeNames) {
+        self.node_names = names;
     }
 
     /// Adds a step, by its name.
@@ -58,8 +66,9 @@ impl RunLog {
 
     /// Adds what the nemesis does. This is for people who read the history, because the effects are in the steps.
     pub fn fault(&mut self, fault: &Fault) {
-        let message = fault.to_string();
-        let what = Value::text(&self.named.map_or(message.clone(), |named| named(&message)));
+        let text = fault.describe(self.node_names);
+        #[expect(deprecated, reason = "the field keeps working")]
+        let what = Value::text(&self.named.map_or(text.clone(), |rewrite| rewrite(&text)));
         let (nemesis, kind) = (Process::Nemesis, fault.kind());
         let mut event = EventRecord::new(nemesis, Kind::Info, kind, Value::Nil, what);
         event.time_ns = self.now_ns;

@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     model: "consensus",
     about: "One decision. Clients propose different values and learn what was decided, and some only read. All propose \
             at once at the start, and continue after the decision, which must never change. At the end, each client \
-            proposes once more. Finds two different decisions, a decision that nobody proposed or whose proposal had \
+            proposes once more. Finds two different decisions, a decision that no client proposed or whose proposal had \
             failed, and a decision that is forgotten.",
     probes: &[
         Probe::new("a proposal was decided on", |history| {

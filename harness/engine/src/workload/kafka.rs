@@ -271,7 +271,7 @@ pub fn answered(call: &Call, answer: &Value) -> Result<Value, &'static str> {
                 return Err("an object");
             };
             if !logs.iter().all(|(_, messages)| are_pairs(messages)) {
-                return Err("of lists of pairs, an offset and a message,");
+                return Err("an object with lists of [offset, message] pairs");
             }
             let logs = logs.iter().filter(|(_, messages)| !messages.is_nil());
             let step = ["poll".into(), Value::map(logs.cloned())];

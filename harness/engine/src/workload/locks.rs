@@ -11,8 +11,8 @@ pub(super) const LOCK: Entry = Entry {
     name: "lock",
     systems: &[System::Program],
     model: "mutex",
-    about: "One lock, which only one client may have at a time. Clients acquire and release it. Finds a lock that two \
-            clients have at the same time, after a failover, or because a lease expired while its holder was paused.",
+    about: "One lock, which only one client may hold at a time. Clients acquire and release it. Finds a lock that two \
+            clients hold at the same time, after a failover, or because a lease expired while its holder was paused.",
     probes: &[
         probe::succeeded("the lock was taken", "acquire"),
         probe::failed("somebody else had the lock", "acquire"),
@@ -34,7 +34,7 @@ pub(super) const FENCED_LOCK: Entry = Entry {
     name: "fenced-lock",
     model: "fenced-lock",
     about: "Like lock, but acquiring it returns a token that must be greater than all earlier ones. Finds tokens that \
-            repeat or decrease, with which a storage would accept writes from an old holder.",
+            repeat or decrease, which would let storage accept writes from a former holder.",
     ..LOCK
 };
 

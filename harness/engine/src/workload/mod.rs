@@ -5,8 +5,7 @@
 //! [evidence](Entry::evidence) is a write and a read.
 //!
 //! Each workload is an [`Entry`] of the [`REGISTRY`]. Its operations are those of the model. They are translated for
-//! each kind of [`System`]: by a protocol's `request_for`, or by `audit/maelstrom/codec.rs` or `audit/file/codec.rs` in
-//! the tool.
+//! each kind of [`System`]: by a protocol's `request_for`, or by a codec in `tribunal-audit`.
 
 mod churn;
 mod collections;
@@ -72,6 +71,14 @@ pub const REGISTRY: &[Entry] = &[
     transfers::BANK,
 ];
 
+/// Workloads that have different names for different kinds of systems. Either name finds the one that the system has.
+const SYNONYMS: [[&str; 2]; 4] = [
+    ["kv", "lin-kv"],
+    ["set", "g-set"],
+    ["counter", "pn-counter"],
+    ["bank", "transfers"],
+];
+
 /// There is no workload with this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
@@ -83,9 +90,13 @@ impl Entry {
         Self::find_for(System::Cluster, name)
     }
 
-    /// Finds a workload for a kind of system by name.
+    /// Finds a workload for a kind of system, by its name or a synonym such as `lin-kv` for `kv`.
     pub fn find_for(system: System, name: &str) -> Result<&'static Self, UnknownWorkload> {
-        let found = Self::all(system).find(|entry| entry.name == name);
+        let named = |name: &str| Self::all(system).find(|entry| entry.name == name);
+        let found = named(name).or_else(|| {
+            let pair = SYNONYMS.iter().find(|pair| pair.contains(&name))?;
+            pair.iter().find_map(|name| named(name))
+        });
         found.ok_or_else(|| {
             let names = Self::all(system).map(|entry| entry.name);
             UnknownWorkload(spelling::unknown("workload ", name, names))
@@ -135,7 +146,7 @@ fn last_reads(function: &'static str, keys: Vec<Value>) -> Box<dyn Generator> {
 }
 
 /// Returns the keys that were written, if that is known. At least one key is always read, because it matters whether
-/// anybody answers.
+/// any node answers.
 fn read_at_the_end(context: &Context, keys: &[Value]) -> Vec<Value> {
     let is_written = |key: &&Value| {
         context

@@ -39,9 +39,9 @@ pub(super) const REGISTER: Entry = Entry {
 pub(super) const MEMBERSHIP: Entry = Entry {
     name: "membership",
     systems: &[System::Cluster],
-    about: "One register, as in `register`, while another client changes the voters again and again: to any set of the \
-            nodes, one more, one less, or another leader. In histories, these requests belong to the nemesis, because \
-            no model judges them. Finds quorums that do not overlap, entries that are lost with a configuration, and \
+    about: "One register, as in `register`, while another client keeps changing the voters (to any set of \
+            nodes, or by adding or removing one) or the leader. Histories record these requests as faults, because no \
+            model judges them. Finds quorums that do not overlap, entries that are lost with a configuration, and \
             clusters that stop after a change.",
     changes_members: true,
     operations: |options| {

@@ -10,7 +10,7 @@ pub(super) const ECHO: Entry = Entry {
     name: "echo",
     systems: &[System::Maelstrom],
     model: "echo",
-    about: "Clients send texts, and the node must send each back unchanged. This is the usual first program for \
+    about: "Clients send strings, and the node must send each back unchanged. This is the usual first program for \
             Maelstrom, and tests the connection to it.",
     probes: &[probe::succeeded("an echo came back", "echo")],
     evidence: &[&["echo"]],

@@ -128,5 +128,22 @@ fn the_first_operations_of_a_seed_stay_what_they_are() {
 
 #[test]
 fn a_wrong_name_is_answered_with_the_right_ones() {
-    insta::assert_snapshot!(Entry::find("regster").unwrap_err(), @"there is no workload `regster`: did you mean `register`? There are: append, broadcast, churn, consensus, dissemination, kv, membership, register, txn-list-append, txn-rw-register, transfers");
+    insta::assert_snapshot!(Entry::find("regster").unwrap_err(), @"unknown workload `regster`; did you mean `register`? Expected one of: append, broadcast, churn, consensus, dissemination, kv, membership, register, txn-list-append, txn-rw-register, transfers");
+}
+
+#[test]
+fn a_synonym_finds_the_workload_that_the_system_has() {
+    for (system, synonym, name) in [
+        (System::Cluster, "lin-kv", "kv"),
+        (System::Cluster, "bank", "transfers"),
+        (System::Maelstrom, "kv", "lin-kv"),
+        (System::Maelstrom, "set", "g-set"),
+        (System::Maelstrom, "counter", "pn-counter"),
+        (System::Program, "g-set", "set"),
+        (System::Program, "pn-counter", "counter"),
+        (System::Program, "transfers", "bank"),
+    ] {
+        assert_eq!(Entry::find_for(system, synonym).unwrap().name, name);
+    }
+    assert!(Entry::find_for(System::Cluster, "set").is_err());
 }

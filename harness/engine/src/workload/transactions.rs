@@ -10,6 +10,7 @@ use super::entry::{Entry, Options, System, USUAL};
 use super::operations::retried;
 use super::probe::{self, Probe};
 use crate::generator::{Call, Generator, calls, deferred};
+use crate::quantity::counted;
 
 pub(super) const LISTS: Entry = Entry {
     name: "txn-list-append",
@@ -17,7 +18,7 @@ pub(super) const LISTS: Entry = Entry {
     model: "txn-list-append",
     about: "Transactions that append to lists and read whole lists. A list shows the order of its appends, so this \
             workload finds the most per transaction: dirty and fractured reads, lost updates, write skew, and long \
-            forks. --consistency-models says which isolation level must hold. The default is strict serializability.",
+            forks. --level says which isolation level must hold. The default is strict serializability.",
     probes: &[
         probe::succeeded("a transaction committed", "txn"),
         Probe::new("a transaction read what another wrote", has_read),
@@ -44,11 +45,11 @@ pub(super) const REGISTERS: Entry = Entry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[cfg_attr(feature = "clap", derive(clap::Args))]
 pub struct TransactionShape {
-    /// The most steps of a transaction
+    /// Maximum number of steps in a transaction
     #[cfg_attr(feature = "clap", arg(long, value_name = "N", default_value_t = Self::USUAL.max_txn_length, value_parser = clap::value_parser!(u32).range(1..)))]
     pub max_txn_length: u32,
 
-    /// After so many writes a key of transactions gives way to another
+    /// Retire a key of a transactional workload after N writes
     #[cfg_attr(feature = "clap", arg(long, value_name = "N", default_value_t = Self::USUAL.max_writes_per_key, value_parser = clap::value_parser!(u32).range(1..)))]
     pub max_writes_per_key: u32,
 }
@@ -164,11 +165,11 @@ pub fn answered(asked: &Value, answer: &Value, is_list: bool) -> Result<(), Stri
     let asked = asked.as_items().unwrap_or_default();
     let answer = answer
         .as_items()
-        .ok_or("a transaction is a list of steps")?;
+        .ok_or("a transaction must be a list of steps")?;
     if asked.len() != answer.len() {
         return Err(format!(
-            "{} steps were asked for, and {} answered",
-            asked.len(),
+            "the request has {}, but the reply has {}",
+            counted(asked.len() as u64, "step"),
             answer.len()
         ));
     }
@@ -177,15 +178,19 @@ pub fn answered(asked: &Value, answer: &Value, is_list: bool) -> Result<(), Stri
         let (Some([function, key, value]), Some([other, of, found])) =
             (asked.as_items(), answer.as_items())
         else {
-            return Err(format!("a step is [function, key, value], not {answer}"));
+            return Err(format!(
+                "a step must be [function, key, value], not {answer}"
+            ));
         };
         let is_read = function.as_name() == Some("r");
         // Only the result of a read may differ: `[r x nil]` is answered by `[r x 5]`.
         if (function, key) != (other, of) || !is_read && value != found {
-            return Err(format!("{asked} was asked for, and {answer} answered"));
+            return Err(format!(
+                "step {answer} does not match the requested {asked}"
+            ));
         }
         if is_read && is_list && !found.is_nil() && found.as_items().is_none() {
-            return Err(format!("a read of a list found {found}"));
+            return Err(format!("a read must return a list or null, not {found}"));
         }
     }
     Ok(())

@@ -272,7 +272,9 @@ impl SystemUnderTest for Cluster {
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
         self.finish_own_faults(stop);
-        self.nodes.iter_mut().for_each(ServerNode::retry_health_check);
+        self.nodes
+            .iter_mut()
+            .for_each(ServerNode::retry_health_check);
         self.wait_until_healthy(self.nodes.len(), stop);
     }
 
