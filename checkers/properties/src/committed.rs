@@ -182,7 +182,8 @@ pub(super) fn configuration_of(group: &GroupView<'_>, index: u64) -> Voters {
 pub(super) fn describe_record(log: &LogView<'_>, index: u64) -> String {
     match log.at(index) {
         Some(LogRecord { term, prefix }) => {
-            format!("an entry of term {term} (prefix {prefix}) at index {index}")
+            // Two entries may differ only in what precedes them, so a few digits of their digest tell them apart.
+            format!("entry {index} of term {term} (#{:.4})", prefix.to_string())
         }
         None => format!("nothing at index {index}"),
     }

@@ -67,6 +67,13 @@ pub fn properties_for(protocol: &str) -> Option<&'static [&'static PropertyInfo]
         .map(|(_, properties)| properties)
 }
 
+/// Returns the property with this code, such as `RI1`.
+pub fn property(id: &str) -> Option<&'static PropertyInfo> {
+    let families = FAMILIES.iter().copied().chain(REGISTERED.all());
+    let mut properties = families.flat_map(|(_, properties)| properties);
+    properties.find(|info| info.id == id).copied()
+}
+
 /// A protocol's name, and its properties.
 pub type Family = (&'static str, &'static [&'static PropertyInfo]);
 

@@ -27,9 +27,8 @@ pub struct PropertyInfo {
 }
 
 impl PropertyInfo {
-    /// Creates the violation for a sentence that begins with "Because".
+    /// Creates the violation for a sentence that says what happened.
     pub(crate) fn broken(&self, sentence: String) -> Violation {
-        debug_assert!(sentence.starts_with("Because "), "{sentence}");
         Violation {
             property: self.id,
             name: self.name,
@@ -139,7 +138,7 @@ pub struct Violation {
     pub property: &'static str,
     /// Its name in words.
     pub name: &'static str,
-    /// The reason, with the nodes, terms and indexes involved, and with what should hold instead. It begins with
-    /// "Because".
+    /// What happened, with the nodes, terms and indexes involved. What should hold instead is the property's
+    /// [statement](PropertyInfo::statement).
     pub sentence: String,
 }

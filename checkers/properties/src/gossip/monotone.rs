@@ -41,8 +41,7 @@ impl Property for Monotone {
                 let (node, named) = (context.now.node, NamedCell(cell(&after)));
                 let text = |(time, author)| format!("{time}@{author}");
                 return Err(INFO.broken(format!(
-                    "Because {node} put a record of {named} with the stamp {} in place of one with {}: a record must \
-                     give way only to a newer one.",
+                    "{node} stored a record of {named} with stamp {}, replacing stamp {}",
                     text(stamp(&after)),
                     text(stamp(&before)),
                 )));

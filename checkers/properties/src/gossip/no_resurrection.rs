@@ -16,7 +16,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GI5",
     name: "no-resurrection",
-    statement: "a value that a delete has overtaken at a node never appears there again, tombstone or no tombstone",
+    statement: "a deleted value never reappears at a node, whether or not it keeps a tombstone",
     source: "Demers et al. (PODC 1987) §2: death certificates, and what happens when they are discarded too early",
     gated_by: &["GD7", "GD8"],
     watch: || Box::new(NoResurrection::default()),
@@ -57,8 +57,7 @@ impl Property for NoResurrection {
                     if stamp(&after) <= *newest {
                         let (named, (time, author)) = (NamedCell(cell(&after)), newest);
                         return Err(INFO.broken(format!(
-                            "Because {node} holds a value of {named} with the stamp {}@{} again, after what it held \
-                             there was deleted under {time}@{author}: the dead must stay dead.",
+                            "{node} holds {named} with stamp {}@{} again, after it was deleted at {time}@{author}",
                             after.time, after.author
                         )));
                     }

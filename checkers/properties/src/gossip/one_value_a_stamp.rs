@@ -14,7 +14,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GI4",
     name: "one-value-a-stamp",
-    statement: "two records of a cell with one stamp have one value, whichever nodes hold them and whenever",
+    statement: "records of a cell with the same stamp have the same value",
     source: "Shapiro et al. (SSS 2011) theorem 1: a merge that is a join makes replicas converge",
     gated_by: &["GD10", "GD11", "GD12"],
     watch: || Box::new(OneValueAStamp::default()),
@@ -65,8 +65,7 @@ impl Property for OneValueAStamp {
             if shown.value != entry.value {
                 let (named, time, author) = (NamedCell(cell(&entry)), entry.time, entry.author);
                 return Err(INFO.broken(format!(
-                    "Because {node} holds a record of {named} with the stamp {time}@{author} and another value than \
-                     the one that {} held under this stamp: a merge must take one of two records as it is.",
+                    "{node} and {} hold different values of {named} with the same stamp {time}@{author}",
                     shown.by
                 )));
             }

@@ -12,7 +12,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GI1",
     name: "validity",
-    statement: "every value that a node holds was written by the node whose name it bears",
+    statement: "every value that a node holds was written by its author",
     source: "Demers et al. (PODC 1987) §1.1: updates are injected at a single site and spread from there",
     gated_by: &["GD10"],
     watch: || Box::new(GossipValidity::default()),
@@ -42,8 +42,7 @@ impl Property for GossipValidity {
             if !self.written.contains(&written) {
                 let (named, time, author) = (NamedCell(cell(&entry)), entry.time, entry.author);
                 return Err(INFO.broken(format!(
-                    "Because {node} holds a value of {named} with the stamp {time}@{author} that {author} never had: \
-                     a node must hold only what someone wrote."
+                    "{node} holds a value of {named} with stamp {time}@{author} that {author} never wrote"
                 )));
             }
         }

@@ -19,8 +19,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GM-I1",
     name: "fail-accuracy",
-    statement: "a member is marked FAIL only when a majority of masters suspects it within the window, the marker among \
-                those that do",
+    statement: "a member is marked FAIL only when a majority of the masters, including the marker, suspects it within \
+                the window",
     source: "Redis Cluster specification, Failure detection; cluster_legacy.c, markNodeAsFailingIfNeeded",
     gated_by: &["GM1", "GM2", "GM3"],
     watch: || Box::new(Accuracy::default()),
@@ -101,9 +101,8 @@ impl Accuracy {
         };
 
         Err(INFO.broken(format!(
-            "Because {node} marked {about} as failed with {names} of {} masters behind it{own}: a majority of the \
-             masters must suspect a member, the marker among those that do, and tell so within {} of the marker's \
-             ticks.",
+            "{node} marked {about} as failed with the support of {names} of {} masters{own}, within a window of {} \
+             ticks",
             masters().count(),
             view.window
         )))

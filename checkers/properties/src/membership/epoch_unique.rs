@@ -44,16 +44,15 @@ impl Property for EpochUnique {
             let (first, by) = *self.owners.entry((slot, epoch)).or_insert((owner, node));
             if first != owner {
                 return Err(INFO.broken(format!(
-                    "Because slot s{slot} is {owner}'s in epoch {epoch} for {node}, and was {first}'s in that epoch for \
-                     {by}: an epoch must be one node's alone, or nothing says whose data is the newer."
+                    "{node} assigns slot s{slot} to {owner} in epoch {epoch}, but {by} assigned it to {first} in that \
+                     epoch"
                 )));
             }
             if let Some(known) = before.get(slot)
                 && known.epoch > epoch
             {
                 return Err(INFO.broken(format!(
-                    "Because {node} gave slot s{slot} from {} in epoch {} back to {owner} in epoch {epoch}: of two \
-                     claims the higher epoch must win.",
+                    "{node} gave slot s{slot} from {} in epoch {} back to {owner} in epoch {epoch}",
                     known.owner, known.epoch
                 )));
             }

@@ -77,8 +77,8 @@ impl Property for IndirectProbe {
                 let has_asked = self.asked.remove(&(node, member));
                 if !has_asked {
                     return Err(INFO.broken(format!(
-                        "Because {node} suspects {member} in incarnation {incarnation}, which nobody told it, and has \
-                         asked no other to reach it: a link that fails must not make a member suspected."
+                        "{node} suspects {member} in incarnation {incarnation} without a report from another node or \
+                         an indirect probe"
                     )));
                 }
             }

@@ -16,7 +16,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GM-I3",
     name: "beliefs-upward",
-    statement: "of each member, a node's belief (life, incarnation, status) only moves upward",
+    statement: "a node's belief about a member (generation, incarnation, status) never moves backwards, and a \
+                member's own never does across restarts",
     source: "SWIM §4.2; memberlist's order of messages; the semilattice of lives and removals",
     gated_by: &["GM6", "GM7", "GM12"],
     watch: || Box::new(Upward::default()),
@@ -47,10 +48,7 @@ fn fell(node: NodeId, from: &MemberView, to: Option<&MemberView>) -> Violation {
         || "knows no such member any more".to_owned(),
         |to| format!("believes `{to}`"),
     );
-    INFO.broken(format!(
-        "Because {node} believed `{from}` and now {to}: what it believes of a member must only move upward, to a later \
-         life or its end, or within a life to a worse status or a higher incarnation."
-    ))
+    INFO.broken(format!("{node} believed `{from}` and now {to}"))
 }
 
 impl Property for Upward {
@@ -92,8 +90,7 @@ impl Property for Upward {
             && rank(own) < rank(seen)
         {
             return Err(INFO.broken(format!(
-                "Because {node} told others `{seen}` of itself and is now `{own}`: what it said of itself must hold \
-                 across restarts, or others know better than it does."
+                "{node} announced itself as `{seen}`, but is now `{own}`"
             )));
         }
 

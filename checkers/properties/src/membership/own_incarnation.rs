@@ -11,7 +11,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GM-I4",
     name: "own-incarnation",
-    statement: "only a member itself raises its incarnation or begins a new life",
+    statement: "only a member itself raises its incarnation or generation",
     source: "SWIM §4.2: the incarnation number is incremented by the member alone",
     gated_by: &["GM13"],
     watch: || Box::new(OwnIncarnation::default()),
@@ -63,8 +63,7 @@ impl Property for OwnIncarnation {
             if highest.is_none_or(|highest| highest < reached) {
                 let (generation, incarnation) = highest.unwrap_or_default();
                 return Err(INFO.broken(format!(
-                    "Because {node} believes `{belief}`, and {} was never beyond g{generation}.{incarnation}: only a \
-                     member itself may raise its incarnation or begin a new life.",
+                    "{node} believes `{belief}`, but {} never got beyond g{generation}.{incarnation}",
                     belief.member
                 )));
             }

@@ -11,7 +11,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "MP4",
     name: "exactly-once",
-    statement: "a replica executes each command of a client at most once, in whichever slots it is chosen",
+    statement: "a replica executes each command at most once, even if it is chosen in several slots",
     source: "Ongaro's dissertation (2014) §6.3; Lamport, Paxos Made Simple (2001) §3",
     gated_by: &["MP13", "MP18"],
     watch: || Box::new(ExactlyOnce::default()),
@@ -51,8 +51,7 @@ impl Property for ExactlyOnce {
             } = *done;
             if let Some(first) = executed.commands.insert((client, sequence), index) {
                 return Err(INFO.broken(format!(
-                    "Because {node} executed operation {sequence} of client c{client} in slot {index}, which it had \
-                     executed in slot {first}: a command that is chosen twice must be executed once."
+                    "{node} executed operation {sequence} of client {client} twice, in slots {first} and {index}"
                 )));
             }
         }

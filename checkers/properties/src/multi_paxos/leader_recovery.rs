@@ -11,7 +11,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "MP3",
     name: "leader-recovery",
-    statement: "when the leader of a ballot proposes in a slot, a quorum has told it of that slot in its promises",
+    statement: "a leader proposes in a slot only after a quorum has covered that slot in its promises",
     source: "Lamport, Paxos Made Simple (2001) §3: a new leader executes phase 1 for all instances that it does not \
              know chosen",
     gated_by: &["MP1"],
@@ -66,9 +66,8 @@ impl Property for LeaderRecovery {
                         let covering = self.covering(vote.ballot, node, vote.slot);
                         if covering <= context.nodes() / 2 {
                             return Err(INFO.broken(format!(
-                                "Because {node} proposed {} in slot {} under ballot {}, and the promises of that \
-                                 ballot told of this slot by {covering} of {} acceptors only: a leader must have run \
-                                 phase 1 with a majority, {}, for every slot in which it proposes.",
+                                "{node} proposed {} in slot {} under ballot {}, but only {covering} of {} acceptors \
+                                 covered that slot in their promises ({} are needed)",
                                 vote.value,
                                 vote.slot,
                                 vote.ballot,

@@ -44,8 +44,7 @@ impl Property for OneLease {
         if let Some((other, its)) = others.find(|(_, its)| holds || **its < ballot) {
             let does = if holds { "holds a lease" } else { "leads" };
             return Err(INFO.broken(format!(
-                "Because {node} {does} in ballot {ballot} while {other} holds a lease in ballot {its}: until that has \
-                 ended, nobody may lead in a later ballot."
+                "{node} {does} in ballot {ballot} while {other} holds a lease in ballot {its}"
             )));
         }
         Ok(true)

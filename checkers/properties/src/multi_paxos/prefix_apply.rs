@@ -10,7 +10,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "MP2",
     name: "prefix-apply",
-    statement: "what any two nodes have applied, ever, is a prefix of the other, without a gap",
+    statement: "of the sequences that any two nodes have applied, one is a prefix of the other, without gaps",
     source: "Lamport, Paxos Made Simple (2001) §3: servers execute commands in the order of their numbers",
     gated_by: &["MP5", "MP6"],
     watch: || Box::new(PrefixApply::default()),
@@ -36,7 +36,7 @@ impl Property for PrefixApply {
 
         if view.applied_index > view.log.last_index() {
             return Err(INFO.broken(format!(
-                "Because {node} applied up to {}, of which it knows only {} values: nothing may be left out.",
+                "{node} applied up to slot {}, but knows only {} values",
                 view.applied_index,
                 view.log.last_index(),
             )));
@@ -52,8 +52,7 @@ impl Property for PrefixApply {
                 Some((prefix, _)) if *prefix == record.prefix => {}
                 Some((_, first)) => {
                     return Err(INFO.broken(format!(
-                        "Because {node} applied a value as number {index} of its sequence where {first} applied \
-                         another: all nodes must apply the same values in the same order."
+                        "{node} and {first} applied different values at position {index}"
                     )));
                 }
             }

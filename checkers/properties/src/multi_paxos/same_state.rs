@@ -9,7 +9,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "MP6",
     name: "same-state",
-    statement: "two replicas that have applied equally much are in the same state",
+    statement: "replicas that have applied the same number of values are in the same state",
     source: "Schneider, \"Implementing Fault-Tolerant Services Using the State Machine Approach\" (1990); Lamport, \
              Paxos Made Simple (2001) §3",
     gated_by: &["MP18"],
@@ -39,13 +39,12 @@ impl Property for SameReplicaState {
         let (state, first) = *self.states[place].get_or_insert((view.state, node));
         if state != view.state {
             let who = if first == node {
-                "it was in itself before".to_owned()
+                "its earlier self".to_owned()
             } else {
-                format!("{first} was in")
+                first.to_string()
             };
             return Err(INFO.broken(format!(
-                "Because {node}, with {place} values applied, is in another state than {who} with as many: equal \
-                 commands must lead to equal states."
+                "{node} and {who} are in different states after applying {place} values"
             )));
         }
         Ok(first != node)

@@ -45,8 +45,8 @@ impl Property for Agreement {
                 first.or_insert_with(|| (DiagnosticOnly(vote.ballot), vote.value.clone()));
             if *value != vote.value {
                 return Err(INFO.broken(format!(
-                    "Because {acceptors} accepted {} under ballot {}{}, it is chosen, although {value} was chosen \
-                     under ballot {ballot}: once a value is chosen, no other may ever be.",
+                    "{acceptors} accepted {} under ballot {}{}, which makes it chosen, although {value} was chosen \
+                     under ballot {ballot}",
                     vote.value,
                     vote.ballot,
                     in_slot(vote.slot)

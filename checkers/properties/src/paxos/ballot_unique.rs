@@ -9,7 +9,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PX8",
     name: "ballot-unique",
-    statement: "under one ballot, only one proposer proposes, and only in one life",
+    statement: "a ballot is used by only one proposer, and never again after a restart",
     source: "Lamport, Paxos Made Simple (2001) §2.5: proposers choose from disjoint sets of numbers and remember in \
              stable storage the highest that they used",
     gated_by: &["BP9", "BP10"],
@@ -44,13 +44,12 @@ impl Property for BallotUnique {
             //    they look like a quorum.
             if (owner, its_life) != (node, *life) {
                 let who = if owner == node {
-                    "it did itself before it crashed".to_owned()
+                    "it had used before it crashed".to_owned()
                 } else {
-                    format!("{owner} did")
+                    format!("{owner} had used")
                 };
                 return Err(INFO.broken(format!(
-                    "Because {node} proposed under ballot {}, under which {who}: no ballot may be used twice, or it \
-                     may come to stand for two values.",
+                    "{node} proposed under ballot {}, which {who}",
                     vote.ballot
                 )));
             }

@@ -15,8 +15,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PX4",
     name: "honest-promise",
-    statement: "a promise of a ballot tells, of each slot, the vote of the highest ballot below it that the acceptor \
-                ever cast",
+    statement: "a promise reports the acceptor's highest earlier vote in each slot",
     source: "Lamport, Paxos Made Simple (2001) §2.2, phase 1b; Paxos.tla: MsgInv, 1b",
     gated_by: &["BP6", "BP8", "BP13", "MP11"],
     watch: || Box::new(HonestPromise::default()),
@@ -51,8 +50,8 @@ impl HonestPromise {
             };
             let slot = in_slot(*slot);
             return Err(INFO.broken(format!(
-                "Because {node}, which accepted {value} under ballot {voted}{slot}, promised ballot {ballot} and told \
-                 {seen}: a promise must tell the last vote, or the proposer may overrule what is chosen."
+                "{node} had accepted {value} under ballot {voted}{slot}, but its promise for ballot {ballot} reported \
+                 {seen}"
             )));
         }
 
@@ -61,8 +60,8 @@ impl HonestPromise {
             if !self.votes.has(node, report) && !self.proposals.has(report) {
                 let slot = in_slot(report.slot);
                 return Err(INFO.broken(format!(
-                    "Because {node} promised ballot {ballot} and told that it had accepted {} under ballot {}{slot}, \
-                     where nobody proposed that: a promise must tell the last vote as it was cast.",
+                    "{node} promised ballot {ballot} and reported a vote for {} under ballot {}{slot}, which was \
+                     never proposed",
                     report.value, report.ballot
                 )));
             }

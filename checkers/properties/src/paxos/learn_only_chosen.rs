@@ -9,7 +9,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PX7",
     name: "learn-only-chosen",
-    statement: "a learner takes a value for chosen only when a quorum has accepted it under one ballot",
+    statement: "a learner learns a value only after a quorum has accepted it under one ballot",
     source: "Lamport, Paxos Made Simple (2001) §2.1 and §2.3; Consensus.tla",
     gated_by: &["BP12", "BP14", "BP24"],
     watch: || Box::new(LearnOnlyChosen::default()),
@@ -37,8 +37,7 @@ impl LearnOnlyChosen {
             Some(other) => format!("{other} is chosen"),
         };
         Err(INFO.broken(format!(
-            "Because {node} takes {value} for chosen{slot}, while {instead}: a value is chosen when a quorum has \
-             accepted it under one ballot, and must not be learned before."
+            "{node} learned {value} as chosen{slot}, but {instead}"
         )))
     }
 }

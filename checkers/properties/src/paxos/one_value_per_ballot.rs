@@ -36,8 +36,7 @@ impl Property for OneValuePerBallot {
             let cast = self.votes.under(vote.slot, vote.ballot);
             if let Some((value, acceptors)) = cast.iter().find(|(value, _)| *value != vote.value) {
                 return Err(INFO.broken(format!(
-                    "Because {node} accepted {} under ballot {}{}, under which {acceptors} accepted {value}: a ballot \
-                     must stand for one value.",
+                    "{node} accepted {} under ballot {}{}, under which {acceptors} accepted {value}",
                     vote.value,
                     vote.ballot,
                     in_slot(vote.slot)

@@ -52,8 +52,7 @@ impl Property for PromiseKept {
                     tested |= *promised > 0;
                     if vote.ballot < *promised {
                         return Err(INFO.broken(format!(
-                            "Because {node} accepted {} under ballot {}{} after it had promised ballot {promised}: \
-                             it must not vote below its promise, whether or not it crashed in between.",
+                            "{node} accepted {} under ballot {}{} after it had promised ballot {promised}",
                             vote.value,
                             vote.ballot,
                             in_slot(vote.slot)

@@ -17,8 +17,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "FPX",
     name: "quorums-meet",
-    statement: "those who promised a ballot before its proposal include somebody of every quorum that had chosen \
-                under a lower ballot",
+    statement: "every quorum of promises intersects every quorum that chose a value under a lower ballot",
     source: "Howard, Malkhi and Spiegelman, Flexible Paxos (OPODIS 2016) §4; Voting.tla: QuorumAssumption",
     gated_by: &["BP17"],
     watch: || Box::new(QuorumsMeet::default()),
@@ -95,9 +94,8 @@ impl Property for QuorumsMeet {
                             if self.quorums.choose(missed, nodes) {
                                 let slot = in_slot(slot);
                                 return Err(INFO.broken(format!(
-                                    "Because {node} proposed under ballot {ballot}{slot} with promises of {promised} \
-                                     alone, although {missed} had chosen a value under ballot {lower}: every \
-                                     quorum of promises must share an acceptor with every quorum that chooses."
+                                    "{node} proposed under ballot {ballot}{slot} with promises only from {promised}, \
+                                     although {missed} had chosen a value under ballot {lower}"
                                 )));
                             }
                         }

@@ -16,7 +16,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PX5",
     name: "shows-safe-at",
-    statement: "a value is proposed under a ballot only if a quorum has promised the ballot and shows the value safe",
+    statement: "a value is proposed only if a quorum has promised the ballot, and its highest vote is for that value \
+                or it has none",
     source: "Lamport, Paxos Made Simple (2001) §2.2, P2c; Voting.tla: ShowsSafeAt; Paxos.tla: MsgInv, 2a",
     gated_by: &["BP1", "BP2", "BP3", "BP4", "BP11", "BP14", "MP2", "MP7"],
     watch: || Box::new(ShowsSafe::default()),
@@ -73,8 +74,7 @@ impl ShowsSafe {
         };
 
         INFO.broken(format!(
-            "Because {proposer} proposed {} under ballot {}{}, which it had been promised by {seen}: among them must be \
-             a quorum whose highest vote is for that value, or which has none.",
+            "{proposer} proposed {} under ballot {}{}, which is not safe given the promises of {seen}",
             vote.value,
             vote.ballot,
             in_slot(vote.slot)

@@ -39,8 +39,7 @@ impl Property for Validity {
                             values => format!("only {}", values.join(", ")),
                         };
                         return Err(INFO.broken(format!(
-                            "Because {} accepted {} under ballot {}{}, where {proposed} was proposed: an acceptor must \
-                             accept what it is asked to accept.",
+                            "{} accepted {} under ballot {}{}, where {proposed} was proposed",
                             context.now.node,
                             vote.value,
                             vote.ballot,

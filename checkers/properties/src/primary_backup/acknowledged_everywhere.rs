@@ -11,7 +11,8 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PB-I1",
     name: "acknowledged-everywhere",
-    statement: "a primary acknowledges only what is on the disks of all members of its view, at least a majority",
+    statement: "a primary acknowledges an operation only when all members of its view, at least a majority, have it \
+                on disk",
     source: "Alsberg and Day 1976, §3: n-host resilience; Kafka: in-sync replicas and min.insync.replicas",
     gated_by: &["PB1", "PB6", "PB12"],
     watch: || Box::new(Memoryless(observe)),
@@ -37,8 +38,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let count = members.len();
     if !Quorum::Majority.is_reached(members, context.nodes()) {
         return Err(INFO.broken(format!(
-            "Because {node} acknowledged operation {index} in view {} with {count} of {} nodes as its members: \
-             fewer than a majority can all be gone when the next view begins.",
+            "{node} acknowledged operation {index} in view {} with only {count} of {} nodes as members",
             view.term,
             context.nodes(),
         )));
@@ -50,8 +50,8 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
         .find(|member| context.now.logs.durable_log(*member).at(index) != record);
     match lacking {
         Some(member) => Err(INFO.broken(format!(
-            "Because {node} acknowledged operation {index} in view {} while {member}, a member of that view, does \
-             not have it on its disk: all members must have an operation before it is acknowledged.",
+            "{node} acknowledged operation {index} in view {} while {member}, a member of that view, does not have it \
+             on disk",
             view.term,
         ))),
         None => Ok(true),

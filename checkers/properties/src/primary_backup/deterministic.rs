@@ -35,8 +35,7 @@ impl Property for Deterministic {
         let (state, first) = *entry.or_insert((view.state, node));
         if state != view.state {
             return Err(INFO.broken(format!(
-                "Because {node} is in another state than {first} was after the same {index} operations: what an \
-                 operation does must depend on nothing but the state."
+                "{node} and {first} are in different states after the same {index} operations"
             )));
         }
         Ok(true)

@@ -8,8 +8,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PB-I2",
     name: "fenced",
-    statement: "a view has one primary ever, and a node that knows of a newer view neither acts as primary of an older \
-                one nor takes operations from it",
+    statement: "a view has only one primary, and a node that knows of a newer view neither leads nor follows an older \
+                one",
     source: "Oki and Liskov 1988, §4; Kafka's leader epoch",
     gated_by: &["PB3", "PB12", "PB13"],
     watch: || Box::new(Fenced::default()),
@@ -43,16 +43,14 @@ impl Property for Fenced {
             // Without view changes, a primary that restarts is still the primary of the same view.
             if first != node {
                 return Err(INFO.broken(format!(
-                    "Because {node} became primary of view {view}, whose primary was {first}: a view must have one \
-                     primary."
+                    "{node} became primary of view {view}, whose primary was {first}"
                 )));
             }
         }
 
         if context.leads() && view < newest {
             return Err(INFO.broken(format!(
-                "Because {node} acts as primary of view {view} though it knows of view {newest}: a primary that was \
-                 deposed must not return."
+                "{node} acts as primary of view {view} although it knows of view {newest}"
             )));
         }
 
@@ -64,8 +62,7 @@ impl Property for Fenced {
                     tested = true;
                     if vote.ballot < *seen {
                         return Err(INFO.broken(format!(
-                            "Because {node} took operations of view {} though it knows of view {seen}: who has agreed \
-                             to a view must take nothing from earlier ones.",
+                            "{node} accepted operations of view {} although it knows of view {seen}",
                             vote.ballot,
                         )));
                     }

@@ -12,7 +12,7 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PB-I7",
     name: "kept-on-rejoin",
-    statement: "no node cuts an operation off its log that was acknowledged in its view or an earlier one",
+    statement: "no node truncates an operation that was acknowledged in its view or an earlier one",
     source: "Kafka KIP-101; Liskov and Cowling 2012, §5",
     gated_by: &["PB4", "PB11"],
     watch: || Box::new(Memoryless(observe)),
@@ -33,8 +33,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
         let acknowledged = acknowledged.filter(|commit| commit.term <= view);
         if let Some(commit) = acknowledged.filter(|commit| commit.record == record) {
             return Err(INFO.broken(format!(
-                "Because {node} cut operation {index} off its log, which {} acknowledged in view {}: a log must be \
-                 cut off only where it parts from the primary's.",
+                "{node} truncated operation {index}, which {} acknowledged in view {}",
                 commit.by, commit.term,
             )));
         }

@@ -30,8 +30,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let index = committed.first_missing(&view.log);
     let acknowledged = committed.at(index).map_or(0, |commit| commit.term);
     Err(INFO.broken(format!(
-        "Because {node}, primary of view {}, has {} in place of what was acknowledged there in view \
-         {acknowledged}: a new primary must have all that was acknowledged.",
+        "{node}, primary of view {}, has {} instead of the operation acknowledged in view {acknowledged}",
         view.term,
         describe_record(&view.log, index),
     )))

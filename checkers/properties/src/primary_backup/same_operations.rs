@@ -11,7 +11,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PB-I4",
     name: "same-operations",
-    statement: "logs that ever had an operation of the same view at the same index are the same up to it",
+    statement: "logs that have an operation of the same view at the same index are identical up to it",
     source: "Alsberg and Day 1976, §3: the order of the primary; Raft's log matching",
     gated_by: &["PB7"],
     watch: || Box::new(SameOperations::default()),
@@ -45,8 +45,7 @@ impl Property for SameOperations {
             let (prefix, first) = *entry.or_insert((record.prefix, node));
             if prefix != record.prefix {
                 return Err(INFO.broken(format!(
-                    "Because {node} has other operations up to the one of view {} at index {index} than {first} had: a \
-                     backup must take each operation of its primary once, in order.",
+                    "{node} and {first} have different logs up to the operation of view {} at index {index}",
                     record.term,
                 )));
             }

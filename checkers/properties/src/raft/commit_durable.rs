@@ -29,8 +29,7 @@ impl Property for CommitDurable {
         }
         if let Some((index, voters)) = self.on_disk.first_short(context.committed) {
             return Err(INFO.broken(format!(
-                "Because {} is on the disks of {}: a committed entry must stay on the disks of a majority of those \
-                 who were voters then, {voters}.",
+                "{} is on the disks of {}, which is no majority of {voters}",
                 context.committed.describe(index),
                 self.on_disk.holders(index),
             )));

@@ -14,7 +14,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI14",
     name: "configuration",
-    statement: "leaders are elected by quorums of the last configuration in their logs, and change it by the rules",
+    statement: "a node uses the last configuration in its log, a leader is elected by its quorums, and it changes by \
+                the membership rules",
     source: "dissertation §4.1 to §4.3; Ongaro's correction of 2015; ccfraft.tla LogConfigurationConsistentInv",
     gated_by: &[
         "MC1", "MC2", "MC3", "MC4", "MC6", "MC7", "MC8", "MC9", "MC12",
@@ -73,8 +74,7 @@ fn acts_by_its_log(node: NodeId, group: &GroupView<'_>) -> Result<(), Violation>
         return Ok(());
     }
     Err(INFO.broken(format!(
-        "Because {node} acts by the configuration {}, while the last in its log is {last}: a configuration must be in \
-         force exactly as long as it is in the log, committed or not.",
+        "{node} uses configuration {}, but the last one in its log is {last}",
         group.voters,
     )))
 }
@@ -90,8 +90,7 @@ fn elected(context: &StepContext<'_>, votes: NodeSet) -> Result<(), Violation> {
         return Ok(());
     }
     Err(INFO.broken(format!(
-        "Because {node} leads term {term} with the votes of {votes}: a leader must have the votes of a majority of its \
-         voters, {voters}."
+        "{node} leads term {term} with only the votes of {votes}, which are no majority of {voters}"
     )))
 }
 
@@ -112,7 +111,7 @@ fn changed(
     };
     let broken = |why: String| {
         Err(INFO.broken(format!(
-            "Because {node}, leading term {}, appended the configuration {voters} as entry {index} {why}",
+            "{node}, leading term {}, appended the configuration {voters} as entry {index} {why}",
             view.term,
         )))
     };
@@ -121,7 +120,7 @@ fn changed(
     //    meet.
     if before.index > view.commit_index {
         return broken(format!(
-            "while the one before it, {} of entry {}, was not committed: at most one configuration may be uncommitted.",
+            "while the previous one, {} of entry {}, was not committed",
             before.voters, before.index,
         ));
     }
@@ -131,16 +130,12 @@ fn changed(
     // The mistake in the single-server changes of the dissertation, which Ongaro corrected in 2015: two leaders change
     // the same configuration in different ways, and neither has heard of the other's change.
     if known.is_some_and(|known| known.term != view.term) {
-        return broken(
-            "before it had committed an entry of its own term: another leader may be changing the same configuration \
-             in another way."
-                .to_owned(),
-        );
+        return broken("before it had committed an entry of its own term".to_owned());
     }
 
     if !voters.meets(before.voters) {
         return broken(format!(
-            "after {}: each majority of the one must have a node in common with each majority of the other.",
+            "after {}, although their majorities need not intersect",
             before.voters,
         ));
     }
@@ -148,8 +143,7 @@ fn changed(
     match newcomer_behind(context, voters, before.voters) {
         None => Ok(()),
         Some((newcomer, match_index)) => broken(format!(
-            "when {newcomer} was known to hold only {match_index} of {} committed entries: a new voter must have \
-             caught up before.",
+            "when {newcomer} was known to hold only {match_index} of {} committed entries",
             view.commit_index,
         )),
     }

@@ -23,9 +23,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     }
     match view.log.at(view.commit_index) {
         Some(record) if record.term != view.term => Err(INFO.broken(format!(
-            "Because {node}, leading term {}, committed up to its entry {} of term {}: \
-             a leader must not commit entries of earlier terms by counting copies, \
-             only with an entry of its own term above them.",
+            "{node}, leading term {}, committed entry {} of the earlier term {} by counting replicas",
             view.term, view.commit_index, record.term,
         ))),
         // A commit index beyond the end of the log is a matter for index-bounds.

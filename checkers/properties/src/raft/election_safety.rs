@@ -34,8 +34,7 @@ impl Property for ElectionSafety {
         let leader = *self.leaders.entry(term).or_insert(node);
         if leader != node {
             return Err(INFO.broken(format!(
-                "Because {node} leads term {term}, which {leader} led before: \
-                 a term must have at most one leader over the whole run."
+                "{node} leads term {term}, which {leader} led before"
             )));
         }
         Ok(true)

@@ -19,8 +19,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let (node, view) = (context.now.node, &context.now.view);
     if view.commit_index > view.log.last_index() {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, has commit index {} but its log ends at {}: \
-             a node must not count entries as committed that it does not have.",
+            "{node}, in term {}, has commit index {} but its log ends at {}",
             view.term,
             view.commit_index,
             view.log.last_index(),
@@ -30,8 +29,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     // A node that restarts from a snapshot does not know yet what is committed.
     if view.commit_index < view.log.start && !context.restarted() {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, has commit index {} but has compacted its log up to {}: \
-             only committed entries may be compacted.",
+            "{node}, in term {}, has commit index {} but has compacted its log up to {}",
             view.term, view.commit_index, view.log.start,
         )));
     }
@@ -40,8 +38,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
         for (peer, progress) in NodeId::all(view.peers.len()).zip(view.peers) {
             if peer != node && progress.next_index <= progress.match_index {
                 return Err(INFO.broken(format!(
-                    "Because {node}, leading term {}, would send {peer} entry {} next, though it knows that \
-                     {peer} holds all up to {}: the next index must be above the match index.",
+                    "{node}, leading term {}, would send {peer} entry {} next, although {peer} matches up to {}",
                     view.term, progress.next_index, progress.match_index,
                 )));
             }

@@ -22,8 +22,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     if context.dropped_entries() {
         let index = context.kept + 1;
         return Err(INFO.broken(format!(
-            "Because {node}, leading term {}, now has {} where it had {}: \
-             a leader must only append to its log.",
+            "{node}, leading term {}, now has {} where it had {}",
             view.term,
             describe_record(&view.log, index),
             describe_record(&before, index),

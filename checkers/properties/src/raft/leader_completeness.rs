@@ -32,8 +32,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     if !committed.agrees(&view.log, last) {
         let index = committed.first_missing(&view.log);
         return Err(INFO.broken(format!(
-            "Because {node}, elected in term {}, has {}, where {} belongs: \
-             a leader must have every entry that was committed in an earlier term.",
+            "{node}, elected in term {}, has {}, where {} was committed",
             view.term,
             describe_record(&view.log, index),
             committed.describe(index),

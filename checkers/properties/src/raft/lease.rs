@@ -65,7 +65,6 @@ impl Property for LeaseSafety {
 
 fn broken(holder: NodeId, term: u64, (newer, leader): (u64, NodeId)) -> Violation {
     INFO.broken(format!(
-        "Because {holder} holds a lease of term {term}, and {leader} leads term {newer}: while a node may answer reads \
-         without asking anybody, nobody may be elected."
+        "{holder} holds a lease of term {term}, and {leader} leads term {newer}"
     ))
 }

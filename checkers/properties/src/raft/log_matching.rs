@@ -14,7 +14,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI4",
     name: "log-matching",
-    statement: "logs that ever had an entry of the same index and term are the same up to it",
+    statement: "logs that have an entry with the same index and term are identical up to it",
     source: "Raft §5.3 and figure 3; dissertation lemma 4 (allLogs); etcdraft.tla LogMatchingInv, made historical",
     gated_by: &["RF14", "RF15", "SN1"],
     watch: || Box::new(LogMatching::default()),
@@ -54,10 +54,8 @@ impl LogMatching {
         };
         if seen.prefix != prefix {
             return Err(INFO.broken(format!(
-                "Because the log of {node} up to its entry {index} of term {term} (prefix {prefix}) differs from the \
-                 log that {} had up to its entry {index} of term {term} (prefix {}): \
-                 an index and a term must name one entry and all before it.",
-                seen.first, seen.prefix,
+                "{node} and {} both have entry {index} of term {term}, but their logs differ up to it",
+                seen.first
             )));
         }
 

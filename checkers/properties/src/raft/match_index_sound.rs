@@ -78,8 +78,7 @@ fn check(term: u64, leader: KnownLog<'_>, peer: KnownLog<'_>, index: u64) -> Res
         return Ok(());
     }
     Err(INFO.broken(format!(
-        "Because {leader}, leading term {term}, counts on {peer} to hold its log up to index {index}, where {leader} \
-         has {} but {peer} has {}: a match index must not exceed what the peer holds.",
+        "{leader}, leading term {term}, has match index {index} for {peer}, where {leader} has {} but {peer} has {}",
         describe_record(&expected, index),
         describe_record(&found, index),
     )))

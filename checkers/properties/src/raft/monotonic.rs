@@ -81,7 +81,7 @@ fn rises(context: &StepContext<'_>, what: &str, before: u64, now: u64) -> Result
     }
     let (node, term) = (context.now.node, context.now.view.term);
     Err(INFO.broken(format!(
-        "Because the {what} of {node}, in term {term}, went back from {before} to {now}: it must never decrease."
+        "the {what} of {node}, in term {term}, went back from {before} to {now}"
     )))
 }
 
@@ -91,8 +91,7 @@ fn match_indexes_rise(context: &StepContext<'_>) -> Result<(), Violation> {
     for ((peer, _), (before, now)) in context.past().zip(peers) {
         if now.match_index < before.match_index {
             return Err(INFO.broken(format!(
-                "Because {node}, leading term {}, lowered its match index for {peer} from {} to {}: \
-                 what a peer was once known to hold it still holds while the leadership lasts.",
+                "{node}, leading term {}, lowered its match index for {peer} from {} to {}",
                 view.term, before.match_index, now.match_index,
             )));
         }

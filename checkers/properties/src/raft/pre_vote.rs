@@ -11,7 +11,7 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI15",
     name: "pre-vote",
-    statement: "a pre-vote changes neither term nor vote, and nobody grants one who leads or hears from a leader",
+    statement: "a pre-vote changes neither term nor vote, and a node that has a live leader grants none",
     source: "dissertation §9.6 and §4.2.3; daos-stack/raft#70",
     gated_by: &["MC11", "PV1", "PV4"],
     watch: || Box::new(Memoryless(observe)),
@@ -26,8 +26,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let before = context.before;
     if view.role == Role::PreCandidate && view.term != before.term {
         return Err(INFO.broken(format!(
-            "Because {node} went from term {} to term {} when it asked whether it would be voted for: only an \
-             election may raise the term.",
+            "{node} went from term {} to term {} when it requested pre-votes",
             before.term, view.term,
         )));
     }
@@ -39,20 +38,18 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
         };
         tested = true;
         let follows = match (before.role, before.leader) {
-            (Role::Leader, _) => "it led itself".to_owned(),
+            (Role::Leader, _) => "it was the leader".to_owned(),
             (_, Some(leader)) if leader != sent.to => format!("it heard from {leader}"),
             _ if (view.term, view.voted_for) != (before.term, before.voted_for) => {
                 return Err(INFO.broken(format!(
-                    "Because {node} changed its term or vote when it told {} that it would vote for it in term \
-                     {term}: a pre-vote must change nothing.",
+                    "{node} changed its term or vote when it granted {} a pre-vote for term {term}",
                     sent.to,
                 )));
             }
             _ => continue,
         };
         return Err(INFO.broken(format!(
-            "Because {node} told {} that it would vote for it in term {term}, although {follows} in term {}: who \
-             has a leader must help nobody to replace it.",
+            "{node} granted {} a pre-vote for term {term}, although {follows} in term {}",
             sent.to, before.term,
         )));
     }

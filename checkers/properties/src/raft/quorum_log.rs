@@ -48,8 +48,8 @@ impl Property for QuorumLog {
             let lacks = |index: &u64| voters.has_quorum(all.without(self.in_logs.at(*index)));
             let index = indexes.find(lacks).unwrap_or(index);
             return Err(INFO.broken(format!(
-                "Because {} is in the logs of {}, so that a majority without it could elect a leader: \
-                 every majority of the voters that {node} counts by, {voters}, must have a node that holds it.",
+                "{} is in the logs of {}, so a majority of the voters of {node}, {voters}, could elect a leader \
+                 without it",
                 context.committed.describe(index),
                 self.in_logs.holders(index),
             )));

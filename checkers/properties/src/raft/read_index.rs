@@ -16,7 +16,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI17",
     name: "read-index",
-    statement: "a read has every entry that was committed when it arrived, one of the leader's own term among them",
+    statement: "a read reflects every entry committed before it arrived, including one of the leader's own term",
     source: "dissertation §6.4",
     gated_by: &["RD1", "RD2", "RD3", "RD7"],
     watch: || Box::new(ReadIndex::default()),
@@ -96,8 +96,8 @@ fn served(
     let node = context.now.node;
     if index < committed {
         return Err(INFO.broken(format!(
-            "Because {node}, leading term {term}, answered a read from its entries up to {index}, when {} had been \
-             committed before the read arrived: a read must see all that was committed when it was asked.",
+            "{node}, leading term {term}, answered a read at index {index}, but {} had been committed before the read \
+             arrived",
             context.committed.describe(committed).trim_end_matches(','),
         )));
     }
@@ -108,13 +108,11 @@ fn served(
         // 2. n1 has entry 8, and learns that it is committed with the first entry of its own term. Until then its reads
         //    lack it.
         Some(commit) if commit.record.term != term => Err(INFO.broken(format!(
-            "Because {node}, leading term {term}, answered a read from its entries up to {index}, the last of them of \
-             term {}: only when an entry of its own term is committed does a leader know what is.",
+            "{node}, leading term {term}, answered a read at index {index}, whose entry is of the earlier term {}",
             commit.record.term,
         ))),
         None if index > context.committed.last_index() => Err(INFO.broken(format!(
-            "Because {node}, leading term {term}, answered a read from its entries up to {index}, of which only those \
-             up to {} are committed.",
+            "{node}, leading term {term}, answered a read at index {index}, but its commit index is {}",
             context.committed.last_index(),
         ))),
         _ => Ok(()),

@@ -7,7 +7,7 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI20",
     name: "same-state",
-    statement: "nodes that have applied the entries up to an index have the same state there, now and ever",
+    statement: "nodes that have applied the entries up to the same index are in the same state",
     source: "Raft figure 3, State Machine Safety, said of the machines; Schneider 1990 §3",
     gated_by: &["SN3", "CL8"],
     watch: || Box::new(Memoryless(observe)),
@@ -24,16 +24,14 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             return Ok(false);
         }
         return Err(INFO.broken(format!(
-            "Because the state of {node}, in term {}, which had applied the entries up to {}, went from {} to {} \
-             without a further entry: a state machine must change by applying entries, and by nothing else.",
+            "the state of {node} (term {}, applied index {}) changed from {} to {} without a new entry",
             view.term, view.applied_index, before.state, view.state,
         )));
     }
 
     if let Some((state, first)) = context.states.contradicts(view) {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, has the state {} after entry {}, where {first} had the state {state}: \
-             the same entries must come to the same state on all nodes.",
+            "{node}, in term {}, has the state {} after entry {}, where {first} had the state {state}",
             view.term, view.state, view.applied_index,
         )));
     }

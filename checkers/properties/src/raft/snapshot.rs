@@ -10,8 +10,7 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI16",
     name: "snapshot-sound",
-    statement: "a snapshot covers committed entries only and holds the state that they came to, sessions included, and \
-                the configuration as of its last entry",
+    statement: "a snapshot covers only committed entries, and holds their resulting state, sessions and configuration",
     source: "Raft §7 and figures 12, 13; dissertation §5.1 to §5.3 and §6.3",
     gated_by: &["RF28", "SN5", "SN7"],
     watch: || Box::new(Memoryless(observe)),
@@ -22,8 +21,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let (start, before) = (view.log.start, context.before.log().start);
     if start < before && !context.restarted() {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, had compacted its log up to {before} and now only up to {start}: \
-             a node must not go back to an older snapshot.",
+            "{node}, in term {}, had compacted its log up to {before} and now only up to {start}",
             view.term,
         )));
     }
@@ -31,8 +29,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     // An uncommitted entry may still be dropped from a log, but cannot be taken out of a snapshot.
     if start > before && start > context.committed.last_index() {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, has compacted its log up to {start} when only the entries up to {} are \
-             committed: a snapshot must cover committed entries only.",
+            "{node}, in term {}, has compacted its log up to {start} when only the entries up to {} are committed",
             view.term,
             context.committed.last_index(),
         )));
@@ -47,8 +44,8 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
 
     if let Some((state, first)) = context.states.contradicts(view) {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, has from a snapshot the state {} after entry {}, where {first} had the \
-             state {state}: a snapshot must hold what the entries up to it came to, with the clients' sessions.",
+            "{node}, in term {}, restored from a snapshot the state {} after entry {}, where {first} had the state \
+             {state}",
             view.term, view.state, view.applied_index,
         )));
     }
@@ -67,8 +64,8 @@ fn holds_configuration(context: &StepContext<'_>) -> Result<(), Violation> {
         return Ok(());
     }
     Err(INFO.broken(format!(
-        "Because {node}, in term {}, has from a snapshot the configuration {known} as of entry {start}, where \
-         {committed} was committed: a snapshot must hold the last configuration of the entries that it stands for.",
+        "{node}, in term {}, restored from a snapshot the configuration {known} as of entry {start}, where \
+         {committed} was committed",
         view.term,
     )))
 }

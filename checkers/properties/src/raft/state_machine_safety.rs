@@ -28,8 +28,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     };
     if view.log.last_index() < before {
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, cut its log off at entry {} though it knew all up to {} committed: \
-             a committed entry must never be removed.",
+            "{node}, in term {}, truncated its log at entry {}, although its commit index was {}",
             view.term,
             view.log.last_index(),
             before,
@@ -50,8 +49,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             .first_missing(&view.log)
             .min(known.max(view.log.start));
         return Err(INFO.broken(format!(
-            "Because {node}, in term {}, takes {} for committed, where {} belongs: \
-             all nodes must commit and apply the same entries.",
+            "{node}, in term {}, committed {}, where {} was committed",
             view.term,
             describe_record(&view.log, index),
             committed.describe(index),

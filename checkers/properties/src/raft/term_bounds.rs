@@ -21,8 +21,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     for (index, record) in context.appended() {
         if let Some(previous) = previous.filter(|previous| previous.term > record.term) {
             return Err(INFO.broken(format!(
-                "Because in the log of {} entry {index} of term {} follows an entry of term {}: \
-                 terms must not decrease along a log.",
+                "in the log of {} entry {index} of term {} follows an entry of term {}",
                 now.node, record.term, previous.term,
             )));
         }
@@ -36,8 +35,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let last = view.log.last();
     if last.term > view.term {
         return Err(INFO.broken(format!(
-            "Because {} is in term {} but its entry {} is of term {}: \
-             a node's term must not be below the terms in its log.",
+            "{} is in term {} but its entry {} is of term {}",
             now.node,
             view.term,
             view.log.last_index(),
@@ -47,8 +45,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
 
     if let Some(ahead) = now.sent.iter().find(|sent| sent.term > view.term) {
         return Err(INFO.broken(format!(
-            "Because {}, in term {}, sent {} a message of term {}: \
-             a node must not speak in a term that it has not reached.",
+            "{}, in term {}, sent {} a message of term {}",
             now.node, view.term, ahead.to, ahead.term,
         )));
     }

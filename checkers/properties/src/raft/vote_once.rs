@@ -15,7 +15,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI2",
     name: "vote-once",
-    statement: "a node votes for at most one candidate a term, across restarts",
+    statement: "a node votes for at most one candidate per term, across restarts",
     source: "Raft §5.2 and figure 2 (votedFor is persistent); dissertation §3.4 and §3.8",
     gated_by: &["RF5", "RF7"],
     watch: || Box::new(VoteOnce::default()),
@@ -46,8 +46,7 @@ impl NodeVotes {
     fn check(&self, node: NodeId, term: u64, candidate: NodeId) -> Result<(), Violation> {
         match self.of(term) {
             Some(first) if first != candidate => Err(INFO.broken(format!(
-                "Because {node} voted for {candidate} in term {term} after it had voted for {first} in that term: \
-                 a node must vote at most once a term, whether or not it crashed in between."
+                "{node} voted for {candidate} in term {term} after it had voted for {first} in that term"
             ))),
             _ => Ok(()),
         }

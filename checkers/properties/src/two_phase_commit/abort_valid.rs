@@ -29,8 +29,7 @@ impl Property for AbortValid {
                 !decision.participants.is_empty() && decision.yes == decision.participants;
             if all_agreed && !decision.commit {
                 return Err(INFO.broken(format!(
-                    "Because {} aborted transaction {} though it had the yes of every participant: without a no or a \
-                     missing vote it must commit.",
+                    "{} aborted transaction {} although every participant voted yes",
                     context.now.node, decision.transaction,
                 )));
             }

@@ -17,8 +17,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "TC8",
     name: "blocked",
-    statement: "a transaction that is blocked stays so until the node that can decide it is back (tested as often as \
-                one was blocked)",
+    statement: "a blocked transaction stays undecided until the node that can decide it is back",
     source: "Gray and Lamport 2006, §3; Bernstein, Hadzilacos and Goodman, 1987, §7.3: the window of vulnerability",
     gated_by: &["TP4", "TP5", "TP7"],
     watch: || Box::new(Blocking::default()),
@@ -119,8 +118,8 @@ impl Property for Blocking {
                 && arbiter.is_some_and(|arbiter| self.down.contains(&arbiter));
             if let Some(arbiter) = arbiter.filter(|_| guesses) {
                 return Err(INFO.broken(format!(
-                    "Because {node} {} transaction {transaction} while it was blocked: {arbiter}, who alone can decide, \
-                     was down, and every participant that was up was in doubt, so that nobody could know.",
+                    "{node} {} transaction {transaction} while it was blocked: {arbiter}, the only node that can \
+                     decide it, was down, and every running participant was in doubt",
                     done(commit),
                 )));
             }

@@ -56,8 +56,7 @@ impl Property for CommitValid {
             let (participants, yes) = self.votes.get(&transaction).copied().unwrap_or_default();
             if let Some(missing) = participants.without(yes).iter().next() {
                 return Err(INFO.broken(format!(
-                    "Because {node} committed transaction {transaction}, for which {missing} has not voted yes: a \
-                     single participant that does not agree must keep it from being committed."
+                    "{node} committed transaction {transaction}, for which {missing} has not voted yes"
                 )));
             }
         }

@@ -9,7 +9,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "TC1",
     name: "atomicity",
-    statement: "no participant commits a transaction that another has ever aborted, nor the other way round",
+    statement: "no transaction is committed by one participant and aborted by another",
     source: "Gray and Lamport 2006, §2; TCommit.tla: TCConsistent, over the history",
     gated_by: &["TP4", "TP5", "TP9", "TP10"],
     watch: || Box::new(Consistent::default()),
@@ -40,8 +40,7 @@ impl Property for Consistent {
                 .find(|(_, committed)| **committed != outcome.committed);
             if let Some((other, committed)) = other.filter(|(other, _)| **other != node) {
                 return Err(INFO.broken(format!(
-                    "Because {node} {} transaction {}, which {other} {}: either all participants commit a transaction \
-                     or none does.",
+                    "{node} {} transaction {}, which {other} {}",
                     done(outcome.committed),
                     outcome.transaction,
                     done(*committed),

@@ -12,7 +12,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "TC6",
     name: "decision-durable",
-    statement: "a node that crashes finds on its disk every commit that it told somebody of",
+    statement: "a commit is on disk before it is announced",
     source: "Gray 1978, §5.8.3.3: the commit record is forced before anybody is told",
     gated_by: &["TP2", "TP3"],
     watch: || Box::new(DecisionDurable::default()),
@@ -50,8 +50,7 @@ impl Property for DecisionDurable {
             .collect();
         match seen.difference(&kept).next() {
             Some(transaction) => Err(INFO.broken(format!(
-                "Because {node} told that transaction {transaction} is committed, and after its crash does not know: a \
-                 commit must be on disk before anybody hears of it."
+                "{node} announced the commit of transaction {transaction}, and lost it in a crash"
             ))),
             None => Ok(true),
         }

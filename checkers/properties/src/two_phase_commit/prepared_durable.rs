@@ -12,7 +12,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "TC5",
     name: "prepared-durable",
-    statement: "a participant that crashes finds on its disk whatever it voted yes for",
+    statement: "a participant keeps its yes votes across crashes",
     source: "Gray 1978, §5.8.3.3: the prepare record is forced before the vote; TwoPhase.tla: RMPrepare",
     gated_by: &["TP6"],
     watch: || Box::new(PreparedDurable::default()),
@@ -50,8 +50,7 @@ impl Property for PreparedDurable {
             .find(|transaction| !kept.in_doubt.contains(transaction));
         match lost {
             Some(transaction) => Err(INFO.broken(format!(
-                "Because {node} voted yes for transaction {transaction}, and after its crash knows nothing of it: a \
-                 participant must be able to commit whatever it voted yes for."
+                "{node} voted yes for transaction {transaction}, and lost the vote in a crash"
             ))),
             None => Ok(true),
         }

@@ -12,7 +12,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "TC4",
     name: "stable-decisions",
-    statement: "a transaction is decided one way only, by whomever, across restarts",
+    statement: "a decision never changes, whoever makes it and whoever crashes",
     source: "Gray and Lamport 2006, §2: committed and aborted are final (TCommit.tla: Decide)",
     gated_by: &["TP7", "TP8"],
     watch: || Box::new(StableDecision::default()),
@@ -56,8 +56,7 @@ impl Property for StableDecision {
             let (first, commit) = *entry.or_insert((node, decision.commit));
             if commit != decision.commit {
                 return Err(INFO.broken(format!(
-                    "Because {node} decided to {} transaction {transaction} after {first} had decided to {} it: a \
-                     decision must stand, whoever crashes.",
+                    "{node} decided to {} transaction {transaction} after {first} had decided to {} it",
                     verb(decision.commit),
                     verb(commit),
                 )));
@@ -68,7 +67,7 @@ impl Property for StableDecision {
             let entry = self.ended.entry((node, outcome.transaction));
             if *entry.or_insert(outcome.committed) != outcome.committed {
                 return Err(INFO.broken(format!(
-                    "Because {node} ended transaction {} both ways: what is committed or aborted must stay so.",
+                    "{node} both committed and aborted transaction {}",
                     outcome.transaction,
                 )));
             }

@@ -9,7 +9,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI3",
     name: "agreement",
-    statement: "of what any two nodes ever delivered, one is the beginning of the other",
+    statement: "of the sequences that any two nodes deliver, one is a prefix of the other",
     source: "Zab §4, Agreement; Remix (EuroSys 2025), table 2, I-3",
     gated_by: &["ZB8", "ZB26"],
     watch: || Box::new(DeliveryAgreement::default()),
@@ -38,8 +38,7 @@ impl Property for DeliveryAgreement {
                     .zxid
                     .map_or_else(|| "a snapshot".to_owned(), |zxid| zxid.to_string());
                 return Err(INFO.broken(format!(
-                    "Because {node} delivered {what} as number {}, where {by} had delivered something else: of any \
-                     two sequences one must be the beginning of the other.",
+                    "{node} delivered {what} as number {}, where {by} had delivered something else",
                     index + 1
                 )));
             }

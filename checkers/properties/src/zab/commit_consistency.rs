@@ -48,8 +48,8 @@ impl Property for CommitConsistency {
         let has = index < view.log.start || view.log.at(index) == Some(record);
         if view.applied_index < index || !has {
             return Err(INFO.broken(format!(
-                "Because {node} serves in epoch {} and has delivered {} transactions, but not the {index} of the \
-                 initial history: who serves must have delivered that.",
+                "{node} serves in epoch {} and has delivered {} transactions, but not the {index} of the initial \
+                 history",
                 shown.epoch, view.applied_index
             )));
         }

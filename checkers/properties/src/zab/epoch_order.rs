@@ -43,8 +43,7 @@ impl Property for EpochOrder {
         let epochs = (view.accepted_epoch, view.current_epoch);
         if epochs.1 > epochs.0 {
             return Err(INFO.broken(format!(
-                "Because the current epoch of {} is {} and its accepted epoch is {}: a node must accept an epoch \
-                 before it takes over its history.",
+                "the current epoch of {} is {} and its accepted epoch is {}",
                 context.now.node, epochs.1, epochs.0
             )));
         }
@@ -118,8 +117,7 @@ impl EpochOrder {
         }
 
         Err(INFO.broken(format!(
-            "Because {node} does not have the {index} transactions on its disk with which the leader of epoch {epoch} \
-             began, and {why}: the history must be on the disk first."
+            "{node} does not have the {index} transactions of the initial history of epoch {epoch} on disk, and {why}"
         )))
     }
 }
@@ -132,7 +130,6 @@ fn goes_back(context: &StepContext<'_>, before: Epochs, now: Epochs) -> Result<(
     };
     let node = context.now.node;
     Err(INFO.broken(format!(
-        "Because the {what} epoch of {node} went back from {before} to {now}: it must never decrease once others know \
-         of it."
+        "the {what} epoch of {node} went back from {before} to {now}"
     )))
 }

@@ -32,10 +32,7 @@ impl Property for GlobalPrimaryOrder {
             };
             tested = true;
             if before.epoch > zxid.epoch {
-                return Err(INFO.broken(format!(
-                    "Because {node} delivered {zxid} after {before}: what an earlier primary broadcast must be \
-                     delivered first."
-                )));
+                return Err(INFO.broken(format!("{node} delivered {zxid} after {before}")));
             }
         }
         Ok(tested)

@@ -9,7 +9,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI10",
     name: "history-consistency",
-    statement: "of the histories of any two nodes in the broadcast phase of an epoch, one is the beginning of the other",
+    statement: "of the histories of any two nodes in the broadcast phase of an epoch, one is a prefix of the other",
     source: "Zab §5, claim 5; Remix (EuroSys 2025), table 2, I-10",
     gated_by: &["ZB6", "ZB10", "ZB22"],
     watch: || Box::new(HistoryConsistency::default()),
@@ -49,8 +49,7 @@ impl Property for HistoryConsistency {
             let (prefix, other) = *self.first.entry(place).or_insert((record.prefix, node));
             if prefix != record.prefix {
                 return Err(INFO.broken(format!(
-                    "Because {node} and {other} took part in epoch {} with different transactions at index {index}: \
-                     of their histories one must be the beginning of the other.",
+                    "{node} and {other} took part in epoch {} with different transactions at index {index}",
                     shown.epoch
                 )));
             }

@@ -10,7 +10,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI8",
     name: "initial-history",
-    statement: "of two established epochs, the initial history of the earlier is the beginning of that of the later",
+    statement: "the initial history of an established epoch is a prefix of that of every later one",
     source: "Zab §5, claim 6; Remix (EuroSys 2025), table 2, I-8, in either order of establishment",
     gated_by: &["ZB15", "ZB21"],
     watch: || Box::new(InitialHistory::default()),
@@ -60,9 +60,8 @@ impl Property for InitialHistory {
             if end >= later.start && later.at(end) != Some(earlier.last()) {
                 let (first, second) = (epoch.min(*other), epoch.max(*other));
                 return Err(INFO.broken(format!(
-                    "Because {node} was established in epoch {epoch}, and the {end} transactions of the initial \
-                     history of epoch {first} are not the beginning of that of epoch {second}: a later primary must \
-                     begin with all that an earlier one began with."
+                    "{node} was established in epoch {epoch}, and the {end} transactions of the initial history of \
+                     epoch {first} are not a prefix of that of epoch {second}"
                 )));
             }
         }

@@ -39,8 +39,7 @@ impl Property for Integrity {
         for delivery in &self.delivered.of(node)[new] {
             if let Some(zxid) = delivery.zxid.filter(|zxid| !self.broadcast.contains(zxid)) {
                 return Err(INFO.broken(format!(
-                    "Because {node} delivered {zxid}, which no primary broadcast: only what was broadcast may be \
-                     delivered."
+                    "{node} delivered {zxid}, which no primary broadcast"
                 )));
             }
         }

@@ -10,7 +10,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI5",
     name: "local-primary-order",
-    statement: "whoever delivers a transaction of a primary has delivered all that this primary broadcast before it",
+    statement: "a node delivers the transactions of a primary in the order of their broadcasts, without gaps",
     source: "Zab §4, Local primary order; Remix (EuroSys 2025), table 2, I-5, with ∀ for ∃",
     gated_by: &["ZB24", "ZB25"],
     watch: || Box::new(LocalPrimaryOrder::default()),
@@ -31,8 +31,7 @@ impl Property for LocalPrimaryOrder {
         );
         if !new.is_empty() && count < applied {
             return Err(INFO.broken(format!(
-                "Because {node} delivered the transaction at index {applied}, and {count} in all: whoever delivers a \
-                 transaction of a primary must have delivered all before it."
+                "{node} delivered the transaction at index {applied}, and {count} in all"
             )));
         }
 
@@ -49,10 +48,7 @@ impl Property for LocalPrimaryOrder {
             tested |= of_same.is_some();
             if zxid.counter != of_same.map_or(1, |before| before.counter + 1) {
                 let before = before.map_or_else(|| "nothing".to_owned(), |zxid| zxid.to_string());
-                return Err(INFO.broken(format!(
-                    "Because {node} delivered {zxid} after {before}: the transactions of a primary must be delivered \
-                     in the order of its broadcasts, and all of them."
-                )));
+                return Err(INFO.broken(format!("{node} delivered {zxid} after {before}")));
             }
         }
         Ok(tested)

@@ -10,8 +10,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI11",
     name: "message-sanity",
-    statement: "a proposal is the next after those of its epoch; what is acknowledged is on the disk, as the leader \
-                proposed it; what is committed was proposed",
+    statement: "proposals are consecutive within an epoch, acknowledged ones are on disk, and only proposed ones are \
+                committed",
     source: "Zab §5, phase 3; Remix (EuroSys 2025), table 2, I-11 to I-14",
     gated_by: &["ZB3", "ZB5", "ZB9"],
     watch: || Box::new(MessageSanity::default()),
@@ -73,8 +73,7 @@ impl MessageSanity {
         let last = self.proposed.entry(claim.epoch).or_insert(claim.index);
         if claim.index > *last + 1 {
             return Err(INFO.broken(format!(
-                "Because {} proposed {} at index {} of epoch {} when it had proposed up to index {last}: a proposal \
-                 must be the next one.",
+                "{} proposed {} at index {} of epoch {} although its last proposal was at index {last}",
                 context.now.node, claim.zxid, claim.index, claim.epoch
             )));
         }
@@ -94,8 +93,7 @@ impl MessageSanity {
             _ => return Ok(()),
         };
         Err(INFO.broken(format!(
-            "Because {node} acknowledged {} at index {} in epoch {}, and {what}: what is acknowledged must be on the \
-             disk as the leader proposed it.",
+            "{node} acknowledged {} at index {} in epoch {}, and {what}",
             claim.zxid, claim.index, claim.epoch
         )))
     }
@@ -110,8 +108,7 @@ impl MessageSanity {
             return Ok(());
         }
         Err(INFO.broken(format!(
-            "Because {} told that {} at index {} is committed in epoch {}, in which nothing behind index {} was \
-             proposed: only a proposal is committed.",
+            "{} announced the commit of {} at index {} in epoch {}, but nothing after index {} was proposed",
             context.now.node,
             claim.zxid,
             claim.index,

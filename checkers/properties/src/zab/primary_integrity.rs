@@ -15,8 +15,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI7",
     name: "primary-integrity",
-    statement: "a primary that broadcasts in an epoch has delivered every transaction of an earlier epoch that anyone \
-                delivers, ever",
+    statement: "before it broadcasts, a primary has delivered every transaction of earlier epochs that any node \
+                delivers",
     source: "Zab §4, Primary integrity; Remix (EuroSys 2025), table 2, I-7, over the whole run",
     gated_by: &["ZB1", "ZB10", "ZB16", "ZB17", "ZB18"],
     watch: || Box::new(PrimaryIntegrity::default()),
@@ -93,7 +93,6 @@ impl Property for PrimaryIntegrity {
 
 fn broken(epoch: u64, primary: NodeId, zxid: Zxid, by: NodeId) -> Violation {
     INFO.broken(format!(
-        "Because {primary} broadcast in epoch {epoch} without having delivered {zxid}, which {by} delivered: a primary \
-         must have delivered all of earlier epochs before it broadcasts."
+        "{primary} broadcast in epoch {epoch} without having delivered {zxid}, which {by} delivered"
     ))
 }

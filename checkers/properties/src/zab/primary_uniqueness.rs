@@ -29,8 +29,7 @@ impl Property for PrimaryUniqueness {
         let first = *self.primaries.entry(epoch).or_insert(node);
         if first != node {
             return Err(INFO.broken(format!(
-                "Because {node} was established in epoch {epoch}, in which {first} had been established: an epoch must \
-                 have one primary."
+                "{node} was established in epoch {epoch}, in which {first} had been established"
             )));
         }
         Ok(true)

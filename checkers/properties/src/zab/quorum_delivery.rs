@@ -43,8 +43,7 @@ impl Property for QuorumDelivery {
         let first = first.unwrap_or(view.applied_index);
         let zxid = delivery_at(&view.log, shown.zxids, first).zxid;
         Err(INFO.broken(format!(
-            "Because {node} delivered {} as number {first} when it was on the disks of {} alone: a transaction must be \
-             on the disks of a quorum before anybody delivers it.",
+            "{node} delivered {} as number {first} when it was only on the disks of {}",
             zxid.map_or_else(|| "a snapshot".to_owned(), |zxid| zxid.to_string()),
             holders(context, &view.log, first),
         )))

@@ -10,7 +10,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI4",
     name: "total-order",
-    statement: "two nodes that deliver a transaction have delivered the same before it, in the same order",
+    statement: "nodes that deliver a transaction have delivered the same ones before it, in the same order",
     source: "Zab §4, Total order; Remix (EuroSys 2025), table 2, I-4, for sequences of every length",
     gated_by: &["ZB32"],
     watch: || Box::new(TotalOrder::default()),
@@ -50,8 +50,7 @@ impl Property for TotalOrder {
             };
             if other != before && !is_second() {
                 return Err(INFO.broken(format!(
-                    "Because {node} delivered {zxid} after {}, and {by} after {}: before a transaction all nodes must \
-                     deliver the same.",
+                    "{node} delivered {zxid} after {}, and {by} after {}",
                     named(before),
                     named(other)
                 )));
@@ -67,8 +66,7 @@ impl Property for TotalOrder {
         let (account, by) = *self.accounts.entry(index).or_insert((view.state, node));
         if account != view.state {
             return Err(INFO.broken(format!(
-                "Because {node} and {by} delivered different sequences up to number {index}, though their histories \
-                 may agree: before a transaction all nodes must deliver the same."
+                "{node} and {by} delivered different sequences up to number {index}, though their histories may agree"
             )));
         }
         Ok(true)
