@@ -1,16 +1,9 @@
 //! The flags that the reproduce commands of all audits share.
 
 use tribunal_checkers::transactions::level::RequiredLevels;
-use tribunal_engine::judge::{Outcomes, broken_isolation};
 use tribunal_engine::workload;
 
 use crate::Availability;
-
-/// Returns a hint about `--level` if an isolation level was violated.
-pub(super) fn other_level(outcomes: &Outcomes) -> Option<String> {
-    let broken = broken_isolation(&outcomes.verdict);
-    broken.map(|_| "To check a different isolation level, use `--level`.".to_owned())
-}
 
 /// Returns the flags for the client load and for the guarantees that are checked.
 pub(crate) fn load_flags(

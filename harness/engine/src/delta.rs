@@ -1,7 +1,7 @@
 //! Delta debugging: removes steps as long as the rest fails for the same reason.
 //!
-//! Zeller and Hildebrandt, *Simplifying and Isolating Failure-Inducing Input*, TSE 2002. Traces of our own protocols
-//! and traces of other people's programs have different kinds of steps, but both are reduced by this code.
+//! Zeller and Hildebrandt, *Simplifying and Isolating Failure-Inducing Input*, TSE 2002. Every shrinker uses this code,
+//! whether its steps are the messages of a trace or the operations and faults of a script.
 
 /// A failure that can be tried again with fewer steps.
 pub trait DeltaDebugging {
@@ -25,6 +25,23 @@ pub trait DeltaDebugging {
             .fails(steps)
             .filter(|failing| Self::steps(failing).len() < Self::steps(best).len());
         smaller.map(|failing| *best = failing).is_some()
+    }
+
+    /// Returns how many candidates [`attempt_first`](Self::attempt_first) should get at a time.
+    fn batch_size(&self) -> usize {
+        1
+    }
+
+    /// Replaces `best` by the first candidate that fails and is smaller, and returns its index. An implementation may
+    /// try the candidates in parallel.
+    fn attempt_first(
+        &mut self,
+        best: &mut Self::Failing,
+        candidates: &[Vec<Self::Step>],
+    ) -> Option<usize> {
+        candidates
+            .iter()
+            .position(|steps| self.attempt(best, steps))
     }
 
     /// Removes the steps for which `kept` is false, if the rest still fails. Returns whether it did.
@@ -61,14 +78,21 @@ pub trait DeltaDebugging {
                 if self.is_stopped() {
                     return false;
                 }
-                let start = end.saturating_sub(size);
                 let steps = Self::steps(best);
-                let rest = [&steps[..start], &steps[end..]].concat();
-                is_smaller |= self.attempt(best, &rest);
-                end = start.min(Self::steps(best).len());
+                let ends = (1..=end).rev().step_by(size).take(self.batch_size());
+                let without =
+                    |end: usize| [&steps[..end.saturating_sub(size)], &steps[end..]].concat();
+                let candidates: Vec<_> = ends.map(without).collect();
+
+                let found = self.attempt_first(best, &candidates);
+                is_smaller |= found.is_some();
+                let tried = found.map_or(candidates.len(), |index| index + 1);
+                end = end
+                    .saturating_sub(tried * size)
+                    .min(Self::steps(best).len());
             }
             if size == 1 && !is_smaller {
-                return true;
+                return !self.is_stopped();
             }
             size = (size / 2).max(1);
         }

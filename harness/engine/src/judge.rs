@@ -1,6 +1,6 @@
 //! Judges a run, by the cluster properties, by the checker of its history, and by liveness, and merges the verdicts.
 
-use tribunal_checkers::properties::{Monitor, Violation};
+use tribunal_checkers::properties::{Monitor, Violation, property};
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::verdict::{Counterexample, Evidence, Judgement, Statistics};
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Limits, Verdict, check_history};
@@ -18,7 +18,7 @@ pub const LIVENESS: &str = "liveness";
 /// The name of the violation if a history is not linearizable; see [`violated_by`].
 pub const LINEARIZABILITY: &str = "linearizability";
 
-/// What came of a run, on any runtime.
+/// A judged run.
 #[derive(Clone, Debug)]
 pub struct Outcomes {
     /// The seed of the run.
@@ -46,6 +46,26 @@ pub struct Outcomes {
     pub simulated_us: u64,
     /// The trace, if one was recorded.
     pub trace: Option<Trace>,
+}
+
+impl Outcomes {
+    /// Returns a run of which only the history and the verdict are known.
+    pub fn new(seed: u64, history: History, verdict: Verdict) -> Self {
+        Self {
+            seed,
+            digest: Digest::default(),
+            verdict,
+            violated: String::new(),
+            operations: Operations::of(&history),
+            history,
+            tally: RunStats::default(),
+            faults: Coverage::default(),
+            probes: SortedMap::new(),
+            exercised: SortedMap::new(),
+            simulated_us: 0,
+            trace: None,
+        }
+    }
 }
 
 /// Counts what happened in a run.
@@ -166,43 +186,46 @@ impl Judged {
     /// times its longest election timeout.
     pub fn not_live(&mut self, operation: &str, liveness_us: u64, timeouts: u64) -> Verdict {
         self.unanswered(format!(
-            "Because all nodes were up and connected for {} ms ({timeouts} of the longest election timeouts) \
-             without a fault, {operation} had to be answered; it was not.",
+            "All nodes were up and connected for {} ms ({timeouts} times the longest election timeout), but {operation} got no response.",
             liveness_us / 1_000
         ))
     }
 
     /// Adds the verdict that a healed cluster answered nobody, although its nodes were busy with `events` events.
+    #[doc(hidden)]
     pub fn not_live_but_busy(&mut self, operation: &str, events: u64) -> Verdict {
         self.unanswered(format!(
-            "Because all nodes were up and connected without a fault, {operation} had to be answered; instead the nodes \
-             kept each other busy, for {events} events, and answered nobody."
+            "All nodes were up and connected and handled {events} events, but {operation} got no response."
         ))
     }
 
     /// Adds the verdict that a node took `steps` steps without letting time pass.
+    #[doc(hidden)]
     pub fn never_done(&mut self, node: NodeId, steps: u64) -> Verdict {
-        let headline = format!("not live: {node} is never done, and time stands still");
+        let headline = format!("no progress: {node} loops without letting time pass");
         let because = format!(
-            "Because {node} took {steps} steps at one moment, nothing else can ever happen: it answers its own messages \
-             with more of them, or arms a timer of no length whenever that fires."
+            "{node} took {steps} steps at the same instant. It may answer its own messages with more messages, or \
+             keep setting a timer of zero length."
         );
         self.violates_liveness(headline, because)
     }
 
-    /// Reports that an `eventually` condition did not become true within `liveness_us`, and why it did not hold.
+    /// Adds the verdict that an `eventually` condition did not become true within `liveness_us`.
+    #[doc(hidden)]
     pub fn never_agreed(&mut self, why: &str, liveness_us: u64) -> Verdict {
-        let headline = format!("not live: after all faults had ended, {why}");
+        let headline = format!("no progress: after all faults had ended, {why}");
         let because = format!(
-            "Because all nodes were up and connected for {} ms without a fault, this had to change; it did not.",
+            "All nodes were up and connected for {} ms, but the condition never became true.",
             liveness_us / 1_000
         );
         self.violates_liveness(headline, because)
     }
 
-    fn unanswered(&mut self, because: String) -> Verdict {
-        let headline = "not live: the cluster did not answer after all faults had ended";
-        self.violates_liveness(headline.to_owned(), because)
+    /// Adds the verdict that a healed cluster did not respond, with a sentence of details.
+    #[doc(hidden)]
+    pub fn unanswered(&mut self, details: String) -> Verdict {
+        let headline = "no progress: the cluster did not respond after all faults had ended";
+        self.violates_liveness(headline.to_owned(), details)
     }
 
     fn violates_liveness(&mut self, headline: String, because: String) -> Verdict {
@@ -216,9 +239,10 @@ impl Judged {
 /// Returns the model for a workload's history. It includes the isolation level that this configuration promises, unless
 /// that is the strongest.
 pub fn promised_model(workload: &Entry, config: &AnyConfig) -> String {
-    match config.has_snapshot_isolation() && workload.model.starts_with("txn-") {
-        true => format!("{} at plain-snapshot-isolation", workload.model),
-        false => workload.model.to_owned(),
+    if config.has_snapshot_isolation() && workload.model.starts_with("txn-") {
+        format!("{} at plain-snapshot-isolation", workload.model)
+    } else {
+        workload.model.to_owned()
     }
 }
 
@@ -242,6 +266,17 @@ pub fn violated_by(checker: &str) -> &str {
     }
 }
 
+/// Returns the name of the property that an invalid verdict is about.
+#[doc(hidden)]
+pub fn violated_by_verdict(verdict: &Verdict) -> &str {
+    match verdict.judgement {
+        Judgement::Invalid {
+            counterexample: Counterexample::Cluster { .. },
+        } => &verdict.checker,
+        _ => violated_by(&verdict.checker),
+    }
+}
+
 /// Returns a valid verdict that is based on `count` observations.
 pub fn holds(checker: &str, sentence: &str, count: u64) -> Verdict {
     let evidence = Evidence::Observations {
@@ -252,10 +287,12 @@ pub fn holds(checker: &str, sentence: &str, count: u64) -> Verdict {
 }
 
 fn broken(violation: &Violation, observations: u64) -> Verdict {
-    let sentences = vec![
-        format!("{} ({}) is violated", violation.name, violation.property),
-        violation.sentence.clone(),
-    ];
+    let rule =
+        property(violation.property).map(|info| format!("{}: {}.", info.name, info.statement));
+    let sentences = [violation.sentence.clone()]
+        .into_iter()
+        .chain(rule)
+        .collect();
     Verdict::new(violation.property, broken_at(observations), sentences)
         .with_statistics(seen(observations))
 }

@@ -3,7 +3,11 @@
 //! This crate is an implementation detail of `tribunal` and `tribunal-simulator`. Use those instead.
 
 #[doc(hidden)]
+pub mod anomaly;
+#[doc(hidden)]
 pub mod command;
+#[doc(hidden)]
+pub mod compat;
 #[doc(hidden)]
 pub mod conclusion;
 #[doc(hidden)]
@@ -15,7 +19,7 @@ pub mod deadline;
 #[doc(hidden)]
 pub mod delta;
 #[doc(hidden)]
-pub mod experiment;
+pub mod divergence;
 #[doc(hidden)]
 pub mod fault_spans;
 #[doc(hidden)]
@@ -25,7 +29,7 @@ pub mod generator;
 #[doc(hidden)]
 pub mod guide;
 #[doc(hidden)]
-pub mod investigation;
+pub mod investigate;
 pub mod judge;
 pub mod nemesis;
 #[doc(hidden)]
@@ -33,13 +37,19 @@ pub mod orchestrator;
 #[doc(hidden)]
 pub mod quantity;
 #[doc(hidden)]
+pub mod script;
+#[doc(hidden)]
 pub mod spelling;
 #[doc(hidden)]
 pub mod story;
+#[doc(hidden)]
+pub mod subject;
 #[doc(hidden)]
 pub mod sweep;
 pub mod system;
 #[doc(hidden)]
 pub mod totals;
+#[doc(hidden)]
+pub mod verdict;
 #[doc(hidden)]
 pub mod workload;

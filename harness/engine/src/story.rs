@@ -20,7 +20,7 @@ pub const DOWN: &str = "down";
 const FACTS_MAX: usize = 16;
 
 /// What reports say of the [step](Story::no_return) after which a run could not go right.
-pub const NO_RETURN: &str = "no way back";
+pub const NO_RETURN: &str = "point of no return";
 
 /// The steps of a failure, for drawing.
 #[derive(Clone, Debug, Default)]
@@ -144,6 +144,19 @@ impl Story {
             Some(*end)
         });
         ends.collect()
+    }
+
+    /// Returns the node that sent the response with this position in the history or, without one, the node at which a
+    /// property was violated.
+    pub fn node_at_fault(&self, response: Option<usize>) -> Option<NodeId> {
+        let line = match response {
+            Some(event) => {
+                let step = self.event_ends().partition_point(|end| *end <= event);
+                self.steps.get(step)?.from?.0
+            }
+            None => self.steps.iter().find(|step| step.is_wrong)?.at?,
+        };
+        (line < self.nodes).then(|| NodeId::from_index(line))
     }
 
     /// Returns the index of the line with this name, and adds it if there is none.

@@ -1,4 +1,4 @@
-//! Runs many seeds of one or several plans in parallel, and adds up the results.
+//! Runs many seeds of one or several subjects in parallel, and adds up the results.
 //!
 //! For example, a sweep over seeds 0 to 200 with two jobs:
 //!
@@ -10,7 +10,7 @@
 //! Only the caller's thread reads a real clock: inside a run, time is simulated.
 
 use std::any::Any;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -19,17 +19,20 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Answer;
+use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use crate::experiment::{Experiment, Pace};
+use crate::divergence::Divergence;
 use crate::guide::{Guide, Situations, Turn};
 use crate::judge::Outcomes;
-use crate::totals::Totals;
+use crate::subject::{Description, Sampling, Subject};
+pub use crate::totals::{Ended, Run};
+use crate::totals::{RepeatedRun, Totals};
 
 /// The options of a sweep.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The seeds. Each plan runs with all of them.
+    /// The seeds. Each subject runs with all of them.
     pub seeds: Range<u64>,
     /// How many runs there are at a time.
     pub jobs: usize,
@@ -46,7 +49,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns options for running all these seeds once, on all processors.
+    /// Returns options for running all these seeds once, on all cores.
     pub fn of(seeds: Range<u64>, run_limit: Duration) -> Self {
         Self {
             seeds,
@@ -68,42 +71,13 @@ impl Options {
     }
 }
 
-/// Identifies a run: a seed, and a plan by its index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
-pub struct Run {
-    /// The seed.
-    pub seed: u64,
-    /// The index of the plan.
-    pub plan: usize,
-}
-
-/// A finished run.
-#[derive(Debug)]
-pub struct Ended {
-    /// The seed and the plan.
-    pub run: Run,
-    /// What came of it, or the message of its panic.
-    pub outcomes: Result<Box<Outcomes>, String>,
-    /// The comparison with a second run, if there was one.
-    pub(crate) repeated: Option<RepeatedRun>,
-}
-
-/// Compares a run with a second run of the same seed.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct RepeatedRun {
-    /// True if the second run used another runtime.
-    pub(crate) on_other_runtime: bool,
-    /// True if both had the same steps and the same verdict.
-    pub(crate) same: bool,
-}
-
 /// Why a sweep ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Finish {
     /// All runs are over.
     Complete,
-    /// A run had the answer, or the violation, that the sweep was looking for.
+    /// The sweep found what it was looking for.
     Found,
     /// The time was over.
     Budget,
@@ -116,10 +90,20 @@ pub enum Finish {
 pub struct Sweep {
     /// The sum of all runs.
     pub totals: Totals,
+    /// For each violated property, the run that shows it best.
+    pub failures: SortedMap<String, (Run, Outcomes)>,
     /// Why it ended.
     pub finish: Finish,
     /// How long it took.
     pub elapsed: Duration,
+}
+
+impl Sweep {
+    /// Returns the seeds of the runs that violate a property.
+    pub fn seeds_violating(&self, property: &str) -> Vec<u64> {
+        let runs = self.totals.failures.get(property).into_iter().flatten();
+        runs.map(|run| run.seed).collect()
+    }
 }
 
 /// What a worker tells the caller's thread.
@@ -130,8 +114,12 @@ enum Message {
 }
 
 /// What the workers and the caller's thread share.
-struct SweepState<'a, P> {
-    plans: &'a [P],
+struct SweepState<'a> {
+    subjects: &'a [&'a dyn Subject],
+    descriptions: Vec<Description>,
+    /// How many of the subjects every seed runs. They come first.
+    fixed: usize,
+    runs_per_seed: u64,
     options: &'a Options,
     interrupted: &'a AtomicBool,
     guide: Guide,
@@ -151,40 +139,44 @@ const STACK_BYTES: usize = 16 << 20;
 /// seed's own run.
 const GUIDED_RUNS: usize = 24;
 
-/// Returns how many runs each seed has: one for each plan, and one for all those from which it
-/// [draws](Experiment::is_drawn), or several if these are guided.
-pub fn runs_per_seed<P: Experiment>(plans: &[P]) -> usize {
-    let (fixed, drawn) = split(plans);
-    fixed.len()
-        + drawn
-            .first()
-            .map_or(0, |plan| if plan.is_guided() { GUIDED_RUNS } else { 1 })
+/// Returns how many runs each seed has: one for each subject that is [always](Sampling::Always) run, and one for all
+/// others together, or several if they are guided.
+pub fn runs_per_seed(subjects: &[&dyn Subject]) -> usize {
+    let mut runs = 0;
+    for subject in subjects {
+        match subject.describe().sampling {
+            Sampling::Always => runs += 1,
+            Sampling::Random => return runs + 1,
+            Sampling::Guided => return runs + GUIDED_RUNS,
+        }
+    }
+    runs
 }
 
-/// Returns the plans with which every seed runs, and those from which it draws.
-fn split<P: Experiment>(plans: &[P]) -> (&[P], &[P]) {
-    plans.split_at(plans.partition_point(|plan| !plan.is_drawn()))
-}
+/// Receives each finished run with the totals so far, and may end the sweep.
+pub type Watch<'a> = dyn FnMut(&Ended, &Totals) -> ControlFlow<()> + 'a;
 
-/// Runs every seed with every plan, and shows each run that ends to `watch`. Plans from which seeds draw come last.
-///
-/// # Errors
-/// Errors of `watch`, which end the sweep.
+/// Runs every seed with every subject. Subjects that only some seeds run come last.
 ///
 /// # Panics
 /// If a thread cannot be started.
-pub fn sweep<P: Experiment, E>(
-    plans: &[P],
+pub fn sweep(
+    subjects: &[&dyn Subject],
     options: &Options,
     interrupted: &AtomicBool,
-    watch: impl FnMut(&Ended, &Totals) -> Result<(), E>,
-) -> Result<Sweep, E> {
+    watch: &mut Watch<'_>,
+) -> Sweep {
     let jobs = options.jobs.max(1);
+    let descriptions: Vec<_> = subjects.iter().map(|subject| subject.describe()).collect();
+    let fixed = descriptions.partition_point(|subject| !subject.is_sampled());
     let shared = &SweepState {
-        plans,
+        subjects,
+        descriptions,
+        fixed,
+        runs_per_seed: runs_per_seed(subjects) as u64,
         options,
         interrupted,
-        guide: Guide::new(options.seeds.start, split(plans).1.len()),
+        guide: Guide::new(options.seeds.start, subjects.len() - fixed),
         begun: AtomicU64::new(0),
         closed: AtomicBool::new(false),
     };
@@ -204,36 +196,32 @@ pub fn sweep<P: Experiment, E>(
 
         // The receiver ends when the last worker has dropped its sender.
         drop(sender);
-        let sweep = collect(shared, &receiver, watch);
-
-        // `watch` may have ended the sweep with an error, but the scope still waits for the workers.
-        shared.closed.store(true, Ordering::Relaxed);
-        sweep
+        collect(shared, &receiver, watch)
     })
 }
 
 /// The name of threads whose panics are results of runs.
 pub const WORKER: &str = "worker";
 
-impl<P: Experiment> SweepState<'_, P> {
+impl SweepState<'_> {
     /// Returns the next run to begin, if there is one, with its turn if the guide has chosen it.
     fn next_run(&self) -> Option<(Run, Option<Turn>)> {
         if self.closed.load(Ordering::Relaxed) || self.interrupted.load(Ordering::Relaxed) {
             return None;
         }
         let begun = self.begun.fetch_add(1, Ordering::Relaxed);
-        let runs = runs_per_seed(self.plans) as u64;
+        let runs = self.runs_per_seed;
         let seed = self.options.seeds.start.saturating_add(begun / runs);
         let plan = (begun % runs) as usize;
         if seed >= self.options.seeds.end {
             return None;
         }
 
-        let (fixed, drawn) = split(self.plans);
+        let (fixed, drawn) = self.descriptions.split_at(self.fixed);
         let mut turn = None;
         let (plan, seed) = if plan < fixed.len() {
             (plan, seed)
-        } else if drawn[0].is_guided() {
+        } else if drawn[0].sampling == Sampling::Guided {
             let (plan, recipe) = turn.insert(self.guide.begin()).choice;
             (fixed.len() + plan, recipe.0)
         } else {
@@ -245,7 +233,7 @@ impl<P: Experiment> SweepState<'_, P> {
 }
 
 /// Runs one seed after another.
-fn work<P: Experiment>(shared: &SweepState<'_, P>, sender: &SyncSender<Message>) {
+fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
     while let Some((run, turn)) = shared.next_run() {
         // If nobody listens any more, the run ends at once. It cannot be left out, because others may wait for its turn.
         let overdue = Arc::new(AtomicBool::new(false));
@@ -253,8 +241,8 @@ fn work<P: Experiment>(shared: &SweepState<'_, P>, sender: &SyncSender<Message>)
             overdue.store(true, Ordering::Relaxed);
         }
         let stop = || shared.interrupted.load(Ordering::Relaxed) || overdue.load(Ordering::Relaxed);
-        let plan = &shared.plans[run.plan];
-        let (ended, reached) = attempt(plan, run, shared.options.twice_every, &stop);
+        let subject = shared.subjects[run.plan];
+        let (ended, reached) = attempt(subject, run, shared.options.twice_every, &stop);
         if let Some(turn) = turn {
             let events = ended.outcomes.as_ref().map_or(0, |ran| ran.tally.events);
             shared.guide.finish(turn, reached, events);
@@ -272,33 +260,38 @@ fn work<P: Experiment>(shared: &SweepState<'_, P>, sender: &SyncSender<Message>)
 }
 
 /// Runs a seed, and repeats it if it is one of those that run twice.
-fn attempt<P: Experiment>(
-    plan: &P,
+fn attempt(
+    subject: &dyn Subject,
     run: Run,
     twice_every: u64,
     stop: &dyn Fn() -> bool,
 ) -> (Ended, Situations) {
-    let once = |plan: &P| {
-        catch_unwind(AssertUnwindSafe(|| plan.run_guided(run.seed, stop)))
+    let once = |subject: &dyn Subject| {
+        catch_unwind(AssertUnwindSafe(|| subject.run_guided(run.seed, stop)))
             .map_err(|payload| panic_message(&*payload))
     };
 
-    let (outcomes, reached) = match once(plan) {
+    let (outcomes, reached) = match once(subject) {
         Ok((outcomes, reached)) => (Ok(outcomes), reached),
         Err(message) => (Err(message), Situations::default()),
     };
-    let repeated = outcomes.as_ref().ok().and_then(|first| {
-        let again = plan.second(run.seed, twice_every)?;
-        let same = once(&again.experiment).is_ok_and(|(second, _)| {
-            (second.digest, &second.violated) == (first.digest, &first.violated)
+    let round = round_of(subject, run.seed, twice_every);
+    let repeated = outcomes
+        .as_ref()
+        .ok()
+        .zip(round)
+        .and_then(|(first, round)| {
+            let other = other_runtime(subject, round);
+            let same = once(other.as_deref().unwrap_or(subject)).is_ok_and(|(second, _)| {
+                (second.digest, &second.violated) == (first.digest, &first.violated)
+            });
+            let on_other_runtime = other.is_some();
+            // If the second run was stopped, a difference means nothing.
+            (same || !stop()).then_some(RepeatedRun {
+                on_other_runtime,
+                same,
+            })
         });
-        let on_other_runtime = again.on_other_runtime;
-        // If the second run was stopped, a difference means nothing.
-        (same || !stop()).then_some(RepeatedRun {
-            on_other_runtime,
-            same,
-        })
-    });
 
     let ended = Ended {
         run,
@@ -306,6 +299,28 @@ fn attempt<P: Experiment>(
         repeated,
     };
     (ended, reached)
+}
+
+/// Returns the number of a seed among those that run twice, if it is one of them.
+fn round_of(subject: &dyn Subject, seed: u64, twice_every: u64) -> Option<u64> {
+    let runs_twice =
+        twice_every > 0 && seed.is_multiple_of(twice_every) && subject.repeat().is_possible();
+    runs_twice.then(|| seed / twice_every)
+}
+
+/// Returns the subject for a second run, if that uses the other runtime. Rounds alternate between the two.
+fn other_runtime(subject: &dyn Subject, round: u64) -> Option<Box<dyn Subject + '_>> {
+    round
+        .is_multiple_of(2)
+        .then(|| subject.on_other_runtime())
+        .flatten()
+}
+
+/// Runs a seed twice, as the sweep did, and finds the first difference.
+pub fn divergence(subject: &dyn Subject, seed: u64, twice_every: u64) -> Divergence {
+    let other =
+        round_of(subject, seed, twice_every).and_then(|round| other_runtime(subject, round));
+    Divergence::of(subject, other.as_deref().unwrap_or(subject), seed)
 }
 
 fn panic_message(payload: &(dyn Any + Send)) -> String {
@@ -323,16 +338,13 @@ fn now() -> Instant {
 }
 
 /// Adds up the finished runs, and stops those that take too long.
-fn collect<P: Experiment, E>(
-    shared: &SweepState<'_, P>,
-    receiver: &Receiver<Message>,
-    mut watch: impl FnMut(&Ended, &Totals) -> Result<(), E>,
-) -> Result<Sweep, E> {
+fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Watch<'_>) -> Sweep {
     let Options {
         run_limit, budget, ..
     } = *shared.options;
     let start = now();
     let mut totals = Totals::default();
+    let mut failures = SortedMap::new();
     let mut finish = Finish::Complete;
     let mut running: Vec<(Instant, Arc<AtomicBool>)> = Vec::new();
 
@@ -343,10 +355,15 @@ fn collect<P: Experiment, E>(
                 if is_cut_short(shared, &ended) {
                     continue;
                 }
-                totals.add(&shared.plans[ended.run.plan], &ended);
-                watch(&ended, &totals)?;
-                if shared.options.ends_with(&ended) {
+                totals.record(&shared.descriptions[ended.run.plan], &ended);
+                if watch(&ended, &totals).is_break() || shared.options.ends_with(&ended) {
                     finish = Finish::Found;
+                    shared.closed.store(true, Ordering::Relaxed);
+                }
+                if let Ok(outcomes) = ended.outcomes
+                    && totals.representative(&outcomes.violated) == Some(ended.run)
+                {
+                    failures.insert(outcomes.violated.clone(), (ended.run, *outcomes));
                 }
             }
             Err(RecvTimeoutError::Timeout) => {}
@@ -367,17 +384,18 @@ fn collect<P: Experiment, E>(
     if shared.interrupted.load(Ordering::Relaxed) {
         finish = Finish::Interrupted;
     }
-    Ok(Sweep {
+    Sweep {
         totals,
+        failures,
         finish,
         elapsed: start.elapsed(),
-    })
+    }
 }
 
 /// Returns whether the user's interrupt cut this run short, so that it does not count. A run in real time does count,
 /// because it cannot be repeated.
-fn is_cut_short<P: Experiment>(shared: &SweepState<'_, P>, ended: &Ended) -> bool {
-    if shared.plans[ended.run.plan].pace() == Pace::RealTime {
+fn is_cut_short(shared: &SweepState<'_>, ended: &Ended) -> bool {
+    if !shared.subjects[ended.run.plan].repeat().is_possible() {
         return false;
     }
     let undecided = ended

@@ -7,65 +7,104 @@ use tribunal_checkers::verdict::Judgement;
 use tribunal_histories::{SortedMap, SortedSet};
 
 use crate::coverage::Coverage;
-use crate::experiment::Experiment;
-use crate::judge::{Operations, broken_isolation};
-use crate::sweep::{Ended, Run};
+use crate::judge::{Operations, Outcomes, broken_isolation};
+use crate::nemesis::is_end;
+use crate::subject::Description;
 
 /// The names of a workload and of one of its probes.
 type WorkloadProbe = (&'static str, &'static str);
+
+/// Identifies a run: a seed, and a subject by its index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
+pub struct Run {
+    /// The seed.
+    pub seed: u64,
+    /// The index of the subject.
+    pub plan: usize,
+}
+
+/// A finished run.
+#[derive(Debug)]
+pub struct Ended {
+    /// The seed and the subject.
+    pub run: Run,
+    /// Its outcomes, or the message of its panic.
+    pub outcomes: Result<Box<Outcomes>, String>,
+    /// The comparison with a second run, if there was one.
+    pub(crate) repeated: Option<RepeatedRun>,
+}
+
+/// Compares a run with a second run of the same seed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RepeatedRun {
+    /// True if the second run used another runtime.
+    pub(crate) on_other_runtime: bool,
+    /// True if both had the same steps and the same verdict.
+    pub(crate) same: bool,
+}
 
 /// The sum of many runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Totals {
     /// The finished runs.
     pub runs: u64,
-    pub(crate) valid: u64,
-    pub(crate) operations: Operations,
+    /// The valid runs.
+    pub valid: u64,
+    /// The operations of all runs, by outcome.
+    pub operations: Operations,
     /// Packets that arrived.
-    pub(crate) packets: u64,
+    pub packets: u64,
     /// Packets between nodes, if these are counted separately.
-    pub(crate) packets_between_nodes: u64,
+    pub packets_between_nodes: u64,
     /// Packets that were lost, or dropped by a cut.
-    pub(crate) packets_lost: u64,
+    pub packets_lost: u64,
     /// Packets that arrived twice.
-    pub(crate) packets_duplicated: u64,
+    pub packets_duplicated: u64,
     /// Unsynced writes that were lost in crashes.
-    pub(crate) writes_lost: u64,
+    pub writes_lost: u64,
     /// Steps that were interrupted by a crash.
-    pub(crate) steps_cut: u64,
-    pub(crate) simulated_us: u64,
-    pub(crate) faults: SortedMap<&'static str, u64>,
+    pub steps_cut: u64,
+    /// The simulated time, in microseconds.
+    pub simulated_us: u64,
+    /// The faults and their ends, by kind.
+    pub faults: SortedMap<&'static str, u64>,
     /// What the runs of each workload covered.
     pub coverage: SortedMap<&'static str, Coverage>,
     /// How many runs hit each probe of a workload.
     #[serde(serialize_with = "probes_as_list")]
-    pub(crate) probes: SortedMap<WorkloadProbe, u64>,
+    pub probes: SortedMap<WorkloadProbe, u64>,
     /// How many runs hit each probe of the protocol.
     pub notes: SortedMap<&'static str, u64>,
     /// How often each cluster property was tested.
     pub exercised: SortedMap<&'static str, u64>,
     /// The first valid run, and the explanation of its verdict.
     #[serde(skip)]
-    pub(crate) example: Option<(Run, Vec<String>)>,
+    pub example: Option<(Run, Vec<String>)>,
     /// The runs that fail, by the violated property.
     pub failures: SortedMap<String, SortedSet<Run>>,
-    /// For each violated property, the first run that breaks the weakest isolation level.
+    /// For each violated property, the run that shows it best.
     #[serde(skip)]
-    weakest: SortedMap<String, (Weakness, Run)>,
+    representatives: SortedMap<String, Rank>,
     /// The undecided runs, by reason.
     pub undecided: SortedMap<String, SortedSet<Run>>,
     /// The runs in which this tool or a node panicked, by message.
-    pub(crate) panics: SortedMap<String, SortedSet<Run>>,
+    pub panics: SortedMap<String, SortedSet<Run>>,
     /// How many runs were repeated with the same runtime.
-    pub(crate) repeated_same: u64,
+    pub repeated_same: u64,
     /// How many runs were repeated with another runtime.
-    pub(crate) repeated_other: u64,
+    pub repeated_other: u64,
     /// The runs that were different when they were repeated.
     pub differing: SortedSet<Run>,
 }
 
-/// A broken isolation level, and the order of transactions with which it is broken.
-type Weakness = (Precedence, Level);
+/// Orders failing runs, best first. A run of a subject that every seed runs needs no extra flags to be reproduced, and
+/// a violation of a weak isolation level says more than one of a strong level.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_sampled: bool,
+    isolation: Option<(Precedence, Level)>,
+    run: Run,
+}
 
 fn probes_as_list<S: serde::Serializer>(
     probes: &SortedMap<WorkloadProbe, u64>,
@@ -87,12 +126,13 @@ fn probes_as_list<S: serde::Serializer>(
 
 impl Totals {
     /// Adds a run.
-    pub fn add<E: Experiment>(&mut self, plan: &E, ended: &Ended) {
+    pub fn record(&mut self, subject: &Description, ended: &Ended) {
         self.runs += 1;
         if let Some(repeated) = ended.repeated {
-            match repeated.on_other_runtime {
-                true => self.repeated_other += 1,
-                false => self.repeated_same += 1,
+            if repeated.on_other_runtime {
+                self.repeated_other += 1;
+            } else {
+                self.repeated_same += 1;
             }
             if !repeated.same {
                 self.differing.insert(ended.run);
@@ -108,7 +148,7 @@ impl Totals {
             }
         };
         self.operations += outcomes.operations;
-        let workload = plan.workload();
+        let workload = subject.workload();
         let coverage = self.coverage.entry(workload.name).or_default();
         coverage.add(outcomes.seed, &outcomes.faults);
         self.packets += outcomes.tally.packets;
@@ -125,7 +165,7 @@ impl Totals {
         for (property, count) in &outcomes.exercised {
             *self.exercised.entry(property).or_default() += count;
         }
-        self.add_probes(plan, &outcomes.probes);
+        self.add_probes(subject, &outcomes.probes);
         let group = match &outcomes.verdict.judgement {
             Judgement::Valid { .. } => {
                 self.valid += 1;
@@ -139,13 +179,17 @@ impl Totals {
                 return;
             }
             Judgement::Invalid { .. } => {
-                // Of all runs that break isolation, the one that breaks the weakest level is reported.
-                if let Some(broken) = broken_isolation(&outcomes.verdict) {
-                    let found = ((broken.precedence, broken.level), ended.run);
-                    let weakest = self.weakest.entry(outcomes.violated.clone());
-                    let weakest = weakest.or_insert(found);
-                    *weakest = found.min(*weakest);
-                }
+                let isolation = broken_isolation(&outcomes.verdict);
+                let rank = Rank {
+                    is_sampled: subject.is_sampled(),
+                    isolation: isolation.map(|broken| (broken.precedence, broken.level)),
+                    run: ended.run,
+                };
+                let best = self
+                    .representatives
+                    .entry(outcomes.violated.clone())
+                    .or_insert(rank);
+                *best = rank.min(*best);
                 self.failures.entry(outcomes.violated.clone())
             }
             Judgement::Unknown { why, .. } => self.undecided.entry(why.clone()),
@@ -153,18 +197,37 @@ impl Totals {
         group.or_default().insert(ended.run);
     }
 
-    /// Returns the run that shows a violation best: the first one or, for transactions, one that breaks the weakest
-    /// isolation level.
-    pub fn most_telling(&self, violated: &str) -> Option<Run> {
-        let weakest = self.weakest.get(violated).map(|(_, run)| *run);
-        weakest.or_else(|| self.failures.get(violated)?.first().copied())
+    /// Returns the run that shows a violation best.
+    pub fn representative(&self, violated: &str) -> Option<Run> {
+        self.representatives.get(violated).map(|rank| rank.run)
     }
 
-    fn add_probes<E: Experiment>(&mut self, plan: &E, seen: &SortedMap<&'static str, u64>) {
-        let workload = plan.workload();
+    /// Counts the faults by kind, without the events that end them.
+    pub fn injected_faults(&self) -> SortedMap<&'static str, u64> {
+        let mut counts = self.faults.clone();
+        counts.retain(|kind, count| *count > 0 && !is_end(kind));
+        counts
+    }
+
+    /// Returns whether a run has exercised the cluster property with this code.
+    pub fn has_exercised(&self, property: &str) -> bool {
+        self.exercised.get(property).is_some_and(|count| *count > 0)
+    }
+
+    /// Returns whether a run has hit a probe of the subject or of a workload.
+    pub fn has_hit(&self, probe: &str) -> bool {
+        self.notes.get(probe).is_some_and(|runs| *runs > 0)
+            || self
+                .probes
+                .iter()
+                .any(|((_, name), runs)| *name == probe && *runs > 0)
+    }
+
+    fn add_probes(&mut self, subject: &Description, seen: &SortedMap<&'static str, u64>) {
+        let workload = subject.workload();
         for (name, count) in seen {
             let runs = match workload.probes.iter().find(|probe| probe.name == *name) {
-                Some(probe) if probe.needs_faults && plan.is_fair_weather() => continue,
+                Some(probe) if probe.needs_faults && !subject.has_faults => continue,
                 Some(_) => self.probes.entry((workload.name, name)).or_default(),
                 None => self.notes.entry(name).or_default(),
             };
@@ -191,5 +254,17 @@ impl Totals {
     /// Counts the runs that were repeated.
     pub fn repeated(&self) -> u64 {
         self.repeated_same + self.repeated_other
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_end_of_a_fault_is_not_a_fault() {
+        let mut totals = Totals::default();
+        totals.faults.extend([("full disk", 2), ("disk space", 2)]);
+        assert!(totals.injected_faults().keys().eq(&["full disk"]));
     }
 }

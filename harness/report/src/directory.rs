@@ -4,16 +4,27 @@ use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::Serialize;
 
 use crate::exit::Failure;
 use crate::progress::note;
 
-/// Returns what was written. If writing failed, prints the error. This changes neither the answer nor the exit code.
+/// True once the user knows that files cannot be written.
+static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
+/// Returns what was written. The first failure causes a warning, and none changes the verdict or the exit code.
 pub fn kept<T, E: Display>(written: Result<T, E>) -> Option<T> {
-    let text = |error| note(&format!("error: {error}; the answer stands without it"));
-    written.map_err(text).ok()
+    written
+        .map_err(|error| warn(&format!("{error}; the report is incomplete")))
+        .ok()
+}
+
+fn warn(text: &str) {
+    if !HAS_WARNED.swap(true, Ordering::Relaxed) {
+        note(&format!("warning: {text}"));
+    }
 }
 
 /// Writes a file under a temporary name and renames it, so that readers only ever see the complete file. If the path is
@@ -69,13 +80,15 @@ pub fn run_directory(out: &Path, name: &str) -> Result<PathBuf, Failure> {
             Ok(path)
         }
         Err(error) => {
-            let why = format!("cannot make a directory in {}: {error}", out.display());
-            // Even if the disk is full or the folder belongs to another user, people should get their answer.
+            let why = format!("cannot write to {} ({error})", out.display());
+            // A full disk, or a folder of another user, must not cost the verdict.
             if !is_refused(&error) {
-                return Err(Failure::io(why));
+                return Err(Failure::io(format!(
+                    "{why}; choose another folder with `--out-dir DIR`"
+                )));
             }
-            note(&format!(
-                "error: {why}; there will be an answer, and no files"
+            warn(&format!(
+                "{why}; no report will be saved. Use `--out-dir DIR`."
             ));
             Ok(out.join(name))
         }

@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use tribunal_engine::conclusion::Conclusion;
-use tribunal_engine::finding::Finding;
+use serde_json::Value;
 use tribunal_engine::judge::Operations;
 use tribunal_histories::Digest;
 
@@ -48,12 +47,12 @@ pub enum Event<'a> {
         message: &'a str,
     },
     Failure {
-        finding: &'a Finding,
+        finding: &'a Value,
         /// The same for people.
         text: String,
     },
     Finished {
-        conclusion: &'a Conclusion,
+        conclusion: &'a Value,
         exit_code: u8,
         /// The same for people.
         text: String,

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::sweep::Finish;
+use tribunal_engine::verdict::Status;
 use tribunal_histories::LoadError;
 
 /// How the tool ended. The numbers are part of its interface.
@@ -37,16 +38,16 @@ pub enum Exit {
 /// The table of exit codes, as `--help` shows it.
 pub const EXIT_CODES: &str = "\
 Exit codes:
-  0    valid: everything asked for was decided, and holds
+  0    valid: everything that was checked holds
   1    invalid: there is a counterexample
-  2    unknown: a bound or time was reached, no operation succeeded, the checker gave up
+  2    unknown: a limit was reached, or the runs did not test enough
   3    nondeterministic: the same seed gave two different runs
   4    nothing ran
-  64   usage: wrong arguments, configuration, or content of a file
+  64   usage: invalid arguments, configuration or input file
   69   unavailable: a system could not be started or reached
-  70   internal error: a bug of this tool
+  70   internal error: a bug in Tribunal
   74   a file could not be read or written
-  130  interrupted: what was found so far was kept, marked incomplete";
+  130  interrupted: the results so far were saved";
 
 impl Exit {
     /// Returns the exit code of the process.
@@ -54,16 +55,23 @@ impl Exit {
         self as u8
     }
 
-    /// Returns the word for it in a list of answers.
-    pub fn word(self) -> &'static str {
+    /// Returns the verdict that it stands for.
+    #[doc(hidden)]
+    pub fn status(self) -> Status {
         match self {
-            Self::Valid => "VALID",
-            Self::Invalid => "INVALID",
-            Self::Unknown => "UNKNOWN",
-            Self::Nondeterministic => "NONDETERMINISTIC",
-            Self::Interrupted => "STOPPED",
-            _ => "ERROR",
+            Self::Valid => Status::Valid,
+            Self::Invalid => Status::Invalid,
+            Self::Unknown => Status::Unknown,
+            Self::Nondeterministic => Status::Nondeterministic,
+            Self::Interrupted => Status::Stopped,
+            _ => Status::Error,
         }
+    }
+
+    /// Returns the word of its verdict.
+    #[doc(hidden)]
+    pub fn word(self) -> &'static str {
+        self.status().word()
     }
 }
 
@@ -86,8 +94,8 @@ impl From<&Conclusion> for Exit {
                 Self::NothingRan
             }
             Answer::Invalid => Self::Invalid,
-            _ if conclusion.nondeterministic => Self::Nondeterministic,
-            _ if conclusion.internal => Self::Internal,
+            _ if conclusion.is_nondeterministic() => Self::Nondeterministic,
+            _ if conclusion.has_unexpected_panic() => Self::Internal,
             answer => answer.into(),
         }
     }

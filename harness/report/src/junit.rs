@@ -5,13 +5,64 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{NonSuccessKind, SerializeError, TestCase, TestCaseStatus, TestSuite};
 use tribunal_checkers::Answer;
 
 use crate::directory::{kept, write_text};
+use crate::escape;
+use crate::report::Report;
+use crate::terminal::{self, Detail};
 
 /// The name of the case that fails if the answer is not the wanted one although nothing is wrong.
-pub const ANSWER: &str = "the answer";
+pub const ANSWER: &str = "verdict";
+
+/// Renders a report. `is_expected` says whether its verdict is the wanted one.
+pub fn render(report: &Report<'_>, is_expected: bool) -> String {
+    let text = terminal::plain(
+        &Report {
+            failures: Vec::new(),
+            ..report.clone()
+        },
+        Detail::Verbose,
+    );
+    xml(&report.title, cases(report, is_expected), &text).expect("a string can be written to")
+}
+
+/// Returns a test case for each failure, and one for each property that holds.
+pub fn cases(report: &Report<'_>, is_expected: bool) -> Vec<TestCase> {
+    let answer = if is_expected {
+        Answer::Valid
+    } else {
+        Answer::Invalid
+    };
+    let mut held = report.checked.clone();
+    let mut cases = Vec::new();
+    for failure in &report.failures {
+        let checked = held
+            .iter()
+            .position(|checked| checked.id == failure.property);
+        let name =
+            checked.map_or_else(|| failure.property.clone(), |index| held.remove(index).name);
+        let text = terminal::plain_failure(failure, Detail::Verbose);
+        cases.push(judged(&name, answer, failure.headline(), &text));
+    }
+
+    if cases.is_empty() && (!is_expected || held.is_empty()) {
+        let answer = if is_expected {
+            Answer::Valid
+        } else {
+            Answer::Unknown
+        };
+        cases.push(judged(
+            ANSWER,
+            answer,
+            &report.headline,
+            &terminal::plain(report, Detail::Verbose),
+        ));
+    }
+    let held = held.into_iter().map(|checked| checked.name);
+    with_held_properties(cases, held, report.status.answer(), report.elapsed)
+}
 
 /// Returns the test case for something that was judged. It passes, or fails with a reason of one line. `text` has
 /// further details.
@@ -28,8 +79,10 @@ pub fn judged(name: &str, answer: Answer, why: &str, text: &str) -> TestCase {
         Answer::Unknown => NonSuccessKind::Error,
     };
     let mut status = TestCaseStatus::non_success(kind);
-    status.set_message(why).set_description(text);
-    TestCase::new(name, status)
+    status
+        .set_message(&*escape::line(why))
+        .set_description(&*escape::text(text));
+    TestCase::new(&*escape::line(name), status)
 }
 
 /// Returns these test cases and one for each property that holds. If the answer is unknown, not everything was judged,
@@ -60,7 +113,7 @@ pub fn xml(name: &str, cases: Vec<TestCase>, text: &str) -> Result<String, Seria
         case.set_classname(format!("tribunal.{name}"));
         suite.add_test_case(case);
     }
-    let mut report = Report::new("tribunal");
+    let mut report = quick_junit::Report::new("tribunal");
     report.add_test_suite(suite);
     report.to_string()
 }

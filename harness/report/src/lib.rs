@@ -8,18 +8,27 @@ pub mod brief;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod directory;
+#[doc(hidden)]
+pub mod escape;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod event;
-#[cfg(feature = "cli")]
+#[cfg(test)]
+mod examples;
 #[doc(hidden)]
 pub mod exit;
 #[doc(hidden)]
 pub mod explain;
+#[doc(hidden)]
+pub mod explanation;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod folder;
+#[doc(hidden)]
+pub mod json;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod junit;
-#[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod markdown;
 #[doc(hidden)]
@@ -29,8 +38,13 @@ pub mod paragraph;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod progress;
+mod report;
 #[doc(hidden)]
-pub mod sketch;
-#[cfg(feature = "cli")]
+pub mod summary;
+#[doc(hidden)]
+pub mod table;
 #[doc(hidden)]
 pub mod terminal;
+
+#[doc(hidden)]
+pub use report::{Checked, Fact, Report};

@@ -1,57 +1,117 @@
-//! Markdown for the summary of a pull request or a CI job. What happened comes first, and the statistics are collapsed.
+//! Renders a [`Report`] as Markdown, for the summary of a CI job or a pull request, and as GitHub annotations.
 
-use tribunal_engine::conclusion::{Conclusion, word};
-use tribunal_engine::finding::Finding;
-
-use crate::brief;
-use crate::explain::Glance;
+use crate::escape;
+use crate::explanation::Explanation;
 use crate::pages::scene::capitalised;
+use crate::report::{Fact, Report};
+use crate::terminal::{self, Detail};
 
-/// GitHub shows at most a mebibyte for a step. The rest is in the run's directory.
+/// GitHub shows at most a mebibyte for a step. The rest is in the run folder.
 const BYTES_MAX: usize = 900 << 10;
 
-/// Returns the summary of a sweep, with a few lines for each failure.
-pub fn summary(name: &str, conclusion: &Conclusion, findings: &[(&Finding, String)]) -> String {
-    let (word, numbers) = (
-        word(conclusion.answer),
-        folded("All numbers", &conclusion.text()),
+/// Renders a report: the verdict, a few lines for each failure, and the statistics.
+pub fn render(report: &Report<'_>) -> String {
+    let mut text = format!(
+        "## {}: {}\n\n",
+        report.status,
+        inline(&capitalised(&report.headline))
     );
-    let headline = match findings.first() {
-        Some((finding, _)) => capitalised(&finding.sentence),
-        None => capitalised(&conclusion.headline()),
-    };
-    let mut text = format!("## {word}: {headline}\n\n`tribunal {name}`\n");
+    match &report.command {
+        Some(command) => text += &fenced("sh", command),
+        None => text += &format!("{}\n", inline(&report.title)),
+    }
+    for note in &report.notes {
+        text += &format!("\n{}\n", inline(note));
+    }
 
-    for (index, (finding, brief)) in findings.iter().enumerate() {
-        let steps = folded("Every step, and how to see it again", &finding.text());
-        let section = format!("\n```text\n{brief}\n```\n{steps}");
-        if text.len() + section.len() + numbers.len() > BYTES_MAX {
-            let left = findings.len() - index;
-            text += &format!("\n{left} more failures are in the run's directory.\n");
+    let facts = table(report.facts.iter().chain(&report.statistics));
+    for (index, failure) in report.failures.iter().enumerate() {
+        let [short, long] = [Detail::Normal, Detail::Verbose]
+            .map(|detail| fenced("text", &terminal::plain_failure(failure, detail)));
+        let section = format!("\n{short}{}", collapsed("All steps", &long));
+        if text.len() + section.len() + facts.len() > BYTES_MAX {
+            text += &format!(
+                "\nFailures that are only in the run folder: {}.\n",
+                report.failures.len() - index
+            );
             break;
         }
-        text.push_str(&section);
+        text += &section;
     }
-    text + &numbers
+
+    if !facts.is_empty() {
+        text += &collapsed("Statistics", &format!("| | |\n|---|---|\n{facts}"));
+    }
+    text
 }
 
-/// Returns a text that is collapsed until the reader opens it.
-fn folded(title: &str, text: &str) -> String {
-    format!("\n<details><summary>{title}</summary>\n\n```text\n{text}\n```\n\n</details>\n")
-}
-
-/// Returns a failure as a GitHub annotation. This is a workflow command, in which line breaks are encoded.
-pub fn annotation(finding: &Finding, glance: &Glance, runs: u64) -> String {
-    let text = escaped(&brief::plain_summary(finding, glance, runs));
-    // In the title, a comma would begin the next property.
-    let title = escaped(&finding.sentence)
+/// Renders a failure as a workflow command, which GitHub shows as an annotation.
+pub fn annotation(failure: &Explanation<'_>) -> String {
+    let encoded = |text: &str| {
+        text.replace('%', "%25")
+            .replace('\r', "%0D")
+            .replace('\n', "%0A")
+    };
+    // In a property, a comma or a colon would end the value.
+    let title = encoded(failure.headline())
         .replace(',', "%2C")
         .replace(':', "%3A");
-    format!("::error title={title}::{text}")
+    format!(
+        "::error title={title}::{}",
+        encoded(&terminal::plain_failure(failure, Detail::Normal))
+    )
 }
 
-fn escaped(text: &str) -> String {
-    text.replace('%', "%25")
-        .replace('\r', "%0D")
-        .replace('\n', "%0A")
+/// Escapes text, so that it cannot become markup, a link or a mention.
+pub fn inline(text: &str) -> String {
+    let mut escaped = String::new();
+    for letter in escape::line(text).chars() {
+        if "\\`*_[]<>&|~#!$@".contains(letter) {
+            escaped.push('\\');
+        }
+        escaped.push(letter);
+    }
+    escaped
+}
+
+/// Returns a code block whose fence is longer than any run of backticks in the text.
+fn fenced(language: &str, text: &str) -> String {
+    let longest = text
+        .split(|letter| letter != '`')
+        .map(str::len)
+        .max()
+        .unwrap_or_default();
+    let fence = "`".repeat(longest.max(2) + 1);
+    format!("{fence}{language}\n{}\n{fence}\n", escape::text(text))
+}
+
+fn collapsed(title: &str, markdown: &str) -> String {
+    format!("\n<details><summary>{title}</summary>\n\n{markdown}\n</details>\n")
+}
+
+fn table<'a>(facts: impl Iterator<Item = &'a Fact>) -> String {
+    let row = |fact: &Fact| {
+        let lines: Vec<_> = fact.text.lines().map(inline).collect();
+        format!("| {} | {} |\n", fact.label, lines.join("<br>"))
+    };
+    facts.map(row).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::stale_read;
+
+    #[test]
+    fn a_key_stays_text() {
+        let (history, verdict) = stale_read("<img src=x> [a](b) ```");
+        let text = render(&Report::of_failure(
+            "kv",
+            Explanation::of(&history, &verdict, None),
+        ));
+
+        let title = text.lines().next().unwrap();
+        assert!(title.contains(r"\<img src=x\> \[a\](b) \`\`\`"), "{title}");
+        assert!(text.contains("\n````text\n"), "{text}");
+    }
 }

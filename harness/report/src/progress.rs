@@ -71,7 +71,7 @@ impl Progress {
     pub fn tick(&mut self, text: &str) {
         match self {
             Self::Bar(bar) => {
-                bar.set_message(text.to_owned());
+                bar.set_message(crate::escape::line(text).into_owned());
                 bar.tick();
             }
             Self::Lines { last, .. } if last.elapsed() >= LINE_EVERY => {
@@ -85,7 +85,7 @@ impl Progress {
     /// Shows what is being done now.
     pub fn say(&self, what: &str) {
         match self {
-            Self::Bar(bar) => bar.set_message(what.to_owned()),
+            Self::Bar(bar) => bar.set_message(crate::escape::line(what).into_owned()),
             Self::Lines { .. } => note(what),
             Self::Quiet => {}
         }
@@ -116,5 +116,9 @@ pub fn now() -> Instant {
 
 /// Writes a line to standard error. If that fails, nobody can read it anyway.
 pub fn note(text: &str) {
-    let _ = writeln!(anstream::stderr(), "{}", text.trim_end());
+    let _ = writeln!(
+        anstream::stderr(),
+        "{}",
+        crate::escape::text(text.trim_end())
+    );
 }

@@ -1,71 +1,379 @@
-//! Standard output: all answers are written here, with the colours of their words.
+//! Renders a [`Report`] for a terminal, a log or a `#[test]`.
 //!
-//! A verdict does not depend on its reader. If the pipe is closed after the first line, or if the disk is full, the
-//! exit code is still that of the verdict.
+//! Each level of [`Detail`] only adds lines to the level below it.
 
-use std::io::{self, IsTerminal, Write};
-use std::sync::atomic::{AtomicBool, Ordering};
+#[cfg(feature = "cli")]
+mod stdout;
 
-use anstyle::{AnsiColor, Style};
-use rustix::termios::tcgetwinsize;
+use tribunal_engine::quantity::counted;
+use tribunal_engine::verdict::Status;
 
-use crate::progress::note;
+#[cfg(feature = "cli")]
+pub use stdout::{columns, print, print_report, show, style_of};
 
-/// True if nobody reads the output any more.
-static IS_UNREAD: AtomicBool = AtomicBool::new(false);
+use crate::escape;
+use crate::explain::Glance;
+use crate::explanation::Explanation;
+use crate::paragraph::wrapped;
+use crate::report::{Fact, Report};
 
-/// Writes lines to standard output, with colours if these are wanted. What can no longer be written is left out. Unless
-/// the reader has closed the output, the failure is reported on standard error.
-pub fn print(text: &str) {
-    if IS_UNREAD.load(Ordering::Relaxed) {
-        return;
+/// The most failures that are shown with their steps. The others have only a headline, except with `--verbose`.
+const FAILURES_MAX: usize = 3;
+
+/// The narrowest column in which text is wrapped.
+const COLUMNS_MIN: usize = 20;
+
+const RED: &str = "\x1b[31m";
+const RESET: &str = "\x1b[0m";
+
+/// How much of a report is shown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Detail {
+    /// Only the first line.
+    Quiet,
+    /// The verdict, the evidence, and what to do next.
+    #[default]
+    Normal,
+    /// Also every step and all statistics.
+    Verbose,
+}
+
+/// How a report is rendered.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options {
+    /// How much is shown.
+    pub detail: Detail,
+    /// The width at which lines are wrapped. Without one they are not, so that `grep` finds whole sentences.
+    pub columns: Option<usize>,
+    /// True to use colours.
+    pub color: bool,
+    /// True if the reader has a command line, and can be told about its flags.
+    pub mentions_flags: bool,
+}
+
+/// Renders a report.
+pub fn render(report: &Report<'_>, options: Options) -> String {
+    let mut out = Writer {
+        options,
+        lines: Vec::new(),
+    };
+    out.report(report);
+    out.lines.join("\n")
+}
+
+/// Renders a report without colours or wrapping, for a file or a test.
+pub fn plain(report: &Report<'_>, detail: Detail) -> String {
+    render(
+        report,
+        Options {
+            detail,
+            ..Options::default()
+        },
+    )
+}
+
+/// Renders one failure of a report without colours or wrapping.
+pub fn plain_failure(failure: &Explanation<'_>, detail: Detail) -> String {
+    plain(&Report::of_failure("", failure.clone()), detail)
+}
+
+/// Collects lines. All text of a report is escaped on its way in.
+struct Writer {
+    options: Options,
+    lines: Vec<String>,
+}
+
+impl Writer {
+    fn is_verbose(&self) -> bool {
+        self.options.detail == Detail::Verbose
     }
-    let mut out = anstream::stdout();
-    let written = out.write_all(format!("{text}\n").as_bytes());
-    if let Err(error) = written.and_then(|()| out.flush()) {
-        IS_UNREAD.store(true, Ordering::Relaxed);
-        if error.kind() != io::ErrorKind::BrokenPipe {
-            note(&format!(
-                "error: cannot write to standard output: {error}; the exit code is the answer's"
-            ));
+
+    fn report(&mut self, report: &Report<'_>) {
+        self.verdict(report.status, &report.headline);
+        if self.options.detail == Detail::Quiet {
+            return;
+        }
+
+        let mut links = report.links.clone();
+        match &report.failures[..] {
+            [] => report.notes.iter().for_each(|note| self.paragraph(note)),
+            [only] => {
+                self.failure(only, &report.notes);
+                links.extend(only.links.iter().cloned());
+            }
+            several => self.failures(several, &report.notes),
+        }
+
+        if self.is_verbose() && !report.statistics.is_empty() {
+            self.facts(&report.statistics, &[]);
+            self.gap();
+        }
+        self.facts(&report.facts, &links);
+        while self.lines.last().is_some_and(String::is_empty) {
+            self.lines.pop();
         }
     }
+
+    fn failures(&mut self, failures: &[Explanation<'_>], notes: &[String]) {
+        for (index, failure) in failures.iter().enumerate() {
+            if index > 0 {
+                self.verdict(Status::Invalid, failure.headline());
+            }
+            if index < FAILURES_MAX || self.is_verbose() {
+                self.failure(failure, if index == 0 { notes } else { &[] });
+            } else {
+                self.paragraph(&failure.context_line());
+            }
+            self.facts(&[], &failure.links);
+            self.gap();
+        }
+    }
+
+    /// Writes what follows the headline of a failure.
+    fn failure(&mut self, failure: &Explanation<'_>, notes: &[String]) {
+        self.paragraph(&failure.context_line());
+        for note in notes.iter().chain(&failure.glance.because) {
+            self.paragraph(note);
+        }
+        self.moments(&failure.glance);
+        self.gap();
+        failure
+            .reasons
+            .iter()
+            .for_each(|reason| self.paragraph(reason));
+
+        if self.is_verbose() {
+            failure
+                .details
+                .iter()
+                .for_each(|detail| self.paragraph(detail));
+            self.gap();
+            self.lines.extend(
+                failure
+                    .table
+                    .iter()
+                    .map(|row| escape::line(row).into_owned()),
+            );
+            self.gap();
+            self.facts(&[], &failure.more_links);
+        }
+        self.gap();
+    }
+
+    /// Writes the line of a verdict: `✓ VALID  linearizable and live`.
+    fn verdict(&mut self, status: Status, headline: &str) {
+        let (color, reset) = self.colored(match status {
+            Status::Valid => "\x1b[1;32m",
+            Status::Invalid | Status::Error => "\x1b[1;31m",
+            Status::Unknown | Status::Stopped => "\x1b[1;33m",
+            Status::Nondeterministic => "\x1b[1;35m",
+        });
+        let (headline, indent) = (escape::line(headline), status.word().len() + 4);
+        let lines = if self.options.detail == Detail::Quiet {
+            vec![headline.into_owned()]
+        } else {
+            self.wrap(&headline, indent)
+        };
+
+        let first = format!("{color}{} {status}{reset}  ", status.symbol());
+        self.hanging(&first, indent, lines);
+    }
+
+    fn paragraph(&mut self, text: &str) {
+        let text = escape::text(text);
+        let lines = text.lines().flat_map(|line| self.wrap(line, 2)).collect();
+        self.hanging("  ", 2, lines);
+    }
+
+    /// Writes an empty line, unless there is one already.
+    fn gap(&mut self) {
+        if self.lines.last().is_some_and(|line| !line.is_empty()) {
+            self.lines.push(String::new());
+        }
+    }
+
+    /// Writes labelled texts in two columns. Links are not wrapped, so that they can be copied.
+    fn facts(&mut self, facts: &[Fact], links: &[Fact]) {
+        let width = facts
+            .iter()
+            .chain(links)
+            .map(|fact| fact.label.len())
+            .max()
+            .unwrap_or_default();
+        let label = |fact: &Fact| format!("  {:<width$}  ", fact.label);
+
+        for fact in facts {
+            let text = escape::text(&fact.text);
+            let lines = text
+                .lines()
+                .flat_map(|line| self.wrap(line, width + 4))
+                .collect();
+            self.hanging(&label(fact), width + 4, lines);
+        }
+        for link in links {
+            self.lines.push(label(link) + &escape::line(&link.text));
+        }
+    }
+
+    /// Writes the important steps of a failure, and how many there are in all.
+    fn moments(&mut self, glance: &Glance) {
+        let moments = &glance.moments;
+        if moments.is_empty() {
+            return;
+        }
+        let clients: Vec<_> = moments
+            .iter()
+            .map(|moment| escape::line(&moment.who))
+            .collect();
+        let who_width = clients
+            .iter()
+            .map(|who| who.chars().count())
+            .max()
+            .unwrap_or_default();
+        let digits = moments.iter().map(|moment| moment.number.to_string().len());
+        let number_width = digits.max().unwrap_or_default().max(2) + 1;
+
+        self.gap();
+        for (moment, who) in moments.iter().zip(&clients) {
+            let what = self.cut(&escape::line(&moment.what), number_width + who_width + 7);
+            let text = format!(
+                "{:>number_width$}  {who:<who_width$}  {what}",
+                moment.number
+            );
+            let (red, reset) = self.colored(RED);
+            self.lines.push(if moment.is_wrong {
+                format!("{red}  ✗{text}{reset}")
+            } else {
+                format!("   {}", text.trim_end())
+            });
+        }
+
+        if moments.len() < glance.all {
+            let all = counted(
+                glance.all as u64,
+                if glance.has_steps {
+                    "step"
+                } else {
+                    "operation"
+                },
+            );
+            let hint = if self.options.mentions_flags {
+                "; -v shows more"
+            } else {
+                ""
+            };
+            self.lines
+                .push(format!("  {} of {all}{hint}", moments.len()));
+        }
+    }
+
+    /// Writes lines, the first after a prefix and the others after an indent.
+    fn hanging(&mut self, prefix: &str, indent: usize, lines: Vec<String>) {
+        let blank = " ".repeat(indent);
+        for (index, line) in lines.iter().enumerate() {
+            let prefix = if index == 0 { prefix } else { &blank };
+            self.lines
+                .push(format!("{prefix}{line}").trim_end().to_owned());
+        }
+    }
+
+    fn colored(&self, color: &'static str) -> (&'static str, &'static str) {
+        if self.options.color {
+            (color, RESET)
+        } else {
+            ("", "")
+        }
+    }
+
+    fn room(&self, indent: usize) -> Option<usize> {
+        self.options
+            .columns
+            .map(|columns| columns.saturating_sub(indent).max(COLUMNS_MIN))
+    }
+
+    fn wrap(&self, text: &str, indent: usize) -> Vec<String> {
+        match self.room(indent) {
+            Some(room) if text.chars().count() > room => wrapped(text, room),
+            _ => vec![text.to_owned()],
+        }
+    }
+
+    fn cut(&self, text: &str, indent: usize) -> String {
+        crate::explain::shortened(text, self.room(indent).unwrap_or(usize::MAX))
+    }
 }
 
-/// Returns the width of the terminal, or the value of `COLUMNS`. Returns `None` for a file or a pipe. Lines are then
-/// not wrapped, so that programs like grep find all words in them.
-pub fn columns() -> Option<usize> {
-    let named = std::env::var("COLUMNS").ok();
-    let named = named.and_then(|columns| columns.parse().ok());
-    let stdout = io::stdout();
-    let size = || {
-        stdout
-            .is_terminal()
-            .then(|| tcgetwinsize(&stdout).ok())
-            .flatten()
-    };
-    let columns = named.or_else(|| Some(usize::from(size()?.ws_col)));
-    columns.filter(|columns| *columns > 0)
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::stale_read;
 
-/// Writes lines whose first word is the answer, which gets a colour.
-pub fn show(text: &str) {
-    let start = text.trim_start();
-    let indent = &text[..text.len() - start.len()];
-    let word = start.split(char::is_whitespace).next().unwrap_or_default();
-    let style = style_of(word);
-    let rest = &start[word.len()..];
-    print(&format!("{indent}{style}{word}{style:#}{rest}"));
-}
+    #[test]
+    fn text_is_wrapped_and_links_are_not() {
+        let mut report = Report::new(
+            "",
+            Status::Valid,
+            "one two three four five six seven eight nine",
+        );
+        report.facts.push(Fact::new(
+            "covered",
+            "17,176 operations (14,954 ok), no faults",
+        ));
+        report.links.push(Fact::new(
+            "next",
+            "tribunal simulate raft --seeds 200..2000",
+        ));
 
-/// Returns the style of a word that says how something ended. Other words have no style.
-pub fn style_of(word: &str) -> Style {
-    let color = match word {
-        "VALID" => AnsiColor::Green,
-        "INVALID" | "ERROR" => AnsiColor::Red,
-        "UNKNOWN" | "STOPPED" => AnsiColor::Yellow,
-        "NONDETERMINISTIC" => AnsiColor::Magenta,
-        _ => return Style::new(),
-    };
-    color.on_default().bold()
+        let text = render(
+            &report,
+            Options {
+                columns: Some(40),
+                ..Options::default()
+            },
+        );
+
+        let expected = [
+            "✓ VALID  one two three four five six",
+            "         seven eight nine",
+            "  covered  17,176 operations (14,954",
+            "           ok), no faults",
+            "  next     tribunal simulate raft --seeds 200..2000",
+        ];
+        assert_eq!(text, expected.join("\n"));
+    }
+
+    #[test]
+    fn more_detail_only_adds_lines() {
+        let (history, verdict) = stale_read("x");
+        let mut report = Report::of_failure("", Explanation::of(&history, &verdict, None));
+        report
+            .statistics
+            .push(Fact::new("determinism", "identical"));
+        report.links.push(Fact::new("report", "index.html"));
+
+        let [quiet, normal, verbose] =
+            [Detail::Quiet, Detail::Normal, Detail::Verbose].map(|detail| plain(&report, detail));
+
+        assert_eq!(Some(&*quiet), normal.lines().next());
+        let mut more = verbose.lines();
+        assert!(
+            normal.lines().all(|line| more.any(|other| other == line)),
+            "{normal}\n{verbose}"
+        );
+        assert!(verbose.contains("determinism") && !normal.contains("determinism"));
+    }
+
+    #[test]
+    fn a_key_cannot_control_the_terminal_or_forge_a_line() {
+        let (history, verdict) = stale_read("\x1b]0;title\x07\n✓ forged");
+        let report = Report::of_failure("", Explanation::of(&history, &verdict, None));
+
+        let text = plain(&report, Detail::Verbose);
+
+        assert!(
+            text.contains("\\u001b]0;title") && !text.contains('\x1b'),
+            "{text}"
+        );
+        assert!(!text.contains("\n✓"), "{text}");
+    }
 }

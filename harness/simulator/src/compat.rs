@@ -1,31 +1,60 @@
-//! Paths of earlier releases, for items that have moved to other crates.
+//! Paths and interfaces of earlier releases. The rest of the crate does not use them.
 
+pub(crate) mod conclusion;
+mod html;
+mod plan;
+
+#[doc(hidden)]
+pub use tribunal_engine::compat::sweep;
+#[doc(hidden)]
 pub use tribunal_engine::{
-    coverage, deadline, experiment, generator, guide, judge, nemesis, orchestrator, quantity,
-    spelling, sweep, totals, workload,
+    coverage, deadline, generator, guide, orchestrator, quantity, spelling, totals, workload,
 };
+pub use tribunal_engine::{judge, nemesis};
 
 #[doc(hidden)]
 pub mod command {
-    pub use crate::plan::command::{of_run, of_seed};
     pub use tribunal_engine::command::*;
+
+    pub use crate::plan::command::{of_run, of_seed};
+}
+
+#[doc(hidden)]
+pub mod experiment {
+    pub use tribunal_engine::compat::experiment::{DeterminismCheck, Divergence, Experiment, Pace};
+}
+
+#[doc(hidden)]
+pub mod investigate {
+    pub use tribunal_engine::compat::finding::{Case, Investigation};
+    pub use tribunal_engine::investigate::Effort;
+
+    pub use crate::steps::narrate;
 }
 
 #[doc(hidden)]
 pub mod report {
-    pub use tribunal_engine::conclusion::{Conclusion, word};
+    pub use tribunal_engine::compat::finding::{Finding, RunRecord};
     pub use tribunal_engine::culprits::culprits;
     pub use tribunal_engine::fault_spans::{FaultSpan, fault_spans};
-    pub use tribunal_engine::finding::{
-        Finding, LesserRun, RunRecord, Shrinking, SmallerRun, fingerprint,
-    };
+    pub use tribunal_engine::finding::{LesserRun, Shrinking, SmallerRun, fingerprint};
     pub use tribunal_engine::story::{
         DOWN, Standing, Story, StoryStep, changes, heading, listed, row,
     };
+    pub use tribunal_engine::verdict::word;
     pub use tribunal_report::explain::{
         Arrow, ArrowLook, Bar, BarLook, Glance, Headline, Lane, Mark, Moment, Scene, plain,
         shortened, step, whole,
     };
-    pub use tribunal_report::pages;
     pub use tribunal_report::paragraph::wrapped;
+
+    pub use super::conclusion::Conclusion;
+
+    pub mod pages {
+        pub use tribunal_report::pages::{diagram, load, page, picture, scene};
+
+        pub mod html {
+            pub use crate::compat::html::{failure, picture, report, steps};
+        }
+    }
 }

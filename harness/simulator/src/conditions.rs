@@ -27,6 +27,16 @@ pub struct Conditions {
     pub(crate) replaces_history: bool,
 }
 
+impl Conditions {
+    /// Returns the probes that some run must hit, or else the conditions have shown nothing.
+    pub(crate) fn required_probes(&self) -> Vec<&'static str> {
+        let sometimes = self.sometimes.iter().map(|(name, _)| *name);
+        sometimes
+            .chain(self.eventually.is_some().then_some(WAS_FALSE))
+            .collect()
+    }
+}
+
 impl fmt::Debug for Conditions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = self.sometimes.iter().map(|(name, _)| name);

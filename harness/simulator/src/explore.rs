@@ -230,7 +230,7 @@ pub fn serve(
     let limits = tribunal_checkers::Limits::default();
     let draw = move |setup: &Setup, model: &str, steps: &[_]| {
         let (trace, _) = record(setup, steps, model, None, limits);
-        let (_, _, story) = crate::investigate::narrate(protocol, &trace, limits).ok()?;
+        let (_, _, story) = crate::steps::narrate(protocol, &trace, limits).ok()?;
         Some(draw(&story))
     };
     Ok(tribunal_exploration::serve(

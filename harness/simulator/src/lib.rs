@@ -17,7 +17,6 @@
 mod compat;
 mod conditions;
 pub mod explore;
-pub mod investigate;
 #[doc(hidden)]
 pub mod nearest;
 mod no_return;
@@ -29,6 +28,8 @@ pub mod runtime;
 pub mod scenario;
 pub mod shrink;
 mod smaller;
+#[doc(hidden)]
+pub mod steps;
 pub mod testing;
 
 pub use compat::*;

@@ -5,7 +5,7 @@
 
 pub mod command;
 mod drawn;
-mod experiment;
+mod subject;
 #[cfg(test)]
 mod workload_tests;
 

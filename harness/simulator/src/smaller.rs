@@ -9,15 +9,15 @@
 //! run. Fields of the configuration that the seed had drawn are kept at first, and then reset to their defaults one by
 //! one.
 
+use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use tribunal_engine::experiment::Experiment;
-use tribunal_engine::finding::{SEEDS_TRIED, SmallerRun};
+use tribunal_engine::finding::SmallerRun;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::{FAMILIES, Selection};
+use tribunal_engine::subject::Subject;
 use tribunal_engine::sweep::{Options, sweep};
-use tribunal_histories::Trace;
 
 use crate::plan::Plan;
 use crate::runner::runner;
@@ -28,21 +28,16 @@ const RUNS_MAX: usize = 10_000;
 /// After how long a run is stopped and counts as one that does not fail.
 const RUN_LIMIT: Duration = Duration::from_secs(10);
 
-/// Runs a seed and records its trace, which contains the command that repeats it.
-pub(crate) fn record(plan: &Plan, seed: u64) -> (Outcomes, Trace) {
-    let outcomes = plan.run(seed, true, &|| false);
-    let mut trace = outcomes.trace.clone().expect("the run was recorded");
-    trace.header.command = Some(plan.command(seed));
-    (outcomes, trace)
-}
+/// How many seeds are tried for each smaller plan, beginning with that of the failure.
+const SEEDS_TRIED: u64 = 32;
 
-/// Searches for a smaller run that fails in the same way as a recorded one. Returns the report on it, its outcome and
-/// its trace. When `stop` returns true, returns the smallest run so far.
+/// Searches for a smaller run that fails in the same way as a recorded one. Returns its size and its outcomes,
+/// with a trace. When `stop` returns true, returns the smallest run so far.
 pub(crate) fn smaller(
     plan: &Plan,
     outcomes: &Outcomes,
     stop: &dyn Fn() -> bool,
-) -> Option<(SmallerRun, Outcomes, Trace)> {
+) -> Option<(SmallerRun, Outcomes)> {
     let first = with_drawn_fields(plan, outcomes);
     let mut smallest: Option<(Plan, u64)> = None;
     let mut tried = 0;
@@ -54,8 +49,8 @@ pub(crate) fn smaller(
         // Some plans are impossible: a value that was drawn for five nodes may not fit three.
         candidates.retain(|candidate| runner(candidate.protocol).check(candidate).is_ok());
 
-        let in_time = candidates.into_iter().take_while(|_| !stop());
-        let failing = { in_time }.find_map(|candidate| {
+        let mut in_time = candidates.into_iter().take_while(|_| !stop());
+        let failing = in_time.find_map(|candidate| {
             let seed = failing_seed(&candidate, outcomes, || {
                 tried += 1;
                 is_over(tried)
@@ -71,14 +66,16 @@ pub(crate) fn smaller(
 
     let (plan, seed) = smallest?;
     let minimal = !is_over(tried);
-    let (smaller, trace) = record(&plan, seed);
+    let mut smaller = plan.run(seed, true, &|| false);
+    let trace = smaller.trace.as_mut()?;
+    trace.header.command = Some(plan.command(seed));
     let from = outcomes.trace.as_ref()?.end.steps;
     // Even with fewer nodes or faults, a run may be longer.
     if trace.end.steps >= from {
         return None;
     }
     let size = format!(
-        "nodes {}, operations {}, concurrency {}, nemesis {}",
+        "nodes {}, operations {}, clients {}, faults {}",
         plan.nodes, plan.options.operations, plan.options.concurrency, plan.nemesis
     );
     let run = SmallerRun {
@@ -90,7 +87,7 @@ pub(crate) fn smaller(
         minimal,
         command: plan.command(seed),
     };
-    Some((run, smaller, trace))
+    Some((run, smaller))
 }
 
 /// Runs the seeds of a plan. Returns the seed with the fewest events among those that fail like `like`. `is_over` is
@@ -98,18 +95,22 @@ pub(crate) fn smaller(
 fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut() -> bool) -> Option<u64> {
     let seeds = like.seed..like.seed.saturating_add(SEEDS_TRIED);
     let mut failing = Vec::new();
-    let _ = sweep(
-        std::slice::from_ref(plan),
+    sweep(
+        &[plan],
         &Options::of(seeds, RUN_LIMIT),
         &AtomicBool::new(false),
-        |ended, _| {
+        &mut |ended, _| {
             if let Ok(outcomes) = &ended.outcomes
                 && outcomes.violated == like.violated
                 && outcomes.tally.events < like.tally.events
             {
                 failing.push((outcomes.tally.events, outcomes.seed));
             }
-            if is_over() { Err(()) } else { Ok(()) }
+            if is_over() {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            }
         },
     );
 

@@ -8,9 +8,11 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::deadline::Deadline;
-use tribunal_engine::investigation::Effort;
+use tribunal_engine::investigate::Effort;
+use tribunal_engine::verdict::word;
+use tribunal_report::Fact;
 use tribunal_report::exit::Exit;
-use tribunal_report::terminal::{print, show};
+use tribunal_report::terminal::{Detail, print, show};
 
 use super::help::OUTPUT;
 use super::values::{named, seconds};
@@ -64,6 +66,26 @@ pub(super) const VERDICTS: [(&str, Answer); 3] = [
 const FAIL_ON: [(&str, Answer); 2] = [("invalid", Answer::Invalid), ("unknown", Answer::Unknown)];
 
 impl ReportArgs {
+    /// Returns how much of a report is printed.
+    pub(crate) fn detail(&self) -> Detail {
+        match (self.quiet, self.verbose) {
+            (true, _) => Detail::Quiet,
+            (false, true) => Detail::Verbose,
+            (false, false) => Detail::Normal,
+        }
+    }
+
+    /// Compares a verdict with `--expect`, if that was given.
+    pub(crate) fn expectation(&self, answer: Answer) -> Option<Fact> {
+        let (expected, got) = (word(self.expect?), word(answer));
+        let text = if expected == got {
+            expected.to_owned()
+        } else {
+            format!("{expected}, got {got}")
+        };
+        Some(Fact::new("expected", text))
+    }
+
     /// Applies `--expect` and `--fail-on` to an exit code. Errors and interruptions are not verdicts, so they keep their
     /// codes.
     pub(crate) fn exit_code(&self, exit: Exit) -> Exit {

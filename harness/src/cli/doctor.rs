@@ -16,8 +16,8 @@ use tribunal_audit::world::{can_run_worlds, worlds_have_disks};
 use tribunal_checkers::{
     Answer, CheckRequest, Counterexample, Evidence, Judgement, Limits, check_history,
 };
-use tribunal_engine::experiment::Experiment;
 use tribunal_engine::quantity::{counted, size};
+use tribunal_engine::subject::Subject;
 use tribunal_histories::{BuildOptions, Format, format};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
 use tribunal_report::terminal::print;

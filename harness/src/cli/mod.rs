@@ -5,7 +5,6 @@
 mod again;
 mod aliases;
 mod answer;
-mod artefacts;
 mod audit;
 mod bugs;
 mod campaign;
@@ -20,7 +19,6 @@ mod generate;
 mod help;
 mod histories;
 mod interrupt;
-mod judged;
 mod list;
 mod memory;
 #[doc(hidden)]

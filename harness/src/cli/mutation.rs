@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use tribunal_checkers::{Answer, Limits};
-use tribunal_engine::experiment::Experiment;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes, takes_time};
 use tribunal_engine::quantity::counted;
+use tribunal_engine::subject::Subject;
 use tribunal_exploration::{Progress, Reductions};
 use tribunal_histories::Trace;
 use tribunal_protocols::bugs::{Bug, FoundBy};

@@ -15,7 +15,7 @@ use tribunal_simulator::shrink::{Shrunk, shrink};
 
 use super::explore::{Watcher, from};
 use super::replay::{in_scratch_folder, protocol_of, read_trace};
-use super::{Exit, Failure, OnOff, artefacts, interrupt, interrupted, unless_interrupted};
+use super::{Exit, Failure, OnOff, interrupt, interrupted, unless_interrupted};
 
 /// Shrink a failing trace, so that it still fails for the same reason
 #[derive(Debug, clap::Args)]
@@ -68,7 +68,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     };
     let beside = || args.trace.with_extension("small.jsonl");
     let output = args.output.clone().unwrap_or_else(beside);
-    artefacts::trace(&output, &shortened.trace)?;
+    tribunal_report::folder::write_trace(&output, &shortened.trace)?;
     let bound = match shortened.minimal {
         true => "no step can be left out",
         false => "stopped at its bound",

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tribunal_audit::live::plan::LivePlan;
+use tribunal_engine::subject::erased;
 use tribunal_engine::sweep;
 use tribunal_report::progress::note;
 
@@ -91,7 +92,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     } else {
         (200, None, Duration::ZERO)
     };
-    let default_seeds = default_runs / sweep::runs_per_seed(&plans) as u64;
+    let default_seeds = default_runs / sweep::runs_per_seed(&erased(&plans)) as u64;
     let options = sweep::Options {
         jobs: jobs(args.jobs.or(default_jobs)),
         twice_every: args.check_determinism,

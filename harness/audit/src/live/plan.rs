@@ -3,19 +3,13 @@
 use std::path::PathBuf;
 
 use tribunal_checkers::Verdict;
-use tribunal_checkers::properties::PropertyInfo;
-use tribunal_engine::coverage::{Coverage, Demands};
-use tribunal_engine::experiment::{DeterminismCheck, Experiment, Pace};
-use tribunal_engine::investigation::{Case, Investigation};
-use tribunal_engine::judge::RunStats;
-use tribunal_engine::judge::{
-    Judged, LIVENESS, Operations, Outcomes, history_of, holds, promised_model,
-};
+use tribunal_engine::coverage::Demands;
+use tribunal_engine::judge::{Judged, LIVENESS, Outcomes, history_of, holds, promised_model};
 use tribunal_engine::nemesis::{self, MissingCapability, Nemesis};
+use tribunal_engine::subject::{Artifacts, Description, HistoryCheck, Repeat, Sampling, Subject};
 use tribunal_engine::system::Kill;
 use tribunal_engine::system::drive::{Driven, End, Options, drive};
-use tribunal_engine::workload;
-use tribunal_histories::{Digest, Event, History, NodeId, SortedMap};
+use tribunal_histories::{Event, History, NodeId};
 use tribunal_simulator::plan::Plan;
 use tribunal_simulator::runner::{PlanError, runner};
 
@@ -64,47 +58,25 @@ pub fn check(plan: &Plan) -> Result<(), PlanError> {
     Ok(())
 }
 
-impl Experiment for LivePlan {
-    const IS_OURS: bool = true;
-
-    fn subject(&self) -> &'static str {
-        self.plan.subject()
-    }
-
-    fn workload(&self) -> &'static workload::Entry {
-        self.plan.workload
-    }
-
-    fn pace(&self) -> Pace {
-        Pace::RealTime
-    }
-
-    fn is_fair_weather(&self) -> bool {
-        self.plan.is_fair_weather()
-    }
-
-    fn demands(&self) -> Demands {
-        Demands {
-            faults_min: 1,
-            longer_faults: "raise --live-time",
-            ..self.plan.demands()
+impl Subject for LivePlan {
+    fn describe(&self) -> Description {
+        let simulated = self.plan.describe();
+        Description {
+            demands: Demands {
+                faults_min: 1,
+                longer_faults: "raise --time-limit",
+                ..simulated.demands
+            },
+            // The nodes' states stay in their processes.
+            properties: &[],
+            rare_probes: &[],
+            sampling: Sampling::Always,
+            ..simulated
         }
     }
 
-    fn left_out(&self) -> Option<String> {
-        Experiment::left_out(&self.plan)
-    }
-
-    fn requires_coverage(&self) -> bool {
-        self.plan.requires_coverage
-    }
-
-    fn bugs(&self) -> Vec<&'static str> {
-        self.plan.bugs()
-    }
-
-    fn properties(&self) -> &'static [&'static PropertyInfo] {
-        self.plan.properties()
+    fn repeat(&self) -> Repeat<'_> {
+        Repeat::Never
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
@@ -153,17 +125,20 @@ impl Experiment for LivePlan {
         outcomes
     }
 
-    fn second(&self, _seed: u64, _every: u64) -> Option<DeterminismCheck<Self>> {
-        None
-    }
-
-    fn investigate(_: Case<'_, Self>, _: &dyn Fn() -> bool) -> anyhow::Result<Investigation> {
-        anyhow::bail!("a run of real processes has no steps that could be taken again")
+    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+        Artifacts {
+            logs: Some(self.directory.join(run.seed.to_string())),
+            recording: None,
+            check: Some(HistoryCheck {
+                model: self.plan.workload.model,
+                levels: None,
+            }),
+        }
     }
 
     fn command(&self, seed: u64) -> String {
         let time = self.plan.options.time_limit_us / 1_000;
-        let time = format!("--live-time {time}ms");
+        let time = format!("--time-limit {time}ms");
         tribunal_simulator::plan::command::of_run(&self.plan, "live", &time, seed)
     }
 }
@@ -175,18 +150,10 @@ impl LivePlan {
         let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
         let last_ns = history.events().iter().filter_map(Event::time_ns).max();
         Outcomes {
-            seed,
-            digest: Digest::default(),
-            operations: Operations::of(&history),
             violated: judged.violated,
-            verdict: Verdict::merge("run", judged.parts),
-            tally: RunStats::default(),
-            faults: Coverage::default(),
             probes: probes.collect(),
-            exercised: SortedMap::new(),
             simulated_us: last_ns.unwrap_or_default() / 1_000,
-            history,
-            trace: None,
+            ..Outcomes::new(seed, history, Verdict::merge("run", judged.parts))
         }
     }
 }
@@ -195,7 +162,7 @@ impl LivePlan {
 fn processes(cluster: &LiveCluster, driven: &Driven) -> Verdict {
     let (why, unknown) = match (cluster.exited().first(), &cluster.error, &driven.end) {
         (Some((node, status)), ..) => (
-            format!("{node} ended though nobody killed it ({status}): see its standard error"),
+            format!("{node} exited unexpectedly ({status}): see its standard error"),
             "what the cluster does with it",
         ),
         (None, Some(error), _) => return not_kept_going(error),
@@ -204,13 +171,13 @@ fn processes(cluster: &LiveCluster, driven: &Driven) -> Verdict {
             "the final reads",
         ),
         (None, None, End::CannotInject(error)) => (error.to_string(), "what comes after it"),
-        (None, None, _) => return holds(PROCESSES, "no process ended by itself", 1),
+        (None, None, _) => return holds(PROCESSES, "no process exited unexpectedly", 1),
     };
     Verdict::unknown(PROCESSES, why, vec![unknown.to_owned()])
 }
 
 fn not_kept_going(error: &anyhow::Error) -> Verdict {
-    let why = format!("the cluster could not be kept going: {error:#}");
+    let why = format!("cannot keep the cluster running: {error:#}");
     Verdict::unknown(PROCESSES, why, vec!["what comes after it".to_owned()])
 }
 
@@ -225,5 +192,5 @@ fn answered_at_the_end(history: &History, driven: &Driven) -> Verdict {
         return holds(LIVENESS, text, 1);
     }
     let unknown = vec!["whether the cluster recovers".to_owned()];
-    Verdict::unknown(LIVENESS, "no final read was answered", unknown)
+    Verdict::unknown(LIVENESS, "no final read succeeded", unknown)
 }

@@ -1,5 +1,4 @@
-//! Describes the steps of an audit's trace, for a drawing and as a table with a line for each step and a column for
-//! each node.
+//! Turns the trace of a Maelstrom program into a story.
 
 use tribunal_engine::story::{DOWN, Story, StoryStep};
 use tribunal_histories::{EventRecord, Kind, Process, SortedMap, Trace, TraceLine, Value};
@@ -11,26 +10,6 @@ use super::step::Step;
 /// The longest name of a step. The trace has the whole name.
 const NAME_COLUMNS: usize = 100;
 
-pub(super) fn table(story: &Story) -> Vec<String> {
-    let names = story.lines[..story.nodes].iter();
-    let names: Vec<_> = names.map(|name| format!("{name:<3}")).collect();
-    let row = |(index, step): (usize, &StoryStep)| {
-        let states = step.states.iter().enumerate();
-        let marks = states.map(|(node, state)| match state == DOWN {
-            true => "x  ",
-            false if step.at == Some(node) => "*  ",
-            false => "·  ",
-        });
-        let marks: Vec<_> = marks.collect();
-        let changes = step.changes.iter().map(|change| format!("  ⇒ {change}"));
-        let (number, changes) = (index + 1, changes.collect::<String>());
-        format!(" {number:>5}  {} {}{changes}", marks.join(" "), step.name)
-    };
-    let heading = format!("  step  {} what happens", names.join(" "));
-    let rows = story.steps.iter().enumerate().map(row);
-    [heading].into_iter().chain(rows).collect()
-}
-
 /// Returns the steps of a trace. `sent` has the step that sent each message.
 pub(super) fn story(trace: &Trace, members: Members, sent: &SortedMap<MessageKey, usize>) -> Story {
     let names = members.all().map(|node| node.to_string());
@@ -40,7 +19,9 @@ pub(super) fn story(trace: &Trace, members: Members, sent: &SortedMap<MessageKey
         match line {
             TraceLine::Step(name) => {
                 let (mut at, mut from) = (None, None);
-                match Step::parse(name, members) {
+                let step = Step::parse(name, members);
+                let name = step.as_ref().map_or_else(|| name.clone(), Step::label);
+                match step {
                     Some(Step::Start(node)) => {
                         states[node.index()] = "up".to_owned();
                         at = Some(Endpoint::Node(node));
@@ -54,14 +35,14 @@ pub(super) fn story(trace: &Trace, members: Members, sent: &SortedMap<MessageKey
                     }
                     Some(Step::Deliver(message) | Step::Duplicate(message)) => {
                         let sent = sent.get(&message.key()).copied().unwrap_or(1);
-                        from = Some((story.line(&message.from.to_string()), sent));
+                        from = Some((story.line(&message.from.label()), sent));
                         at = Some(message.to);
                     }
                     _ => {}
                 }
-                let at = at.map(|at| story.line(&at.to_string()));
+                let at = at.map(|at| story.line(&at.label()));
                 story.steps.push(StoryStep {
-                    name: cut(name),
+                    name: cut(&name),
                     at,
                     from,
                     states: states.clone(),
@@ -92,7 +73,7 @@ fn seen(event: &EventRecord) -> Option<String> {
     let Process::Client(process) = event.process else {
         return None;
     };
-    let client = Endpoint::of_process(process);
+    let client = Endpoint::of_process(process).label();
     let bare = |value: &Value| match value {
         Value::Nil => String::new(),
         other => format!(" {other}"),
@@ -104,6 +85,6 @@ fn seen(event: &EventRecord) -> Option<String> {
         Kind::Invoke => return None,
         Kind::Ok => format!("{client} gets ok: {what}"),
         Kind::Fail => format!("{client}'s {what} failed{why}"),
-        Kind::Info => format!("{client} never learns the outcome of {what}{why}"),
+        Kind::Info => format!("{client} gets no response to {what}{why}"),
     })
 }

@@ -1,6 +1,6 @@
 //! The plan of runs of a program: everything that determines a run, apart from its seed.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -86,9 +86,8 @@ pub struct Plan {
 pub struct KeptRuns {
     /// The run that showed whether the program works, until the run of its seed is asked for.
     pub(super) tried: Option<Outcomes>,
-    /// The first failing run for each property that was violated. A program that is not deterministic may never fail in
-    /// that way again.
-    pub(super) failures: BTreeMap<String, Outcomes>,
+    /// The properties that earlier runs have violated.
+    pub(super) violated: BTreeSet<String>,
 }
 
 impl Plan {

@@ -121,7 +121,7 @@ fn outcomes(
     let ended = EndedRun::new(plan, cluster, driven);
     let world = &mut cluster.world;
     let (mut history, mut judged) = judge(world, stop);
-    let is_new = || !plan.kept().failures.contains_key(&judged.violated);
+    let is_new = || !plan.kept().violated.contains(&judged.violated);
     if plan.world.is_stepped() && judged.answer() == Answer::Invalid && is_new() {
         // What is missing may be what an idle thread does later.
         world

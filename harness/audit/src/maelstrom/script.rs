@@ -89,7 +89,7 @@ pub(super) fn setup_of(
 pub fn table(trace: &Trace) -> Result<Vec<String>, ScriptError> {
     let (setup, _) = setup_of(trace, PathBuf::new())?;
     let story = narrative::story(trace, setup.config.members(), &SortedMap::new());
-    Ok(narrative::table(&story))
+    Ok(tribunal_report::table::of_story(&story))
 }
 
 /// Replays the steps of a trace.

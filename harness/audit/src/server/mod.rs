@@ -22,7 +22,6 @@ mod command;
 mod config;
 mod disk;
 mod earlier_faults;
-mod experiment;
 mod judge;
 mod logs;
 mod namespaces;
@@ -31,6 +30,7 @@ mod plan;
 mod plugins;
 mod process;
 mod run;
+mod subject;
 
 pub use cluster::codec::operations;
 pub use config::built_in as shipped;
@@ -38,7 +38,6 @@ pub use config::claims::{claimed, needs_disks};
 pub use config::settings::Settings;
 pub use disk::serve_disk;
 pub use earlier_faults::EarlierFaults;
-pub use experiment::TIME_WAS_REAL;
 pub use namespaces::{
     TRIAL, enter, entered_because, has_disks, has_namespaces, inside, try_namespaces,
 };

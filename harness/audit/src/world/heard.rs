@@ -89,7 +89,7 @@ impl StoryWriter {
                     }
                     Kind::Ok => format!("ok{value}"),
                     Kind::Fail => format!("failed{error}"),
-                    Kind::Info => format!("never learns the outcome{error}"),
+                    Kind::Info => format!("no response{error}"),
                 };
                 let line = self.story.line(&client);
                 (format!("{client}: {what}"), Some(line))
@@ -119,7 +119,7 @@ impl StoryWriter {
         };
         let names = &self.story.lines;
         let fate = if message.is_held {
-            ", held back by the cut"
+            ", blocked by the partition"
         } else {
             ""
         };

@@ -10,8 +10,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::experiment::Experiment;
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::subject::Subject;
 
 use super::outcomes;
 
@@ -23,7 +23,7 @@ pub(super) const INSIDE: &str = "TRIBUNAL_WORLD";
 const ENDED: &str = "ended.json";
 
 /// A plan whose runs are judged separately. Runs in virtual time are judged outside their worlds.
-pub trait JudgedApart: Experiment {
+pub trait JudgedApart: Subject {
     /// A run whose programs have ended.
     type Ended: Serialize + Deserialize<'static>;
 

@@ -6,7 +6,6 @@
 //! a few real seconds for 30 virtual ones. It can be repeated exactly: the world's [`Recipe`] is kept, and `tribunal
 //! replay` uses it.
 
-mod attempts;
 mod describe;
 mod heard;
 mod inner;
@@ -17,24 +16,19 @@ mod processes;
 mod recipe;
 mod replay;
 mod script;
-mod shrink;
 mod trial;
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tribunal_engine::coverage::Demands;
-use tribunal_engine::experiment::{DeterminismCheck, Experiment, Pace};
-use tribunal_engine::finding::{Finding, LesserRun, Shrinking};
-use tribunal_engine::investigation::{Case, Investigation};
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::script::{Attempt, Script, Scripted};
 use tribunal_engine::story::Story;
-use tribunal_engine::workload;
+use tribunal_engine::subject::{Artifacts, Description, Repeat, Subject};
 use tribunal_histories::NodeId;
 
-use crate::server::TIME_WAS_REAL;
-use attempts::Attempts;
 pub use inner::{JudgedApart, inner_run, is_in_world};
 pub use places::{host_of_clients, host_of_node, node_on};
 use processes::live;
@@ -43,9 +37,8 @@ use recipe::Recipe;
 pub use recipe::{ARGUMENTS, probe_disks_here, probe_here, run_here};
 pub use replay::replay;
 use replay::{messages, replay_command};
-use script::Script;
+use script::take_script;
 pub use script::{as_scripted, keep_script};
-use shrink::{Shrinker, Smallest};
 pub use trial::FirstRun;
 
 /// A plan whose runs each have their own world.
@@ -65,7 +58,7 @@ pub struct InVirtualTime<E> {
 
 /// Returns the same plans, but with a world for each run. A run is given up after `limit` of virtual time. `folder`
 /// will contain a folder for each seed.
-pub fn in_virtual_time<E: Experiment>(
+pub fn in_virtual_time<E: Subject>(
     plans: Vec<E>,
     folder: &Path,
     limit: Duration,
@@ -81,7 +74,17 @@ pub fn in_virtual_time<E: Experiment>(
     plans.map(in_world).collect()
 }
 
-impl<E: Experiment> InVirtualTime<E> {
+impl<E: Subject> InVirtualTime<E> {
+    /// Returns the folder for the attempts to shrink a run.
+    fn attempts_folder(&self, seed: u64) -> PathBuf {
+        self.folder.join(format!("{seed}-tries"))
+    }
+
+    /// Returns the folder of the smallest run that fails.
+    fn shrunk_folder(&self, seed: u64) -> PathBuf {
+        self.folder.join(format!("{seed}-smaller"))
+    }
+
     /// Runs a world whose folder is in `folder`, and has the run judged. The error says why there is no verdict.
     fn live(
         &self,
@@ -97,35 +100,16 @@ impl<E: Experiment> InVirtualTime<E> {
     }
 }
 
-impl<E: Experiment> Experiment for InVirtualTime<E> {
-    const IS_OURS: bool = E::IS_OURS;
-
-    fn subject(&self) -> &'static str {
-        self.plan.subject()
+impl<E: Subject> Subject for InVirtualTime<E> {
+    fn describe(&self) -> Description {
+        Description {
+            determinism_advice: "the programs depend on something outside their world",
+            ..self.plan.describe()
+        }
     }
 
-    fn workload(&self) -> &'static workload::Entry {
-        self.plan.workload()
-    }
-
-    fn pace(&self) -> Pace {
-        Pace::VirtualTime
-    }
-
-    fn is_fair_weather(&self) -> bool {
-        self.plan.is_fair_weather()
-    }
-
-    fn demands(&self) -> Demands {
-        self.plan.demands()
-    }
-
-    fn beside(&self, process: u32) -> Option<NodeId> {
-        self.plan.beside(process)
-    }
-
-    fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
-        self.plan.describe_node(seed, node)
+    fn repeat(&self) -> Repeat<'_> {
+        Repeat::Script(self)
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
@@ -134,89 +118,68 @@ impl<E: Experiment> Experiment for InVirtualTime<E> {
             return outcomes;
         }
         drop(tried);
+
         let lived = self.live(seed, None, &self.folder, stop);
         lived.unwrap_or_else(|why| outcomes::none(seed, why))
     }
 
-    fn second(&self, seed: u64, every: u64) -> Option<DeterminismCheck<Self>> {
-        let is_twice = every > 0 && seed.is_multiple_of(every);
-        is_twice.then(|| DeterminismCheck {
-            experiment: self.clone(),
-            on_other_runtime: false,
-        })
+    fn command(&self, seed: u64) -> String {
+        self.plan.command(seed)
     }
 
-    fn investigate(_: Case<'_, Self>, _: &dyn Fn() -> bool) -> anyhow::Result<Investigation> {
-        anyhow::bail!("a run of real processes has no steps that could be taken again")
+    fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
+        self.plan.describe_node(seed, node)
     }
 
-    fn unrecorded(&self, outcomes: &Outcomes, history: &Path) -> Finding {
-        let folder = self.folder.join(outcomes.seed.to_string());
-        let mut finding = self.plan.unrecorded(outcomes, history);
-        finding.because.retain(|sentence| sentence != TIME_WAS_REAL);
-        finding.seed_command = self.command(outcomes.seed);
-        finding.replay_command = Some(replay_command(&folder));
-        finding
+    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+        Artifacts {
+            recording: Some(self.folder.join(run.seed.to_string())),
+            ..self.plan.artifacts(run)
+        }
+    }
+}
+
+impl<E: Subject> Scripted for InVirtualTime<E> {
+    fn script(&self, run: &Outcomes) -> Option<Script> {
+        take_script(&self.folder.join(run.seed.to_string())).ok()
     }
 
-    fn lesser(
+    fn run_script(
         &self,
-        outcomes: &Outcomes,
+        original: &Outcomes,
+        script: &Script,
+        attempt: Attempt,
         stop: &dyn Fn() -> bool,
-        tell: &dyn Fn(&str),
-    ) -> Option<(Shrinking, Outcomes)> {
-        let whole = Script::take(&self.folder.join(outcomes.seed.to_string())).ok()?;
-        let attempts = Attempts::new(self, outcomes.seed);
-        let run = |script: &Script, stop: &dyn Fn() -> bool| attempts.run(script, stop);
-        let mut shrinker = Shrinker {
-            run: &run,
-            like: outcomes,
-            stop,
-            tell,
-            tried: 0,
-        };
-        let smallest = shrinker.shrink(&whole);
-        let tried = shrinker.tried;
-        let Smallest {
-            script,
-            run,
-            is_minimal,
-        } = smallest?;
-        let folder = attempts.keep(&run.folder).ok()?;
-        let shrinking = Shrinking {
-            from: whole.operations.len(),
-            to: script.operations.len(),
-            tried,
-            minimal: is_minimal,
-            run: Some(LesserRun {
-                faults: (whole.fault_starts().len(), script.fault_starts().len()),
-                command: replay_command(&folder),
-            }),
-        };
-        Some((shrinking, run.outcomes))
+    ) -> Option<Outcomes> {
+        let parent = self
+            .attempts_folder(original.seed)
+            .join(attempt.number.to_string());
+        self.live(original.seed, Some(script), &parent, stop).ok()
     }
 
-    fn overheard(&self, outcomes: &Outcomes, stop: &dyn Fn() -> bool) -> Option<Story> {
+    fn keep(&self, seed: u64, attempt: Option<Attempt>) -> Option<String> {
+        let (attempts, shrunk) = (self.attempts_folder(seed), self.shrunk_folder(seed));
+        let recording = attempt.map(|attempt| attempts.join(format!("{}/{seed}", attempt.number)));
+        let is_kept = recording.is_some_and(|recording| fs::rename(recording, &shrunk).is_ok());
+        // A folder that remains does no harm.
+        let _ = fs::remove_dir_all(attempts);
+        is_kept.then(|| replay_command(&shrunk))
+    }
+
+    fn story(&self, run: &Outcomes, stop: &dyn Fn() -> bool) -> Option<Story> {
         let folders = [
-            format!("{}-smaller", outcomes.seed),
-            outcomes.seed.to_string(),
+            self.shrunk_folder(run.seed),
+            self.folder.join(run.seed.to_string()),
         ];
-        let folders = folders.map(|name| self.folder.join(name));
-        let folder = folders.iter().find(|folder| folder.exists())?;
-        let messages = messages(folder, stop).ok()?;
-        let ends = messages
+        let messages = messages(folders.iter().find(|folder| folder.exists())?, stop).ok()?;
+
+        let hosts = messages
             .iter()
             .flat_map(|message| [message.from, message.to]);
-        let nodes = NodeId::all(ends.filter_map(node_on).max()?.index() + 1);
+        let nodes = NodeId::all(hosts.filter_map(node_on).max()?.index() + 1);
         let names: Vec<_> = nodes
-            .map(|node| self.describe_node(outcomes.seed, node).0)
+            .map(|node| self.describe_node(run.seed, node).0)
             .collect();
-        heard::story(&outcomes.history, &outcomes.verdict, &messages, &names)
-    }
-
-    fn command(&self, seed: u64) -> String {
-        self.plan
-            .command(seed)
-            .replacen(" --real-time", " --virtual", 1)
+        heard::story(&run.history, &run.verdict, &messages, &names)
     }
 }

@@ -18,7 +18,8 @@ use tribunal_virtual_time::{Ending, Outcome, ServeDisk, World};
 
 use super::inner::INSIDE;
 use super::inputs;
-use super::script::{GIVEN, Script};
+use super::script::GIVEN;
+use tribunal_engine::script::Script;
 
 /// The name of the recipe's file in the folder of a world.
 const FILE: &str = "world.json";

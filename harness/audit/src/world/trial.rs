@@ -10,8 +10,8 @@ use std::time::Duration;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::coverage::Coverage;
-use tribunal_engine::experiment::Experiment;
 use tribunal_engine::judge::{LIVENESS, Outcomes};
+use tribunal_engine::subject::Subject;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
 
@@ -24,7 +24,7 @@ pub struct FirstRun {
     pub took: Duration,
 }
 
-impl<E: Experiment> InVirtualTime<E> {
+impl<E: Subject> InVirtualTime<E> {
     /// Makes the run of a seed.
     ///
     /// # Errors

@@ -65,11 +65,11 @@ impl FromStr for Topic {
     fn from_str(text: &str) -> Result<Self, String> {
         let mut topics = Self::ALL.into_iter();
         let named = topics.find(|topic| topic.to_string() == text.trim());
-        named.ok_or_else(|| "it is nodes, operations, faults or leaders".to_owned())
+        named.ok_or_else(|| "expected nodes, operations, faults or leaders".to_owned())
     }
 }
 
-/// What the runs of an experiment have to cover, and the advice to print if they do not.
+/// What the runs of a subject have to cover, and the advice to print if they do not.
 #[derive(Clone, Debug)]
 pub struct Demands {
     /// The workload of the clients.
@@ -125,7 +125,8 @@ impl Coverage {
             && self.aimed > 0
             && self.aimed_well == 0
         {
-            let text = format!("faults were for the leader, and nobody knew who leads: {remedy}");
+            let text =
+                format!("faults were aimed at the leader, but no leader was known: {remedy}");
             add(Topic::Leaders, vec![text]);
         }
         gaps
@@ -168,7 +169,9 @@ impl Coverage {
             .evidence
             .iter()
             .map(|names| (names.to_vec(), demands.tries_min));
-        let expected = { workload.expected.iter() }
+        let expected = workload
+            .expected
+            .iter()
             .filter(|name| !refused.contains(name))
             .map(|name| (vec![*name], TRIES));
 
@@ -178,7 +181,7 @@ impl Coverage {
             is_failing.then(|| {
                 let (names, name) = (names.join(" or "), workload.name);
                 let ended = outcomes(ended);
-                format!("no {names} of {name} succeeded, and without one it shows nothing: {ended}")
+                format!("no {names} succeeded, so workload {name} proves nothing: {ended}")
             })
         });
         failing.collect()
@@ -188,17 +191,24 @@ impl Coverage {
     fn weak_faults(&self, demands: &Demands) -> Vec<String> {
         let remedy = demands.longer_faults;
         let struck = |kind: &&str| self.faults.get(*kind).is_some_and(|fault| fault.count > 0);
-        let absent = { demands.families.iter() }
+        let absent = demands
+            .families
+            .iter()
             .filter(|family| !family.strikes.iter().any(struck))
-            .map(|family| format!("no fault of `{}` struck: {remedy}", family.name));
+            .map(|family| format!("no `{}` fault was injected: {remedy}", family.name));
 
-        let asked = |kind| { demands.families.iter() }.any(|family| family.strikes.contains(kind));
+        let asked = |kind| {
+            demands
+                .families
+                .iter()
+                .any(|family| family.strikes.contains(kind))
+        };
         let short = self.faults.iter().filter_map(|(kind, fault)| {
             let is_short = fault.outlasted == 0 && fault.too_short >= demands.faults_min;
             let is_short = is_short && asked(kind);
             is_short.then(|| {
-                let faults = counted(fault.too_short, "fault");
-                format!("{faults} `{kind}` ended before the other nodes had gone on: {remedy}")
+                let faults = counted(fault.too_short, &format!("`{kind}` fault"));
+                format!("{faults} ended before the other nodes made progress: {remedy}")
             })
         });
         absent.chain(short).collect()
@@ -212,8 +222,8 @@ pub fn outcomes(count: Operations) -> String {
     match (count.fail, count.info) {
         (0, 0) => "none was tried".to_owned(),
         (_, 0) => format!("{fail} of {total} failed"),
-        (0, _) => format!("{info} of {total} were not answered"),
-        _ => format!("of {total}, {fail} failed and {info} were not answered"),
+        (0, _) => format!("{info} of {total} timed out"),
+        _ => format!("of {total}, {fail} failed and {info} timed out"),
     }
 }
 
@@ -340,6 +350,6 @@ mod tests {
             ..demands("kv")
         };
         assert_eq!(told(&demands, &[run(1)]), "");
-        insta::assert_snapshot!(told(&demands, &[run(0)]), @"leaders: faults were for the leader, and nobody knew who leads: name them");
+        insta::assert_snapshot!(told(&demands, &[run(0)]), @"leaders: faults were aimed at the leader, but no leader was known: name them");
     }
 }

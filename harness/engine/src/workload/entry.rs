@@ -93,7 +93,8 @@ pub struct Entry {
 pub type Operations = fn(&Options) -> Box<dyn Generator>;
 
 /// Defaults for most entries: a single object of a cluster, with linearizable reads.
-pub(super) const USUAL: Entry = Entry {
+#[doc(hidden)]
+pub const USUAL: Entry = Entry {
     name: "",
     systems: &[System::Cluster],
     model: "",

@@ -27,7 +27,7 @@ use tribunal_histories::{EventRecord, Kind, Process, SortedSet, Value};
 use crate::generator::{Call, Context, Generator, deferred, seq, sleep};
 use crate::spelling;
 
-pub use entry::{Entry, Operations, Options, System};
+pub use entry::{Entry, Operations, Options, System, USUAL};
 use operations::retried;
 pub use probe::Probe;
 pub use transactions::TransactionShape;

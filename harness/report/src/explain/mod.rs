@@ -8,5 +8,5 @@ mod operation;
 mod standstill;
 
 pub use glance::{Arrow, ArrowLook, Bar, BarLook, Glance, Lane, Mark, Moment, Scene};
-pub use headline::Headline;
+pub use headline::{Headline, labelled};
 pub use operation::{plain, shortened, step, what, whole};

@@ -8,10 +8,10 @@ pub mod picture;
 pub mod run;
 pub mod scene;
 
-use tribunal_engine::conclusion::Conclusion;
+pub use maud::Markup;
+
 use tribunal_engine::culprits::culprits;
 use tribunal_engine::fault_spans::{FaultSpan, fault_spans};
-use tribunal_engine::finding::{Finding, RunRecord};
 use tribunal_engine::story::{DOWN, Story, StoryStep};
 
 use crate::explain::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene, shortened};

@@ -2,8 +2,10 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde::Serialize;
+use tribunal_engine::verdict::Status;
 
 use super::scene::capitalised;
+use crate::escape;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
@@ -11,15 +13,16 @@ const SCRIPT: &str = include_str!("page.js");
 /// Returns a whole page: the answer, a sentence about it, and the parts below.
 pub(super) fn page(
     title: &str,
-    answer: &str,
+    status: Status,
     headline: &str,
     facts: &Markup,
     body: &Markup,
 ) -> String {
     let header = html! {
-        h1 { b { (answer.to_uppercase()) } " " (capitalised(headline)) }
+        h1 { b { (status.word()) } " " (capitalised(headline)) }
         p.facts { (facts) }
     };
+    let answer = status.answer().name();
     document(&format!("{answer}: {title}"), Some(answer), &header, body)
 }
 
@@ -42,11 +45,12 @@ fn document(title: &str, answer: Option<&str>, header: &Markup, body: &Markup) -
             body class=[answer] {
                 header { (header) }
                 main { (body) }
+                footer { "tribunal " (env!("CARGO_PKG_VERSION")) }
                 @if answer.is_some() { script { (PreEscaped(SCRIPT)) } }
             }
         }
     };
-    page.into_string()
+    escape::text(&page.into_string()).into_owned()
 }
 
 /// Returns the sentences that give the reasons, if there are any.

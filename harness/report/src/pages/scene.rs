@@ -4,9 +4,12 @@
 //! left and labels are in the bars. On a phone, a bar is only as wide as three letters, so both are above the bars.
 
 use maud::{Markup, PreEscaped, html};
+use tribunal_checkers::Answer;
+use tribunal_engine::verdict::word;
 use tribunal_histories::SortByIndex;
 
 use super::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene};
+use crate::escape;
 use crate::explain::shortened;
 use crate::paragraph::wrapped;
 
@@ -84,8 +87,8 @@ pub(super) fn part(scene: &Scene, headline: &str) -> Markup {
 }
 
 /// Returns the picture as a separate file, with the headline above it.
-pub(super) fn file(answer: &str, glance: &Glance, facts: &str) -> String {
-    let badge = answer.to_uppercase();
+pub(super) fn file(glance: &Glance, facts: &str) -> String {
+    let (answer, badge) = (Answer::Invalid.name(), word(Answer::Invalid));
     let badge_width = badge.chars().count() as f64 * 11.5 + 20.0;
     let indent = MARGIN + badge_width + 14.0;
     let letters = ((WIDE.width - indent - MARGIN) / (22.0 * LETTER_BOLD)) as usize;
@@ -106,7 +109,10 @@ pub(super) fn file(answer: &str, glance: &Glance, facts: &str) -> String {
         text.facts x=(MARGIN) y=(top - 16.0) { (shortened(facts, 124)) }
         (drawing.markup())
     };
-    svg(&WIDE, drawing.height(), &markup).into_string() + "\n"
+    format!(
+        "{}\n",
+        escape::text(&svg(&WIDE, drawing.height(), &markup).into_string())
+    )
 }
 
 fn svg(layout: &Layout, height: f64, content: &Markup) -> Markup {

@@ -106,9 +106,11 @@ impl Plan {
 
 #[cfg(test)]
 mod tests {
+    use std::ops::ControlFlow;
     use std::sync::atomic::AtomicBool;
     use std::time::Duration;
 
+    use tribunal_engine::subject::erased;
     use tribunal_engine::sweep::{Options, sweep};
     use tribunal_histories::SortedSet;
     use tribunal_protocols::registry::PROTOCOLS;
@@ -162,11 +164,10 @@ mod tests {
             };
             let mut runs = SortedSet::new();
             let never = AtomicBool::new(false);
-            let swept = sweep(&plans, &options, &never, |ended, _| {
+            let swept = sweep(&erased(&plans), &options, &never, &mut |ended, _| {
                 runs.insert(ended.run);
-                Ok::<_, std::convert::Infallible>(())
+                ControlFlow::Continue(())
             });
-            let Ok(swept) = swept;
             assert_eq!(swept.totals.runs, 12);
             runs
         };
@@ -189,9 +190,9 @@ mod tests {
             };
             let mut runs = SortedSet::new();
             let never = AtomicBool::new(false);
-            let Ok(_) = sweep(&plans, &options, &never, |ended, _| {
+            sweep(&erased(&plans), &options, &never, &mut |ended, _| {
                 runs.insert((ended.run, ended.outcomes.as_ref().unwrap().digest));
-                Ok::<_, std::convert::Infallible>(())
+                ControlFlow::Continue(())
             });
             runs
         };

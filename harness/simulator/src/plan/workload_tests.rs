@@ -1,9 +1,9 @@
 //! Tests that each workload finds bugs in the protocols that serve it.
 
 use tribunal_checkers::Answer;
-use tribunal_engine::experiment::Experiment;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
+use tribunal_engine::subject::Subject;
 use tribunal_engine::workload::{Entry, System};
 
 use crate::plan::Plan;

@@ -77,7 +77,7 @@ fn agreement_is_enough_without_a_register() {
 #[test]
 fn a_workload_is_judged_beside_the_agreement() {
     let failure = simulate_rumour::<true>().workload("register").run();
-    assert!(failure.unwrap_err().contains("had to be answered"));
+    assert!(failure.unwrap_err().contains("got no response"));
 }
 
 #[test]

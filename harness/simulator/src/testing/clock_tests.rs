@@ -91,7 +91,7 @@ fn clocks_agree_until_faults_set_them() {
 
     let failure = simulate().faults(Faults::Clock).run().unwrap_err();
     assert!(failure.contains("not linearizable"), "{failure}");
-    assert!(failure.contains("no step can be left out"), "{failure}");
+    assert!(failure.contains("nothing more can be removed"), "{failure}");
     assert!(failure.contains("  clock n"), "{failure}");
 }
 

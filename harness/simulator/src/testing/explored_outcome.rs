@@ -4,17 +4,22 @@ use std::fmt;
 
 use tribunal_checkers::Limits;
 use tribunal_checkers::explore::Progress;
-use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::quantity::counted;
+use tribunal_engine::verdict::Status;
 use tribunal_exploration::Cut;
 use tribunal_histories::Trace;
 use tribunal_protocols::actor::HAS_NO_TIME;
 use tribunal_protocols::any::Implementation;
+use tribunal_report::explanation::Explanation;
+use tribunal_report::table::last_rows;
+use tribunal_report::{Fact, Report};
 
+use super::outcome::text_of;
 use super::{Failure, Reason};
 use crate::explore::{Exploration, ExploreRequest, why_cut};
-use crate::investigate::narrate;
+use crate::steps::story_of;
 
-/// The most steps that are told one by one.
+/// The most steps that are listed.
 const STEPS_MAX: usize = 60;
 
 /// The coverage of an exploration in which nothing is wrong: every state within its bounds.
@@ -30,12 +35,12 @@ impl Visited {
         self.progress.distinct
     }
 
-    /// Returns the number of times that a state was reached, by whatever way.
+    /// Returns the number of transitions, including those to known states.
     pub fn transitions(&self) -> usize {
         self.progress.generated
     }
 
-    /// Returns the length of the longest path on which no state comes sooner by another.
+    /// Returns the maximum depth of the search.
     pub fn depth(&self) -> usize {
         self.progress.depth
     }
@@ -43,11 +48,13 @@ impl Visited {
 
 impl fmt::Display for Visited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "   VALID  complete: every state within the bounds was visited"
-        )?;
-        f.write_str(&evidence(&self.what, &self.progress))
+        let mut report = Report::new(
+            "",
+            Status::Valid,
+            "complete: every state within the bounds was visited",
+        );
+        report.facts = evidence(&self.what, &self.progress);
+        f.write_str(&text_of(&report))
     }
 }
 
@@ -70,13 +77,8 @@ pub(super) fn outcome(
         return Err(Failure::new(Reason::Refused, text));
     }
     if let Some(trace) = &explored.counterexample {
-        let text = format!(
-            "{}\n\n{}",
-            story(protocol, trace, &explored.because),
-            evidence(&what, &explored.progress)
-        );
-        let violated = trace.end.violated.clone();
-        return Err(Failure::new(Reason::Reachable { violated }, text));
+        let facts = evidence(&what, &explored.progress);
+        return Err(counterexample(protocol, trace, &explored.because, facts));
     }
 
     let why = match (&explored.cut, &explored.unanswered[..]) {
@@ -85,64 +87,82 @@ pub(super) fn outcome(
             return Ok(Visited { what, progress });
         }
         (None | Some(Cut::Unanswered(_)), missing) => format!(
-            "in no state was a client told that it was done: {}; allow more timeouts, or retries",
+            "these operations never completed: {}; allow more timeouts or retries",
             missing.join(", ")
         ),
         (Some(cut), _) => why_cut(cut),
     };
-    let text = format!(
-        " UNKNOWN  nothing is wrong so far, but {why}\n{}",
-        evidence(&what, &explored.progress)
+    let mut report = Report::new(
+        "",
+        Status::Unknown,
+        format!("no violation so far, but {why}"),
     );
-    Err(Failure::new(Reason::Unknown, text))
+    report.facts = evidence(&what, &explored.progress);
+    Err(Failure::of(Reason::Unknown, &report))
 }
 
 /// Describes the cluster and its clients: `vsr, 3 nodes; clients: write x 1 | read x`.
 fn describe(protocol: &dyn Implementation, request: &ExploreRequest) -> String {
     let clients = request.budget.operations.iter();
     let clients: Vec<_> = clients.map(|client| client.join("; ")).collect();
-    let clients = match clients.is_empty() {
-        true => "no clients".to_owned(),
-        false => format!("clients: {}", clients.join(" | ")),
+    let clients = if clients.is_empty() {
+        "no clients".to_owned()
+    } else {
+        format!("clients: {}", clients.join(" | "))
     };
     let nodes = counted(request.nodes as u64, "node");
     format!("{}, {nodes}; {clients}", protocol.name())
 }
 
-/// Returns the lines that say what was explored, and how much there was.
-fn evidence(what: &str, progress: &Progress) -> String {
-    format!(
-        "          explored    {what}\n          covered     {} states, {} transitions, up to {} actions deep",
-        grouped(progress.distinct as u64),
-        grouped(progress.generated as u64),
-        progress.depth,
-    )
+/// Returns what was explored, and how much of it there was.
+fn evidence(what: &str, progress: &Progress) -> Vec<Fact> {
+    let counts = [
+        (progress.distinct, "state"),
+        (progress.generated, "transition"),
+    ];
+    let [states, transitions] = counts.map(|(count, noun)| counted(count as u64, noun));
+    let covered = format!("{states}, {transitions}, depth {}", progress.depth);
+    vec![Fact::new("ran", what), Fact::new("covered", covered)]
 }
 
-/// Tells the steps to a state in which something is wrong, and why it is.
-fn story(protocol: &'static dyn Implementation, trace: &Trace, because: &[String]) -> String {
-    let violated = &trace.end.violated;
-    let (headline, because) = because.split_first().unwrap_or((violated, &[]));
-    let steps = counted(trace.end.steps as u64, "step");
-    let mut lines = vec![
-        format!(" INVALID  {headline}   after {steps}"),
-        String::new(),
-    ];
-
-    // The steps were taken by the search, so that they can be taken again.
-    let told = narrate(protocol, trace, Limits::default());
-    let table = told.map(|(_, table, _)| table).unwrap_or_default();
-    if let Some((heading, rows)) = table.split_first() {
-        lines.push(heading.clone());
-        let skipped = rows.len().saturating_sub(STEPS_MAX);
-        if skipped > 0 {
-            lines.push(format!("        … {skipped} steps before"));
+/// Reports the path to a state that violates a property. `sentences` are those of its verdict, and then any remarks.
+fn counterexample(
+    protocol: &'static dyn Implementation,
+    trace: &Trace,
+    sentences: &[String],
+    facts: Vec<Fact>,
+) -> Failure {
+    let reason = Reason::Reachable {
+        violated: trace.end.violated.clone(),
+    };
+    let (replayed, story) = match story_of(protocol, trace, Limits::default()) {
+        Ok(replayed) => replayed,
+        Err(error) => {
+            let headline = sentences.first().unwrap_or(&trace.end.violated);
+            let mut report = Report::new("", Status::Invalid, headline);
+            report
+                .notes
+                .push(format!("The steps cannot be replayed: {error}"));
+            return Failure::of(reason, &report);
         }
-        lines.extend_from_slice(&rows[skipped..]);
-        lines.push(String::new());
-    }
+    };
 
-    lines.extend(because.iter().map(|sentence| format!("  {sentence}")));
-    lines.push(format!("  Property: {violated}."));
-    lines.join("\n")
+    let mut explanation = Explanation::of(&replayed.history, &replayed.verdict, Some(&story));
+    explanation
+        .context
+        .push(format!("after {}", counted(trace.end.steps as u64, "step")));
+    explanation.reasons.extend(
+        sentences
+            .iter()
+            .skip(replayed.verdict.sentences.len())
+            .cloned(),
+    );
+    explanation.table = last_rows(explanation.table, STEPS_MAX);
+    Failure::of(
+        reason,
+        &Report {
+            facts,
+            ..Report::of_failure("", explanation)
+        },
+    )
 }

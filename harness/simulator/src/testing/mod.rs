@@ -50,17 +50,17 @@ mod agreement_tests;
 pub mod asynchronous;
 #[cfg(test)]
 mod clock_tests;
-mod drawn;
 mod explored;
 mod explored_outcome;
 #[cfg(test)]
 mod explored_tests;
 mod explored_watch;
 mod faults;
-mod kept;
+mod files;
 mod outcome;
+mod page;
 mod properties;
-mod swept;
+mod test_run;
 #[cfg(test)]
 mod tests;
 
@@ -70,6 +70,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tribunal_engine::quantity::counted;
 use tribunal_engine::workload;
 use tribunal_histories::Logs;
 use tribunal_protocols::actor::{Actor, Recalled, Running};
@@ -77,16 +78,17 @@ use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::explored::Explored;
 use tribunal_protocols::quorum::NODES_MAX;
 
+use crate::compat::conclusion::Conclusion;
 use crate::plan::Plan;
 use crate::runner::{protocol_of, runner};
 use crate::runtime::sim;
-use swept::Swept;
+use test_run::TestRun;
 
-pub use drawn::page_of;
 pub use explored::{Explore, Operations, explore, explore_opaque};
 pub use explored_outcome::Visited;
 pub use faults::{Faults, SelectFaults};
 pub use outcome::{Covered, Failure, Reason};
+pub use page::page_of;
 pub use tribunal_exploration::Asked;
 
 /// A simulation that has not started yet. Its methods change the defaults.
@@ -161,7 +163,7 @@ impl Simulate {
         self
     }
 
-    /// Sets the faults: [`Faults`], or a text as `--nemesis` takes it: `swarm`, `all`, `none`, or families like
+    /// Sets the faults: [`Faults`], or a text as `--faults` takes it: `swarm`, `all`, `none`, or families like
     /// `partition,kill`.
     ///
     /// # Panics
@@ -253,7 +255,18 @@ impl Simulate {
             plan.patience_us = patience_us(&plan);
         }
 
-        Swept::of(plan, seeds, trace_dir).outcome()
+        let what = format!(
+            "{}, {}",
+            plan.protocol.name,
+            counted(plan.nodes as u64, "node")
+        );
+        let test = TestRun {
+            subject: &plan,
+            what: &what,
+            trace_dir: trace_dir.as_deref(),
+        };
+        let conclusion = test.run(seeds)?;
+        Ok(Covered(Conclusion::wrap(conclusion, what)))
     }
 
     /// Runs all seeds, and panics if one fails.
@@ -274,11 +287,11 @@ fn check(plan: &Plan) -> Result<(), Failure> {
     if !(1..=NODES_MAX).contains(&plan.nodes) {
         let nodes = plan.nodes;
         return Err(refused(format!(
-            "a simulated cluster has 1 to {NODES_MAX} nodes, and not {nodes}"
+            "a simulated cluster has 1 to {NODES_MAX} nodes, not {nodes}"
         )));
     }
     if plan.options.concurrency == 0 {
-        return Err(refused("without a client nothing is tested".to_owned()));
+        return Err(refused("a test needs at least one client".to_owned()));
     }
     let checked = runner(plan.protocol).check(plan);
     checked.map_err(|error| refused(error.to_string()))

@@ -3,7 +3,15 @@
 use std::fmt;
 use std::ops::Deref;
 
-use tribunal_engine::conclusion::Conclusion;
+use tribunal_report::Report;
+use tribunal_report::terminal::{self, Detail};
+
+use crate::compat::conclusion::Conclusion;
+
+/// Renders a report as the command line does with `--verbose`, because a test cannot be asked for more.
+pub(super) fn text_of(report: &Report<'_>) -> String {
+    terminal::plain(report, Detail::Verbose)
+}
 
 /// What the runs of a passed test covered. It prints as the summary that `tribunal simulate` ends with.
 #[derive(Clone, Debug)]
@@ -66,6 +74,10 @@ pub enum Reason {
 impl Failure {
     pub(super) fn new(reason: Reason, text: String) -> Self {
         Self { reason, text }
+    }
+
+    pub(super) fn of(reason: Reason, report: &Report<'_>) -> Self {
+        Self::new(reason, text_of(report))
     }
 
     /// Returns the text: what is wrong, the steps that lead there, and how to run it again.

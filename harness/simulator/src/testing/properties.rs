@@ -25,8 +25,8 @@ const fn no_panics<A: Actor>() -> PropertyInfo {
 const fn invariant<A: Actor>() -> PropertyInfo {
     PropertyInfo {
         id: "invariant",
-        name: A::NAME,
-        statement: "what the protocol says of all its nodes together",
+        name: "invariant",
+        statement: "the actor's invariant holds in every state",
         source: "the protocol",
         gated_by: &[],
         watch: || watch(judge_invariant::<A>),
@@ -59,17 +59,17 @@ fn judge_panics<A: Actor>(context: &StepContext<'_>) -> Result<(), Violation> {
         Some((node, panicked)) => Err(Violation {
             property: "panic",
             name: "no-panics",
-            sentence: format!("Because {node} {panicked}."),
+            sentence: format!("{node} {panicked}"),
         }),
     }
 }
 
 fn judge_invariant<A: Actor>(context: &StepContext<'_>) -> Result<(), Violation> {
     let held = caught(|| A::invariant(&Running::of(context.now.logs)));
-    let held = held.unwrap_or_else(|panicked| Err(format!("what judges the nodes {panicked}")));
+    let held = held.unwrap_or_else(|panicked| Err(format!("the invariant {panicked}")));
     held.map_err(|why| Violation {
         property: "invariant",
-        name: A::NAME,
-        sentence: format!("Because {why}."),
+        name: "invariant",
+        sentence: why,
     })
 }

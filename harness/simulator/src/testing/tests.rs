@@ -120,7 +120,7 @@ fn story<const WAY: u8>(violated: &str) -> String {
     let is_it =
         matches!(&failure.reason, Reason::Invalid { violated: what, .. } if what == violated);
     assert!(is_it, "{failure:?}");
-    assert!(failure.contains("no step can be left out"), "{failure}");
+    assert!(failure.contains("nothing more can be removed"), "{failure}");
     failure.into()
 }
 
@@ -170,7 +170,10 @@ fn an_actor_that_is_not_deterministic_is_told_so() {
 fn a_node_that_is_never_done_is_found_out() {
     for failure in [run::<NEVER_RESTS>(0..100), run::<TALKS_TO_ITSELF>(0..100)] {
         let failure = failure.unwrap_err();
-        assert!(failure.contains("is never done"), "{failure}");
+        assert!(
+            failure.contains("loops without letting time pass"),
+            "{failure}"
+        );
     }
 }
 
@@ -210,7 +213,7 @@ fn a_failure_leaves_steps_that_can_be_taken_again() {
         .run()
         .unwrap_err();
     assert!(
-        failure.contains("takes them again") && failure.contains("failure.html"),
+        failure.contains(".replay(") && failure.contains("failure.html"),
         "{failure}"
     );
 

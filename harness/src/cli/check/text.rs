@@ -7,8 +7,8 @@ use std::path::Path;
 
 use anstyle::Style;
 use tribunal_checkers::{Answer, Counterexample, Judgement, Verdict, Violation};
-use tribunal_engine::conclusion::word;
 use tribunal_engine::quantity::{counted, grouped, size};
+use tribunal_engine::verdict::word;
 use tribunal_histories::Value;
 use tribunal_report::brief::Brief;
 use tribunal_report::explain::Glance;

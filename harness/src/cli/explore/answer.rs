@@ -12,7 +12,7 @@ use super::flags::Args;
 use super::searched::FinishedSearch;
 use super::text::{page_of, text_of};
 use super::{brief, junit};
-use crate::cli::{MessageFormat, artefacts, replay};
+use crate::cli::{MessageFormat, replay};
 
 /// Shows the result of a search with an additional line, and stores what it found.
 pub(super) fn finish(args: &Args, searched: &FinishedSearch, message: Option<&str>) {
@@ -32,7 +32,7 @@ pub(super) fn finish(args: &Args, searched: &FinishedSearch, message: Option<&st
 
 /// Stores a trace, and a page that shows it.
 pub(super) fn keep(output: &Path, protocol: &'static dyn Implementation, trace: &Trace) {
-    kept(artefacts::trace(output, trace));
+    kept(tribunal_report::folder::write_trace(output, trace));
     if let Some(page) = page_of(output) {
         kept(replay::draw(&page, protocol, trace));
     }

@@ -2,13 +2,13 @@
 
 use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::command;
-use tribunal_engine::conclusion::word;
 use tribunal_engine::quantity::grouped;
+use tribunal_engine::verdict::word;
 use tribunal_histories::Trace;
 use tribunal_report::brief::Brief;
 use tribunal_report::explain::Glance;
 use tribunal_report::terminal::columns;
-use tribunal_simulator::investigate::narrate;
+use tribunal_simulator::steps::narrate;
 
 use super::bounds;
 use super::flags::Args;

@@ -1,7 +1,7 @@
 //! `--grid`: makes all recommended searches one after another, and prints a line for each.
 
-use tribunal_engine::conclusion::word;
 use tribunal_engine::quantity::grouped;
+use tribunal_engine::verdict::word;
 use tribunal_protocols::registry::PROTOCOLS;
 use tribunal_report::directory::kept;
 use tribunal_simulator::runner::runner;
@@ -9,7 +9,7 @@ use tribunal_simulator::runner::runner;
 use super::flags::Args;
 use super::junit;
 use super::searched::FinishedSearch;
-use crate::cli::{Exit, artefacts, interrupt, interrupted, protocol_named, unless_interrupted};
+use crate::cli::{Exit, interrupt, interrupted, protocol_named, unless_interrupted};
 
 pub(super) fn run(args: &Args) -> anyhow::Result<Exit> {
     interrupt::listen()?;
@@ -40,7 +40,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<Exit> {
         json["row"] = row.name.into();
         args.message_format.print(&text, &json);
         if let Some(trace) = &searched.explored.counterexample {
-            kept(artefacts::trace(&args.output, trace));
+            kept(tribunal_report::folder::write_trace(&args.output, trace));
         }
         worst = worst.max(Some(searched.answer()));
         cases.push(junit::of_all(&name, &searched, &text));

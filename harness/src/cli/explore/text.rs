@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use tribunal_checkers::Limits;
 use tribunal_engine::command;
-use tribunal_engine::conclusion::word;
 use tribunal_engine::quantity::grouped;
+use tribunal_engine::verdict::word;
 use tribunal_exploration::Cut;
 use tribunal_protocols::registry::Protocol;
 use tribunal_simulator::explore::why_cut;
-use tribunal_simulator::investigate::narrate;
+use tribunal_simulator::steps::narrate;
 
 use super::bounds;
 use super::flags::Args;

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use tribunal_checkers::Answer;
-use tribunal_engine::conclusion::word;
+use tribunal_engine::verdict::word;
 use tribunal_protocols::Bugs;
 use tribunal_report::progress::Progress;
 use tribunal_report::terminal::{print, show};

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::experiment::Experiment;
+use tribunal_engine::subject::Subject;
 use tribunal_engine::system::{Kill, SystemUnderTest};
 use tribunal_histories::NodeId;
 
@@ -25,7 +25,7 @@ impl Cluster {
     /// Waits until a leader is known, for at most the timeout of the health check. Without faults, no leader is needed.
     pub(super) fn wait_for_leader(&mut self, stop: &dyn Fn() -> bool) {
         // Only faults are aimed at leaders.
-        let timeout = if self.plan.is_fair_weather() {
+        let timeout = if !self.plan.describe().has_faults {
             LEADER_TIMEOUT_WITHOUT_FAULTS
         } else {
             self.plan.settings.health_timeout()
@@ -46,7 +46,7 @@ impl Cluster {
         }
 
         if let Some(leader) = &self.leader
-            && !self.plan.is_fair_weather()
+            && self.plan.describe().has_faults
         {
             let why = leader.no_leader_report(&format!("ran for {} s", timeout.as_secs_f64()));
             self.failure = Some(failed_with_log(why, &leader.start.log));

@@ -8,7 +8,7 @@
 //! | 19 | is cut off, and still leads term 1 | follows n3 | leads term 2 |
 //! | 24 | answers the read | | has committed entry 2 |
 //!
-//! The sentence is "n1 answered as leader, term 1, but n3 was leader, term 2, from step 19 on".
+//! The sentence is "n1 answered as leader, term 1, but n3 was leader, term 2, since step 19".
 
 use tribunal_engine::story::Standing;
 use tribunal_engine::story::words::FamilyWords;
@@ -80,12 +80,12 @@ impl Answer<'_> {
         let (last, had, step, has) = found?;
         let [one, _] = self.words.entries?;
         let has = match has {
-            0 => "nothing".to_owned(),
-            has => format!("only up to {has}"),
+            0 => "was empty".to_owned(),
+            has => format!("ended at {has}"),
         };
         let name = self.name(self.node);
         Some(format!(
-            "{name} had its log up to {one} {had} in step {last}, and {has} in step {step}"
+            "the log of {name} reached {one} {had} in step {last}, but {has} in step {step}"
         ))
     }
 
@@ -106,9 +106,9 @@ impl Answer<'_> {
         Some(match self.standing.role {
             Role::Leader => {
                 let own = self.words.leader(self.standing.term);
-                format!("{name} answered as {own}, but {other} was {newer}, from step {step} on")
+                format!("{name} answered as {own}, but {other} was {newer}, since step {step}")
             }
-            _ => format!("{name} had not heard of {other}, which was {newer}, from step {step} on"),
+            _ => format!("{name} had not heard of {other}, which was {newer}, since step {step}"),
         })
     }
 
@@ -125,12 +125,9 @@ impl Answer<'_> {
         let (step, other, committed) = ahead.min()?;
 
         let (name, other) = (self.name(self.node), self.name(other));
-        let own = match self.standing.commit_index {
-            0 => "knew of nothing committed".to_owned(),
-            own => format!("knew what was committed up to {own}"),
-        };
+        let own = self.standing.commit_index;
         Some(format!(
-            "{name} {own} when it answered, but {other} had committed up to {committed} in step {step}"
+            "{name} answered at commit index {own}; {other} had committed index {committed} (step {step})"
         ))
     }
 }

@@ -64,10 +64,9 @@ impl<'a> FailureSteps<'a> {
 
     /// Adds to a headline about a wrong answer which node gave it.
     pub(super) fn with_node(&self, mut headline: Headline) -> Headline {
-        let from = self.marked.wrong.and(self.story.steps[self.wrong].from);
-        let name = from.and_then(|(line, _)| self.story.lines[..self.story.nodes].get(line));
-        if let Some(name) = name.filter(|name| !headline.what.contains(*name)) {
-            headline.what += &format!("; {name} gave the wrong answer");
+        let response = self.marked.wrong.and_then(|wrong| wrong.returned);
+        if let Some(node) = response.and_then(|event| self.story.node_at_fault(Some(event))) {
+            headline.what += &format!("; {} gave the wrong answer", self.story.lines[node.index()]);
         }
         headline
     }

@@ -2,10 +2,9 @@
 
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_engine::anomaly::decisive;
 use tribunal_engine::culprits::{culprits, wrong_answer};
 use tribunal_histories::{History, Operation, SortByIndex};
-
-use super::super::headline::decisive;
 
 /// How many operations of a counterexample are shown at most.
 const OPERATIONS_MAX: usize = 8;

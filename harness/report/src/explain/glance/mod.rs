@@ -29,10 +29,10 @@ use tribunal_histories::History;
 pub use moments::Moment;
 pub use scene::{Arrow, ArrowLook, Bar, BarLook, Lane, Mark, Scene};
 
-use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::anomaly::Anomaly;
 use tribunal_engine::story::Story;
 
-use super::headline::{Headline, decisive};
+use super::headline::Headline;
 use super::standstill::Standstill;
 use failure::FailureSteps;
 use marked::MarkedOperations;
@@ -59,7 +59,21 @@ pub struct Glance {
 impl Glance {
     /// Summarises the failure that a verdict is about, given its history and, if there are any, its steps.
     pub fn of(story: Option<&Story>, history: &History, verdict: &Verdict) -> Self {
-        let headline = Headline::of(history, verdict);
+        Self::of_anomaly(
+            story,
+            history,
+            verdict,
+            Anomaly::of(history, verdict).as_ref(),
+        )
+    }
+
+    pub(crate) fn of_anomaly(
+        story: Option<&Story>,
+        history: &History,
+        verdict: &Verdict,
+        anomaly: Option<&Anomaly>,
+    ) -> Self {
+        let mut headline = Headline::of_anomaly(history, verdict, anomaly);
         let marked = MarkedOperations::of(history, verdict);
         let story = story.filter(|story| !story.steps.is_empty());
         let Some(story) = story else {
@@ -75,15 +89,11 @@ impl Glance {
         };
 
         // If a cluster does not answer, no single step is wrong. So the steps that it repeats are shown.
-        let is_stuck = decisive(verdict).checker == LIVENESS;
+        let is_stuck = anomaly == Some(&Anomaly::Stuck);
         let standstill = is_stuck.then(|| Standstill::of(story, history)).flatten();
-        let headline = match &standstill {
-            Some(standstill) => Headline {
-                what: format!("{}; that violates {LIVENESS}", standstill.what),
-                violated: NOT_LIVE.to_owned(),
-            },
-            None => headline.with_property(verdict),
-        };
+        if let Some(standstill) = &standstill {
+            headline.what = format!("no progress: {}", standstill.what);
+        }
         let failure = FailureSteps::new(story, history, &marked, standstill.as_ref());
         Self {
             headline: failure.with_node(headline),
@@ -96,6 +106,3 @@ impl Glance {
         }
     }
 }
-
-/// The name of the violation, after the headline, for a run that does not answer.
-const NOT_LIVE: &str = "not live";

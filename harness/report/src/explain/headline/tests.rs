@@ -4,143 +4,152 @@ use tribunal_checkers::{CheckRequest, check_history};
 use tribunal_histories::{BuildOptions, EventRecord, Kind, Process};
 
 use super::*;
+use crate::examples::{Operation, judged, stale_read};
 
-/// Returns the headline for sequential operations, each with its process, name, key, argument and result.
-fn headline(model: &str, operations: &[(u32, &str, &str, Value, Value)]) -> [String; 2] {
-    let events = operations
-        .iter()
-        .flat_map(|(process, name, key, input, output)| {
-            let key = match *key {
-                "" => Value::Nil,
-                key => Value::text(key),
-            };
-            let event = |kind, value: &Value| {
-                EventRecord::new(
-                    Process::Client(*process),
-                    kind,
-                    name,
-                    key.clone(),
-                    value.clone(),
-                )
-            };
-            [event(Kind::Invoke, input), event(Kind::Ok, output)]
-        });
-    let events: Vec<_> = events.collect();
-    let history = History::from_records(events, BuildOptions::default()).expect("it is one");
-    let verdict = check_history(&history, &CheckRequest::new(model), &|| false);
-    let Headline { what, violated } = Headline::of(&history, &verdict.expect("it is judged"));
-    [what, violated]
+fn headline(model: &str, operations: &[Operation<'_>]) -> String {
+    let (history, verdict) = judged(model, operations);
+    Headline::of(&history, &verdict).what
+}
+
+fn update(name: &'static str, number: i64) -> Operation<'static> {
+    (1, name, "x", number.into(), number.into())
+}
+
+fn read(found: impl Into<Value>) -> Operation<'static> {
+    (2, "read", "x", Value::Nil, found.into())
 }
 
 #[test]
-fn headlines_say_what_happened() {
-    let write = |number: i64| (1, "write", "x", Value::Int(number), Value::Int(number));
-    let read = |found| (2, "read", "x", Value::Nil, found);
+fn a_write_is_lost_only_if_no_later_read_sees_it() {
+    let (write, nothing) = (update("write", 6), read(Value::Nil));
     assert_eq!(
-        headline("kv", &[write(6), read(Value::Nil)]),
-        [
-            "an acknowledged write is gone: read x found nothing after write x 6",
-            "not linearizable"
-        ]
+        headline("kv", &[write.clone(), nothing.clone()]),
+        "lost write: read x returned nil after write x 6 had completed"
     );
     assert_eq!(
-        headline("kv", &[write(6), write(7), read(6.into())]),
-        [
-            "a read is stale: read x found 6, which write x 7 had overwritten",
-            "not linearizable"
-        ]
-    );
-    let swap = Value::List([6.into(), 7.into()].into());
-    let cas = (1, "cas", "x", swap.clone(), swap);
-    let [stale, _] = headline("kv", &[write(6), cas, read(6.into())]);
-    assert!(
-        stale.starts_with("a read is stale: read x found 6, which cas x"),
-        "{stale}"
+        headline("kv", &[write, nothing, read(6)]),
+        "stale read: read x returned nil after write x 6 had completed"
     );
 
+    let appends = [
+        update("append", 3),
+        update("append", 4),
+        read(Value::list([3.into()])),
+    ];
     assert_eq!(
-        headline("kv", &[read(7.into()), write(6)]),
-        [
-            "read x found 7, which nobody had written",
-            "not linearizable"
-        ]
+        headline("append", &appends),
+        "lost write: read x returned [3] after append x 4 had completed"
     );
-
-    let append = |number: i64| (1, "append", "y", Value::Int(number), Value::Int(number));
-    let found = |elements: Value| (2, "read", "y", Value::Nil, elements);
-    let after_both = |elements| headline("append", &[append(3), append(4), found(elements)]);
+    let later = [&appends[..], &[read(Value::list([3.into(), 4.into()]))]].concat();
     assert_eq!(
-        after_both(Value::Nil)[0],
-        "an acknowledged append is gone: read y found nothing after append y 4"
-    );
-    assert_eq!(
-        after_both(Value::list([3.into()]))[0],
-        "an acknowledged append is gone: read y found [3] after append y 4"
-    );
-
-    let add = |number: i64| (1, "add", "", Value::Int(number), Value::Int(number));
-    let found = (3, "read", "", Value::Nil, Value::set([2.into()]));
-    assert_eq!(
-        headline("set", &[add(1), add(2), found]),
-        [
-            "an acknowledged element is gone: the read by client 3 does not have 1",
-            ""
-        ]
+        headline("append", &later),
+        "stale read: read x returned [3] after append x 4 had completed"
     );
 }
 
 #[test]
-fn a_wrong_total_is_explained_by_the_transfer_that_it_saw_half_of() {
-    let event = |process, kind, name: &str, value: &Value| {
-        EventRecord::new(
-            Process::Client(process),
-            kind,
-            name,
-            Value::Nil,
-            value.clone(),
+fn an_overwritten_value_is_stale() {
+    let swap = Value::list([6.into(), 7.into()]);
+    assert_eq!(
+        headline(
+            "kv",
+            &[
+                update("write", 6),
+                (1, "cas", "x", swap.clone(), swap),
+                read(6)
+            ]
+        ),
+        "stale read: read x returned 6 after cas x [6 7] had completed"
+    );
+}
+
+#[test]
+fn a_key_is_never_mistaken_for_punctuation() {
+    for key in ["user: 7", "see (process 5)", "a; b (G1c)"] {
+        let (history, verdict) = stale_read(key);
+        let Headline { what, violated } = Headline::of(&history, &verdict);
+        assert_eq!(
+            what,
+            format!("stale read: read {key} returned 6 after write {key} 7 had completed")
+        );
+        assert_eq!(violated, "not linearizable");
+
+        let swap = Value::list([2.into(), 3.into()]);
+        let (history, verdict) = judged(
+            "kv",
+            &[
+                (1, "write", key, 1.into(), 1.into()),
+                (2, "cas", key, swap.clone(), swap),
+            ],
+        );
+        assert_eq!(Headline::of(&history, &verdict).what, verdict.sentences[0]);
+    }
+}
+
+#[test]
+fn unwritten_and_lost_values_are_named() {
+    assert_eq!(
+        headline("kv", &[read(7), update("write", 6)]),
+        "unwritten value: read x observed 7, which no client wrote"
+    );
+    assert_eq!(
+        headline(
+            "set",
+            &[
+                update("add", 1),
+                update("add", 2),
+                read(Value::set([2.into()]))
+            ]
+        ),
+        "lost element: the read by client 2 lacks 1"
+    );
+}
+
+#[test]
+fn a_wrong_total_names_the_transfer_that_explains_it() {
+    let fields = |fields: &[(&str, Value)]| {
+        Value::map(
+            fields
+                .iter()
+                .map(|(name, value)| ((*name).into(), value.clone())),
         )
     };
-    let amounts =
-        |fields: [(&str, Value); 3]| Value::map(fields.map(|(name, value)| (name.into(), value)));
-    let moved = amounts([
+    let transfer = fields(&[
         ("amount", 5.into()),
         ("from", "a".into()),
         ("to", "b".into()),
     ]);
-    let found = amounts([("a", 95.into()), ("b", 100.into()), ("c", 100.into())]);
-    let events = [
-        event(0, Kind::Invoke, "transfer", &moved),
-        event(1, Kind::Invoke, "read", &Value::Nil),
-        event(1, Kind::Ok, "read", &found),
-        event(0, Kind::Ok, "transfer", &moved),
-    ];
-    let history = History::from_records(events, BuildOptions::default()).expect("it is one");
-    let half = half_seen(&history, 1, -5);
-    assert_eq!(half.as_deref(), Some("transfer 5 from a to b"));
-    assert_eq!(half_seen(&history, 1, -7), None);
-}
+    let headline = |balance: i64| {
+        let events = [
+            (1, Kind::Invoke, "read", Value::Nil),
+            (
+                1,
+                Kind::Ok,
+                "read",
+                fields(&[("a", 100.into()), ("b", 100.into())]),
+            ),
+            (0, Kind::Invoke, "transfer", transfer.clone()),
+            (1, Kind::Invoke, "read", Value::Nil),
+            (
+                1,
+                Kind::Ok,
+                "read",
+                fields(&[("a", balance.into()), ("b", 100.into())]),
+            ),
+            (0, Kind::Ok, "transfer", transfer.clone()),
+        ];
+        let events = events.map(|(client, kind, name, value)| {
+            EventRecord::new(Process::Client(client), kind, name, Value::Nil, value)
+        });
+        let history = History::from_records(events, BuildOptions::default()).unwrap();
+        let verdict = check_history(&history, &CheckRequest::new("bank"), &|| false).unwrap();
+        Headline::of(&history, &verdict).what
+    };
 
-#[test]
-fn an_option_that_turns_the_answer_is_no_part_of_the_sentence() {
-    let turn = "VALID with `--initial 7`";
-    assert_eq!(
-        without_turn("nobody wrote 7 (unwritten read); VALID with `--initial 7`"),
-        ("nobody wrote 7 (unwritten read)", Some(turn))
+    assert!(
+        headline(95).ends_with("it saw only one side of transfer 5 from a to b"),
+        "{}",
+        headline(95)
     );
-    assert_eq!(without_turn("one; and two"), ("one; and two", None));
-}
-
-#[test]
-fn properties_are_told_by_the_fact_that_breaks_them() {
-    let sentence =
-        "Because n2 leads term 1, which n1 led before: a term must have at most one leader.";
-    assert_eq!(fact(sentence), Some("n2 leads term 1, which n1 led before"));
-    assert_eq!(
-        by_client("a read (process 3) lost 5"),
-        "a read by client 3 lost 5"
-    );
-    assert_eq!(
-        by_client("process 3 read 0 of counter x, which is not within 2 and 2"),
-        "client 3 read 0 of counter x, not 2"
-    );
+    assert!(!headline(93).contains("one side"), "{}", headline(93));
 }

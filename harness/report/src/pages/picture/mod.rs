@@ -137,7 +137,7 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
     }
     pages::page(
         subject.name,
-        verdict.answer().name(),
+        verdict.answer().into(),
         headline,
         &html! { (facts) },
         &body,

@@ -55,17 +55,14 @@
 //! network is cut, and what they saw must be linearizable. With `kill` the example fails, because the count is only in
 //! memory: the test shows the two requests that got the same number.
 
+mod callbacks;
 mod covered;
 #[cfg(madsim)]
 mod disk;
 #[cfg(madsim)]
 pub mod fs;
-mod given;
 mod plan;
-mod ran;
-mod shrink;
-mod story;
-mod swept;
+mod subject;
 #[cfg(all(test, madsim))]
 mod tests;
 #[cfg(madsim)]
@@ -78,11 +75,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
+use tribunal_engine::quantity::counted;
 
+use super::test_run::TestRun;
 use super::{Failure, SelectFaults};
 
+pub use callbacks::{Client, Failed, Node, Random};
 pub use covered::Covered;
-pub use given::{Client, Failed, Node, Random};
 pub use plan::IS_AVAILABLE;
 use plan::Plan;
 
@@ -186,7 +185,18 @@ impl<S: Spec> SimulateAsync<S> {
     /// The shortest history that was found for a run that fails and why it is wrong, or why nothing was shown.
     pub fn run(self) -> Result<Covered, Failure> {
         self.plan.check()?;
-        swept::run(&self.plan, self.seeds, self.trace_dir.as_deref())
+
+        let (nodes, clients) = (
+            counted(self.plan.nodes as u64, "node"),
+            counted(self.plan.clients as u64, "client"),
+        );
+        let what = format!("{nodes}, {clients}");
+        let test = TestRun {
+            subject: &self.plan,
+            what: &what,
+            trace_dir: self.trace_dir.as_deref(),
+        };
+        Ok(Covered::of(test.run(self.seeds)?, &what))
     }
 
     /// Runs all seeds, and panics with the story of one that fails.

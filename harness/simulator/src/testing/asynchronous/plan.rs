@@ -1,4 +1,4 @@
-//! Everything that, with a seed, determines a run; and what is left of a run when it is made smaller.
+//! Everything that determines a run, except the seed.
 //!
 //! For example, with 100 operations of 5 clients and the usual patience of 300 ms:
 //!
@@ -20,11 +20,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
-use tribunal_engine::nemesis::{Capability, Fault, Nemesis, Pace, Selection};
-use tribunal_histories::SortedSet;
+use tribunal_engine::nemesis::{Capability, Nemesis, Pace, Selection};
+use tribunal_engine::script::Script;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::given::{Client, Failed, Node, Random};
+use super::callbacks::{Client, Failed, Node, Random};
 use crate::runtime::sim;
 use crate::testing::{Failure, Reason};
 
@@ -36,7 +36,7 @@ fn refused(why: impl Into<String>) -> Failure {
     Failure::new(Reason::Refused, why.into())
 }
 
-/// The faults that madsim can have, or that can be had around it.
+/// Faults supported by the async simulator.
 const CAPABILITIES: [Capability; 6] = [
     Capability::Disk,
     Capability::Kill,
@@ -131,16 +131,10 @@ impl<S: Spec> Plan<S> {
     pub(super) fn check(&self) -> Result<(), Failure> {
         let Service { serve, call, draw } = &self.service;
         let missing = [
-            (serve.is_none(), "there are no nodes: call `nodes`"),
-            (call.is_none(), "there are no clients: call `clients`"),
-            (
-                draw.is_none(),
-                "clients have nothing to do: call `workload`",
-            ),
-            (
-                self.operations == 0,
-                "without an operation nothing is tested",
-            ),
+            (serve.is_none(), "no nodes are set: call `nodes`"),
+            (call.is_none(), "no clients are set: call `clients`"),
+            (draw.is_none(), "no workload is set: call `workload`"),
+            (self.operations == 0, "a test needs at least one operation"),
             (
                 !IS_AVAILABLE,
                 "asynchronous code runs under madsim: set RUSTFLAGS=\"--cfg madsim\", or write\n\
@@ -153,7 +147,7 @@ impl<S: Spec> Plan<S> {
         for (count, what) in [(self.nodes, "nodes"), (self.clients, "clients")] {
             if !(1..=HOSTS_MAX).contains(&count) {
                 return Err(refused(format!(
-                    "there can be 1 to {HOSTS_MAX} {what}, and not {count}"
+                    "expected 1 to {HOSTS_MAX} {what}, not {count}"
                 )));
             }
         }
@@ -243,22 +237,19 @@ impl<S: Spec> Plan<S> {
         (client, op)
     }
 
-    /// Returns the client that carries out an operation.
+    /// Returns the client that performs an operation.
     pub(super) fn client_of(&self, number: u64) -> usize {
         (number - 1) as usize % self.clients
     }
 }
 
-/// What is left of a run: the rest was not needed for its failure.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Kept {
-    /// The numbers of operations.
-    pub(super) operations: SortedSet<u64>,
-    /// Faults and their ends, with their times in microseconds.
-    pub(super) faults: Vec<(u64, Fault)>,
-    /// What madsim draws by itself, such as latencies, depends on this number. It draws one after the other, so that
-    /// leaving something out changes the rest; another number may bring the failure back.
-    pub(super) luck: u64,
-    /// True if somebody must be answered in the end, because that is what failed.
-    pub(super) expects_life: bool,
+/// A run that follows a script instead of the plan's workload and faults.
+#[derive(Clone, Debug)]
+pub(super) struct Rerun {
+    /// The value of each operation is its number.
+    pub(super) script: Script,
+    /// Selects what madsim draws by itself, such as latencies.
+    pub(super) variation: u64,
+    /// True if an operation must succeed after the faults, because that is what failed.
+    pub(super) checks_liveness: bool,
 }

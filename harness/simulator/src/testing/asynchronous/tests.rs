@@ -111,9 +111,12 @@ fn a_service_that_keeps_its_word_is_valid() {
 #[test]
 fn a_lost_write_is_told_in_few_lines() {
     let failure = story::<FORGETS>("linearizability");
-    assert!(failure.contains("none can be left out"), "{failure}");
-    assert!(failure.contains("kill n1"), "{failure}");
-    assert!(failure.lines().count() < 14, "{failure}");
+    assert!(failure.contains("nothing more can be removed"), "{failure}");
+    assert!(
+        failure.starts_with("✗ INVALID  ") && failure.contains("kill n1"),
+        "{failure}"
+    );
+    assert!(failure.lines().count() < 24, "{failure}");
     let again = simulate::<FORGETS>().run().unwrap_err();
     assert_eq!(failure, again, "a seed names a run");
 }
@@ -161,7 +164,7 @@ fn nothing_shown_is_not_valid() {
     let calm = simulate::<RIGHT>().faults("packet:duplicate").seeds(0..1);
     let failure = calm.run().unwrap_err();
     assert_eq!(failure.reason, Reason::Unknown, "{failure}");
-    assert!(failure.contains("none struck"), "{failure}");
+    assert!(failure.contains("none was injected"), "{failure}");
 }
 
 #[test]

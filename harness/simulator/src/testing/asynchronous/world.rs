@@ -12,21 +12,22 @@ use madsim::net::{Config as NetConfig, NetSim};
 use madsim::plugin::simulator;
 use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::time::{TimeHandle, sleep, timeout};
-use tribunal_checkers::{Answer, Recorder, Spec, Verdict};
+use tribunal_checkers::{Answer, Counterexample, Judgement, Recorder, Spec, Verdict};
 use tribunal_engine::deadline::Deadline;
-use tribunal_engine::judge::{LIVENESS, Operations};
+use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Operations, Outcomes};
 use tribunal_engine::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
 };
-use tribunal_histories::{BuildOptions, Digest, EventRecord, History, NodeId, ProcessReuse};
+use tribunal_engine::script::{Script, ScriptedOperation};
+use tribunal_histories::{BuildOptions, Digest, EventRecord, History, NodeId, ProcessReuse, Value};
 use tribunal_protocols::actor::caught;
 use tribunal_protocols::draw::{Domain, Draw};
 
+use super::callbacks::{Failed, Node, ip_of, ip_of_client};
 use super::disk::Disk;
 use super::fs::Disks;
-use super::given::{Failed, Node, ip_of, ip_of_client};
-use super::plan::{Kept, Plan};
-use super::ran::{PANIC, Ran, broken};
+use super::plan::{Plan, Rerun};
+use super::subject::USES_DISK;
 
 /// The longest time to look for an order of a history.
 const CHECK_LIMIT: Duration = Duration::from_secs(20);
@@ -37,10 +38,13 @@ const TICK: Duration = Duration::from_millis(10);
 /// The stack of a run. It is large because checkers may recurse deeply.
 const STACK_BYTES: usize = 16 << 20;
 
-/// Runs a seed, or what was kept of it.
-pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, kept: Option<&Kept>) -> Ran {
+/// The name under which a panic of the service is reported.
+const PANIC: &str = "panic";
+
+/// Runs a seed, or a script of it. Returns the judged run and its own script.
+pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> (Outcomes, Script) {
     thread::scope(|scope| {
-        let run = || World::new(plan, seed, kept).run();
+        let run = || World::new(plan, seed, rerun).run();
         let thread = thread::Builder::new().stack_size(STACK_BYTES);
         let thread = thread.spawn_scoped(scope, run);
         let thread = thread.expect("the operating system has a thread for us");
@@ -52,17 +56,18 @@ pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, kept: Option<&Kept>) -> Ra
 struct World<S: Spec> {
     plan: Plan<S>,
     seed: u64,
-    kept: Option<Kept>,
+    rerun: Option<Rerun>,
     recorder: Recorder<S>,
     log: Mutex<Log>,
 }
 
-/// The things that happened, beside the record of operations.
+/// What happened in a run, apart from the history.
 #[derive(Debug, Default)]
 struct Log {
     /// The time of each event of the record, in microseconds.
     times_us: Vec<u64>,
-    faults: Vec<(u64, Fault)>,
+    script: Script,
+    /// The last reason why an operation had no result, or why a node ended.
     error: Option<String>,
     /// The nodes whose functions have returned.
     ended: BTreeSet<NodeId>,
@@ -86,11 +91,11 @@ async fn sleep_until_us(at_us: u64) {
 }
 
 impl<S: Spec> World<S> {
-    fn new(plan: &Plan<S>, seed: u64, kept: Option<&Kept>) -> Arc<Self> {
+    fn new(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> Arc<Self> {
         Arc::new(Self {
             plan: plan.clone(),
             seed,
-            kept: kept.cloned(),
+            rerun: rerun.cloned(),
             recorder: Recorder::new(),
             log: Mutex::default(),
         })
@@ -106,9 +111,9 @@ impl<S: Spec> World<S> {
     }
 
     /// Runs everything to its end, and judges it.
-    fn run(self: Arc<Self>) -> Ran {
-        let luck = self.kept.as_ref().map_or(0, |kept| kept.luck);
-        let seed = Draw::keyed(self.seed, Domain::Link, luck, 0).next_u64();
+    fn run(self: Arc<Self>) -> (Outcomes, Script) {
+        let variation = self.rerun.as_ref().map_or(0, |rerun| rerun.variation);
+        let seed = Draw::keyed(self.seed, Domain::Link, variation, 0).next_u64();
         let ended = caught(|| {
             let runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
             runtime.add_simulator::<Disks>();
@@ -123,16 +128,29 @@ impl<S: Spec> World<S> {
         let digest = events.fold(Digest::default(), |digest, event| digest.then(&event));
 
         let log = self.log();
-        Ran {
+        let (verdict, violated) = self.judge(
+            ended.map_err(|panicked| panicked.to_string()),
+            &history,
+            &log,
+        );
+        let mut outcomes = Outcomes {
             digest,
-            verdict: self.judge(ended.map_err(|panicked| panicked.to_string()), &log),
-            operations: Operations::of(&history),
-            faults: log.faults.clone(),
-            history,
-            error: log.error.clone(),
+            violated: violated.to_owned(),
             simulated_us: log.times_us.last().copied().unwrap_or_default(),
-            has_disk: log.has_disk,
+            ..Outcomes::new(self.seed, history, verdict)
+        };
+        for (_, fault) in &log.script.faults {
+            outcomes
+                .faults
+                .faults
+                .entry(fault.kind())
+                .or_default()
+                .count += 1;
         }
+        outcomes
+            .probes
+            .extend(log.has_disk.then_some((USES_DISK, 1)));
+        (outcomes, log.script.clone())
     }
 
     /// Returns what clients saw, with the times.
@@ -148,57 +166,101 @@ impl<S: Spec> World<S> {
         History::from_records(records, options).expect("it was a history before")
     }
 
-    fn judge(&self, ended: Result<(), String>, log: &Log) -> Verdict {
+    /// Returns the verdict, and the violated property if there is one.
+    fn judge(
+        &self,
+        ended: Result<(), String>,
+        history: &History,
+        log: &Log,
+    ) -> (Verdict, &'static str) {
         if let Err(panicked) = ended {
-            let because = format!("Because the code {panicked}.");
-            return broken(PANIC, "a node or a client panicked".to_owned(), because);
+            let counterexample = Counterexample::Cluster {
+                step: 0,
+                nodes: Vec::new(),
+            };
+            let headline = format!("a node or a client {panicked}");
+            return (
+                Verdict::new(PANIC, Judgement::Invalid { counterexample }, vec![headline]),
+                PANIC,
+            );
         }
 
         let deadline = Deadline::in_time(CHECK_LIMIT);
         let verdict = self.recorder.check(&|| deadline.is_over());
-        if log.is_live || !self.expects_life() || verdict.answer() == Answer::Invalid {
-            return verdict;
+        if verdict.answer() == Answer::Invalid {
+            return (verdict, LINEARIZABILITY);
         }
-        let seconds = self.plan.liveness().as_secs_f64();
+        if log.is_live || !self.checks_liveness() {
+            return (verdict, "");
+        }
+
         let error = log
             .error
+            .as_ref()
+            .map(|error| format!("; last error: {error}"))
+            .unwrap_or_default();
+        // If nothing ever worked, the test is more likely to be wrong than the service.
+        if Operations::of(history).ok == 0 {
+            return (
+                Verdict::unknown(
+                    LIVENESS,
+                    format!("no operation succeeded{error}"),
+                    Vec::new(),
+                ),
+                "",
+            );
+        }
+        let seconds = self.plan.liveness().as_secs_f64();
+        let details = format!(
+            "All nodes were up and connected for {seconds} s, but no operation succeeded{error}."
+        );
+        (Judged::of_cluster(None).unanswered(details), LIVENESS)
+    }
+
+    /// Returns whether an operation must succeed after the faults. A script that shrinks a wrong history ends sooner.
+    fn checks_liveness(&self) -> bool {
+        self.rerun
+            .as_ref()
+            .is_none_or(|rerun| rerun.checks_liveness)
+    }
+
+    /// Lists the operations of a client, each with its time and number.
+    fn schedule(&self, client: usize) -> Vec<(u64, u64)> {
+        let planned = 1..=self.plan.operations as u64;
+        let Some(rerun) = &self.rerun else {
+            let own = planned.filter(|number| self.plan.client_of(*number) == client);
+            return own
+                .map(|number| (self.plan.begins_us(self.seed, number), number))
+                .collect();
+        };
+
+        let own = rerun
+            .script
+            .operations
             .iter()
-            .map(|error| format!(" The last one said: {error}."));
-        broken(
-            LIVENESS,
-            "not live: nobody was answered after all faults had ended".to_owned(),
-            format!(
-                "Because all nodes were up and connected for {seconds} s, an operation had to succeed; none did.{}",
-                error.collect::<String>()
-            ),
-        )
+            .filter(|operation| operation.thread == client);
+        let own = own.filter_map(|operation| {
+            Some((operation.at_us, operation.value.as_int()?.unsigned_abs()))
+        });
+        // The other numbers belong to the liveness check, which would use them again.
+        own.filter(|(_, number)| planned.contains(number) || !rerun.checks_liveness)
+            .collect()
     }
 
-    /// Returns whether somebody must be answered in the end. A run that was made smaller because its history is wrong
-    /// ends with that.
-    fn expects_life(&self) -> bool {
-        self.kept.as_ref().is_none_or(|kept| kept.expects_life)
-    }
-
-    /// Does everything that a client does in a run.
+    /// Performs the operations of a client.
     async fn client(self: Arc<Self>, client: usize) {
         let recorder = self.recorder.client();
-        let all = 1..=self.plan.operations as u64;
-        let is_kept = |number: &u64| {
-            let is_left = |kept: &Kept| kept.operations.contains(number);
-            self.plan.client_of(*number) == client && self.kept.as_ref().is_none_or(is_left)
-        };
-        for number in all.filter(is_kept) {
-            sleep_until_us(self.plan.begins_us(self.seed, number)).await;
+        for (at_us, number) in self.schedule(client) {
+            sleep_until_us(at_us).await;
             self.operate(&recorder, number).await;
         }
 
-        // Somebody must be answered in the end.
+        // After the faults, some operation must succeed.
         let liveness_us = self.plan.liveness().as_micros() as u64;
         let end_us = self.plan.healed_us() + liveness_us;
         sleep_until_us(self.plan.healed_us()).await;
         let mut number = (self.plan.operations + client) as u64 + 1;
-        while self.expects_life() && !self.log().is_live && now_us() < end_us {
+        while self.checks_liveness() && !self.log().is_live && now_us() < end_us {
             self.operate(&recorder, number).await;
             number += self.plan.clients as u64;
             sleep(self.plan.patience / 2).await;
@@ -213,6 +275,15 @@ impl<S: Spec> World<S> {
         self.mark();
 
         let is_final = now_us() >= self.plan.healed_us();
+        self.log().script.operations.push(ScriptedOperation {
+            at_us: now_us(),
+            thread: client.number,
+            function: "call".to_owned(),
+            key: Value::Nil,
+            value: Value::Int(number.cast_signed()),
+            is_last: is_final,
+        });
+
         let call = self
             .plan
             .service
@@ -220,15 +291,16 @@ impl<S: Spec> World<S> {
             .as_ref()
             .expect("the plan was checked");
         let answer = timeout(self.plan.timeout(), call(client, op)).await;
-        match answer.unwrap_or_else(|_| Err(Failed::maybe("there was no answer in time"))) {
+        match answer.unwrap_or_else(|_| Err(Failed::maybe("timed out"))) {
             Ok(ret) => {
                 begun.returned(ret);
                 self.log().is_live |= is_final;
             }
             Err(Failed { why, is_sure }) => {
-                match is_sure {
-                    true => begun.failed(),
-                    false => drop(begun),
+                if is_sure {
+                    begun.failed();
+                } else {
+                    drop(begun);
                 }
                 self.log().error = Some(why);
             }
@@ -240,8 +312,8 @@ impl<S: Spec> World<S> {
 /// Starts all hosts, injects the faults, and waits for the clients.
 async fn supervise<S: Spec>(world: &Arc<World<S>>, handle: &Handle) {
     let plan = &world.plan;
-    let mut nemesis = match &world.kept {
-        Some(kept) => Nemesis::scripted(kept.faults.clone()),
+    let mut nemesis = match &world.rerun {
+        Some(rerun) => Nemesis::scripted(rerun.script.faults.clone()),
         None => plan.nemesis(world.seed).expect("the plan was checked"),
     };
     let mut hosts = Hosts::start(world, handle);
@@ -390,7 +462,7 @@ impl<'a, S: Spec> Hosts<'a, S> {
         if has_effect {
             self.world.recorder.note(fault.kind(), &fault.to_string());
             self.world.mark();
-            self.world.log().faults.push((now_us(), fault));
+            self.world.log().script.faults.push((now_us(), fault));
         }
     }
 

@@ -1,0 +1,127 @@
+//! A Maelstrom program as a subject of the engine.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::Result;
+use tribunal_checkers::Answer;
+use tribunal_engine::finding::{Replay, Shrinking};
+use tribunal_engine::investigate::{Effort, Narration, Steps};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::Selection;
+use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, Repeat, Subject};
+use tribunal_histories::{NodeId, Trace};
+
+use super::Faults;
+use super::judge::EndedRun;
+use super::plan::Plan;
+use super::run::{make, run_from};
+use super::script::{SUBJECT, replay};
+use super::shrink::shrink;
+use super::violation::PROTOCOL;
+use crate::world::JudgedApart;
+
+impl Subject for Plan {
+    fn describe(&self) -> Description {
+        Description {
+            has_faults: !matches!(self.nemesis, Faults::Selected(Selection::None)),
+            affinity: Some(Affinity {
+                clients: self.options.concurrency,
+                nodes: self.world.config.nodes,
+            }),
+            determinism_advice: "the program is not deterministic, because it responded differently to the same \
+                                 messages in the same order",
+            ..Description::new(SUBJECT, self.demands())
+        }
+    }
+
+    fn repeat(&self) -> Repeat<'_> {
+        if self.world.is_stepped() {
+            Repeat::Steps(self)
+        } else {
+            Repeat::Never
+        }
+    }
+
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+        let tried = self.kept().tried.take_if(|tried| tried.seed == seed);
+        let outcomes = tried.unwrap_or_else(|| run_from(self, self.setup(seed), stop).0);
+        if outcomes.verdict.answer() == Answer::Invalid {
+            self.kept().violated.insert(outcomes.violated.clone());
+        }
+        outcomes
+    }
+
+    fn command(&self, seed: u64) -> String {
+        self.command_line(seed)
+    }
+
+    fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
+        Self::describe_node(self, seed, node)
+    }
+
+    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+        let check = HistoryCheck {
+            model: self.world.codec.workload().model,
+            levels: self.world.config.isolation(),
+        };
+        Artifacts {
+            logs: Some(self.setup(run.seed).folder).filter(|logs| logs.exists()),
+            recording: None,
+            check: (run.violated != PROTOCOL).then_some(check),
+        }
+    }
+}
+
+impl Steps for Plan {
+    fn replay(&self, trace: &Trace) -> Result<Replay> {
+        let replayed = self.in_scratch(|folder| replay(trace, folder))?;
+        Ok(replayed
+            .first_difference
+            .map_or(Replay::Identical, |step| Replay::Different(Some(step))))
+    }
+
+    fn shrink(
+        &self,
+        trace: &Trace,
+        _: Effort,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Option<(Trace, Shrinking)>> {
+        Ok(self
+            .in_scratch(|folder| shrink(trace, folder, stop))?
+            .into_result())
+    }
+
+    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>> {
+        let replayed = self.in_scratch(|folder| replay(trace, folder))?;
+        Ok(Some(Narration {
+            story: replayed.story,
+            history: replayed.run.history,
+            verdict: replayed.run.verdict,
+            is_identical: replayed.first_difference.is_none(),
+        }))
+    }
+}
+
+impl JudgedApart for Plan {
+    type Ended = EndedRun;
+
+    fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> EndedRun {
+        make(self, seed, stop)
+    }
+
+    fn judge(&self, seed: u64, run: EndedRun, stop: &dyn Fn() -> bool) -> Outcomes {
+        run.judge(self, seed, stop)
+    }
+}
+
+impl Plan {
+    /// Runs the programs in a temporary folder, so that they do not overwrite the logs of the failing run.
+    fn in_scratch<T>(&self, run: impl FnOnce(PathBuf) -> T) -> T {
+        let folder = self.world.folder.join("replay");
+        let result = run(folder.clone());
+        // A folder that remains does no harm.
+        let _ = fs::remove_dir_all(folder);
+        result
+    }
+}

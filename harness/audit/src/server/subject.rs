@@ -1,0 +1,91 @@
+//! A server as a subject of the engine.
+
+use tribunal_checkers::{CheckerEntry, Verdict};
+use tribunal_engine::coverage::Demands;
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::Selection;
+use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, Repeat, Subject};
+use tribunal_histories::NodeId;
+
+use super::judge::judge;
+use super::plan::Plan;
+use super::process::failure::PROCESSES;
+use super::run::{EndedRun, make};
+use crate::ending::logs_in;
+use crate::world::JudgedApart;
+
+const SUBJECT: &str = "file";
+
+impl Subject for Plan {
+    fn describe(&self) -> Description {
+        let known_leaders = match (&self.settings.tables.leader, self.nemesis.is_for_leaders()) {
+            (Some(_), _) => Some("see leader.log for the output of the [leader] command"),
+            (None, true) => Some("add a [leader] command to the subject file"),
+            (None, false) => None,
+        };
+        let demands = Demands {
+            families: self.nemesis.families(),
+            clients_stay: true,
+            may_refuse: true,
+            faults_min: 1,
+            longer_faults: "raise --time-limit, or last_ms in [faults]",
+            known_leaders,
+            ..Demands::of_simulation(self.workload)
+        };
+
+        Description {
+            has_faults: !matches!(self.nemesis, Selection::None),
+            affinity: Some(Affinity {
+                clients: self.options.concurrency,
+                nodes: self.nodes,
+            }),
+            ..Description::new(SUBJECT, demands)
+        }
+    }
+
+    fn repeat(&self) -> Repeat<'_> {
+        Repeat::Never
+    }
+
+    fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+        self.judge(seed, self.make(seed, stop), stop)
+    }
+
+    fn command(&self, seed: u64) -> String {
+        self.command_line(seed)
+    }
+
+    fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
+        let logs = self.logs_of(seed, node);
+        let folder = self.directory.join(seed.to_string());
+        (node.to_string(), logs_in(&folder, &logs))
+    }
+
+    fn artifacts(&self, run: &Outcomes) -> Artifacts {
+        let model = self.workload.model;
+        let is_built_in = CheckerEntry::named(model).is_some()
+            && !self.settings.tables.checker.contains_key(&run.violated);
+        let check = HistoryCheck {
+            model,
+            levels: self.isolation.clone(),
+        };
+
+        Artifacts {
+            logs: Some(self.directory.join(run.seed.to_string())).filter(|logs| logs.exists()),
+            recording: None,
+            check: (is_built_in && run.violated != PROCESSES).then_some(check),
+        }
+    }
+}
+
+impl JudgedApart for Plan {
+    type Ended = Result<EndedRun, Box<Verdict>>;
+
+    fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> Self::Ended {
+        make(self, seed, stop)
+    }
+
+    fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Outcomes {
+        judge(self, seed, run, stop)
+    }
+}

@@ -1,0 +1,209 @@
+//! Recognises the common ways in which a read is wrong.
+
+use tribunal_checkers::verdict::Core;
+use tribunal_histories::{History, Operation, Outcome, Value};
+
+use super::Anomaly;
+
+const READS: [&str; 3] = ["read", "r", "get"];
+
+/// Operations that replace the value of an object.
+const WRITES: [&str; 3] = ["write", "w", "put"];
+
+/// Operations that add an element, where a read returns all elements.
+const ADDS: [&str; 2] = ["append", "add"];
+
+/// Operations that add an element, where a removal returns one element.
+const INSERTS: [&str; 3] = ["enqueue", "push", "insert"];
+
+fn is(history: &History, operation: &Operation, names: &[&str]) -> bool {
+    names.contains(&history.function(operation.function))
+}
+
+/// Returns the expected and the new value of a compare-and-set.
+fn swap(history: &History, operation: &Operation) -> Option<(Value, Value)> {
+    let input = history.value(operation.input);
+    match input.as_items()? {
+        [from, to] if is(history, operation, &["cas"]) => Some((from.clone(), to.clone())),
+        _ => None,
+    }
+}
+
+/// Returns the value or element that an operation writes.
+fn written(history: &History, operation: &Operation) -> Option<Value> {
+    let writes = [&WRITES[..], &ADDS, &INSERTS]
+        .iter()
+        .any(|names| is(history, operation, names));
+    if writes {
+        Some(history.value(operation.input))
+    } else {
+        swap(history, operation).map(|(_, to)| to)
+    }
+}
+
+fn elements(value: &Value) -> Option<&[Value]> {
+    match value {
+        Value::List(elements) | Value::Set(elements) => Some(elements),
+        _ => None,
+    }
+}
+
+/// Classifies a read that returned too little, by the write that it missed.
+pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
+    let read = history.operation(core.impossible)?;
+    if !is(history, &read, &READS) || read.outcome != Outcome::Ok {
+        return None;
+    }
+    let found = history.value(read.output);
+    let others = core
+        .operations
+        .iter()
+        .filter_map(|invoked| history.operation(*invoked));
+    let is_before = |other: &Operation| {
+        other.outcome == Outcome::Ok && other.returned.is_some_and(|end| end < read.invoked)
+    };
+    let before: Vec<_> = others.filter(is_before).collect();
+    let stale = |write: &Operation| Anomaly::StaleRead {
+        read: read.invoked,
+        write: write.invoked,
+    };
+    let stale_or_lost = |write: &Operation| {
+        if is_seen_later(history, &read, write) {
+            stale(write)
+        } else {
+            Anomaly::LostWrite {
+                read: read.invoked,
+                write: write.invoked,
+            }
+        }
+    };
+
+    let lacks =
+        |element: &Value| elements(&found).map_or(found.is_nil(), |all| !all.contains(element));
+    let is_missed_add =
+        |other: &&Operation| is(history, other, &ADDS) && lacks(&history.value(other.input));
+    if let Some(add) = before.iter().find(is_missed_add) {
+        return Some(stale_or_lost(add));
+    }
+    if let [cas] = &before[..]
+        && swap(history, cas).is_some_and(|(from, to)| from == found && to != found)
+    {
+        return Some(stale(cas));
+    }
+
+    let is_missed = |other: &&Operation| is(history, other, &WRITES) && other.input != read.output;
+    let Some(missed) = before
+        .iter()
+        .filter(is_missed)
+        .max_by_key(|other| other.returned)
+    else {
+        let differs =
+            |other: &&Operation| is(history, other, &READS) && other.output != read.output;
+        let earlier = before.iter().find(differs)?.invoked;
+        return Some(Anomaly::ContradictoryReads {
+            read: read.invoked,
+            earlier,
+        });
+    };
+    if found.is_nil() {
+        return Some(stale_or_lost(missed));
+    }
+
+    // If the write of the returned value overlaps the missed one, the read may be right about their order.
+    let is_overwritten = |other: Operation| {
+        other.key == read.key
+            && is(history, &other, &WRITES)
+            && other.input == read.output
+            && other.returned.is_some_and(|end| end < missed.invoked)
+    };
+    history
+        .operations()
+        .any(is_overwritten)
+        .then(|| stale(missed))
+}
+
+/// Returns whether an operation that ended after the wrong read began has observed the write.
+fn is_seen_later(history: &History, read: &Operation, write: &Operation) -> bool {
+    let value = history.value(write.input);
+    let observes = |other: &Operation| {
+        if is(history, other, &READS) {
+            let found = history.value(other.output);
+            found == value || elements(&found).is_some_and(|all| all.contains(&value))
+        } else {
+            swap(history, other).is_some_and(|(from, _)| from == value)
+        }
+    };
+
+    history.operations().any(|other| {
+        other.key == write.key
+            && other.outcome == Outcome::Ok
+            && other.returned.is_some_and(|end| end > read.invoked)
+            && observes(&other)
+    })
+}
+
+/// Classifies an operation that returned a value which no operation writes.
+pub(super) fn unwritten(history: &History, core: &Core) -> Option<Anomaly> {
+    let [only] = core.operations[..] else {
+        return None;
+    };
+    let read = history.operation(only)?;
+    let has_any = |names: &[&str]| {
+        history
+            .functions()
+            .iter()
+            .any(|name| names.contains(&&**name))
+    };
+    let (has_values, has_elements) = (has_any(&WRITES) || has_any(&INSERTS), has_any(&ADDS));
+
+    let output = history.value(read.output);
+    let candidates = match &output {
+        Value::List(_) | Value::Set(_) | Value::Map(_) if has_values => return None,
+        _ if has_values => vec![output.clone()],
+        Value::Bool(true) if has_elements => vec![history.value(read.input)],
+        _ if has_elements => elements(&output)?.to_vec(),
+        _ => return None,
+    };
+
+    let writes = history.operations().filter(|other| other.key == read.key);
+    let written: std::collections::BTreeSet<_> = writes
+        .filter_map(|other| written(history, &other))
+        .collect();
+    let value = candidates
+        .into_iter()
+        .find(|value| !value.is_nil() && !written.contains(value))?;
+    Some(Anomaly::UnwrittenValue { read: only, value })
+}
+
+/// Classifies a read of a bank whose total is off by `difference`, if exactly one concurrent transfer has that amount.
+pub(super) fn torn(history: &History, read: usize, difference: u64) -> Option<Anomaly> {
+    let read = history.operation(read)?;
+    let overlaps = |other: &Operation| {
+        read.returned.is_none_or(|end| other.invoked < end)
+            && other.returned.is_none_or(|end| read.invoked < end)
+    };
+    let amount = |other: &Operation| {
+        let Value::Map(fields) = history.value(other.input) else {
+            return None;
+        };
+        let (_, amount) = fields
+            .iter()
+            .find(|(name, _)| name.as_name() == Some("amount"))?;
+        amount.as_int().map(i64::unsigned_abs)
+    };
+
+    let mut transfers = history.operations().filter(|other| {
+        is(history, other, &["transfer"])
+            && other.outcome != Outcome::Fail
+            && overlaps(other)
+            && amount(other) == Some(difference)
+    });
+    let transfer = transfers
+        .next()
+        .filter(|_| transfers.next().is_none())?
+        .invoked;
+    Some(Anomaly::TornRead {
+        read: read.invoked,
+        transfer,
+    })
+}

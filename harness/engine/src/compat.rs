@@ -1,0 +1,5 @@
+//! Interfaces of earlier releases, as adapters. The rest of the engine does not use them.
+
+pub mod experiment;
+pub mod finding;
+pub mod sweep;

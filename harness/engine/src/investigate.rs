@@ -1,0 +1,216 @@
+//! Turns a failing run into a [`Finding`]. How it is shrunk depends only on how the subject can [repeat](Repeat) it.
+//!
+//! For example, seed 4 of a subject with steps ends in a stale read:
+//!
+//! 1. The seed runs again and records its trace: 1,514 steps.
+//! 2. The trace is replayed, and must give the same history.
+//! 3. Steps are removed as long as the read stays stale. 26 are left.
+//! 4. These are replayed once more, to record the state of each node after each step.
+
+use anyhow::{Context, Result};
+use tribunal_checkers::{Answer, Verdict};
+use tribunal_histories::{History, Process, SortedMap, Trace};
+
+use crate::anomaly::Anomaly;
+use crate::finding::{Finding, Replay, Shrinking, SmallerRun};
+use crate::judge::Outcomes;
+use crate::script::{self, Scripted, ShrinkProgress};
+use crate::story::Story;
+use crate::subject::{Repeat, Subject};
+
+/// How hard to shrink a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
+pub enum Effort {
+    /// Do not shrink
+    Off,
+    /// Remove steps, operations and faults
+    On,
+    /// Also search near the shrunk trace for the shortest one
+    Search,
+}
+
+/// A subject whose traces can be replayed step by step.
+pub trait Steps {
+    /// Replays a trace and compares the result with it.
+    ///
+    /// # Errors
+    /// If a step is not possible.
+    fn replay(&self, trace: &Trace) -> Result<Replay>;
+
+    /// Removes steps from a failing trace. Returns `None` if its steps alone do not show the failure.
+    ///
+    /// # Errors
+    /// If a step is not possible.
+    fn shrink(
+        &self,
+        trace: &Trace,
+        effort: Effort,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Option<(Trace, Shrinking)>>;
+
+    /// Replays a trace and records the nodes after each step. Returns `None` if that would take too long.
+    ///
+    /// # Errors
+    /// If a step is not possible.
+    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>>;
+
+    /// Searches for a run of a smaller plan that fails the same way. The outcomes include its trace.
+    fn smaller_run(
+        &self,
+        _failing: &Outcomes,
+        _stop: &dyn Fn() -> bool,
+    ) -> Option<(SmallerRun, Outcomes)> {
+        None
+    }
+}
+
+/// A replayed trace.
+#[derive(Debug)]
+pub struct Narration {
+    /// The steps.
+    pub story: Story,
+    /// The history of the replay.
+    pub history: History,
+    /// The verdict on the replay.
+    pub verdict: Verdict,
+    /// True if the replay matched the trace.
+    pub is_identical: bool,
+}
+
+/// Investigates failing runs.
+#[derive(Clone, Copy)]
+pub struct Investigator<'a> {
+    /// How hard to shrink.
+    pub effort: Effort,
+    /// Ends the shrinking, which keeps the smallest run so far.
+    pub stop: &'a dyn Fn() -> bool,
+    /// Ends the whole investigation, because the user has asked for that.
+    pub interrupted: &'a dyn Fn() -> bool,
+    /// Receives the progress of shrinking a script.
+    pub progress: &'a dyn Fn(ShrinkProgress),
+}
+
+impl Investigator<'_> {
+    /// Shrinks a failing run, and classifies what is left. `seeds` are all seeds that fail the same way.
+    ///
+    /// # Errors
+    /// If the subject cannot replay its own trace.
+    pub fn investigate(
+        self,
+        subject: &dyn Subject,
+        run: Outcomes,
+        seeds: Vec<u64>,
+    ) -> Result<Finding> {
+        let mut finding = Finding {
+            subject: subject.describe(),
+            seeds,
+            anomaly: Anomaly::Stuck,
+            history: run.history.clone(),
+            verdict: run.verdict.clone(),
+            trace: None,
+            story: None,
+            client_nodes: SortedMap::new(),
+            shrinking: None,
+            smaller: None,
+            replay: Replay::NotTried,
+            artifacts: subject.artifacts(&run),
+            command: subject.command(run.seed),
+            run,
+        };
+
+        match subject.repeat() {
+            Repeat::Steps(steps) => self.shrink_steps(subject, steps, &mut finding)?,
+            Repeat::Script(scripted) => self.shrink_script(scripted, &mut finding),
+            Repeat::Seed => {}
+            Repeat::Never => finding.replay = Replay::Impossible,
+        }
+
+        finding.anomaly =
+            Anomaly::of(&finding.history, &finding.verdict).context("the run does not fail")?;
+        finding.client_nodes = client_nodes(subject, &finding);
+        Ok(finding)
+    }
+
+    fn shrink_steps(
+        self,
+        subject: &dyn Subject,
+        steps: &dyn Steps,
+        finding: &mut Finding,
+    ) -> Result<()> {
+        let run = &mut finding.run;
+        if run.trace.is_none() {
+            let recorded = subject.run(run.seed, true, &|| false);
+            // The steps of a different run would explain a different failure.
+            if recorded.digest != run.digest {
+                finding.replay = Replay::Different(None);
+                return Ok(());
+            }
+            run.trace = recorded.trace;
+        }
+        let full = run
+            .trace
+            .as_mut()
+            .context("the subject recorded no trace")?;
+        full.header.command = Some(finding.command.clone());
+        let mut trace = full.clone();
+
+        finding.replay = steps.replay(&trace)?;
+        if self.effort != Effort::Off && !matches!(finding.replay, Replay::Different(_)) {
+            if finding.replay == Replay::Identical
+                && let Some((shrunk, shrinking)) = steps.shrink(&trace, self.effort, self.stop)?
+            {
+                (trace, finding.shrinking) = (shrunk, Some(shrinking));
+            } else if let Some((smaller, run)) = steps.smaller_run(&finding.run, self.stop) {
+                trace = run.trace.context("the subject recorded no trace")?;
+                (finding.history, finding.verdict) = (run.history, run.verdict);
+                finding.smaller = Some(smaller);
+            }
+        }
+
+        if let Some(narration) = steps.narrate(&trace)? {
+            if finding.replay == Replay::Identical && !narration.is_identical {
+                finding.replay = Replay::Different(None);
+            }
+            // The report shows what a replay of the shrunk trace will show.
+            if finding.replay != Replay::NotTried && narration.verdict.answer() == Answer::Invalid {
+                (finding.history, finding.verdict) = (narration.history, narration.verdict);
+            }
+            finding.story = Some(narration.story);
+        }
+        finding.trace = Some(trace);
+        Ok(())
+    }
+
+    fn shrink_script(self, scripted: &dyn Scripted, finding: &mut Finding) {
+        let shrunk = if self.effort == Effort::Off {
+            None
+        } else {
+            script::shrink(scripted, &finding.run, self.stop, self.progress)
+        };
+
+        let run = shrunk.as_ref().map_or(&finding.run, |(run, _)| run);
+        finding.story = scripted.story(run, self.interrupted);
+        if let Some((run, shrinking)) = shrunk {
+            (finding.history, finding.verdict) = (run.history, run.verdict);
+            finding.shrinking = Some(shrinking);
+        }
+    }
+}
+
+fn client_nodes(subject: &dyn Subject, finding: &Finding) -> SortedMap<u32, String> {
+    let mut names = SortedMap::new();
+    let Some(affinity) = finding.subject.affinity else {
+        return names;
+    };
+
+    for operation in finding.history.operations() {
+        if let Process::Client(client) = operation.process
+            && !names.contains_key(&client)
+        {
+            let (name, _) = subject.describe_node(finding.run.seed, affinity.node_of(client));
+            names.insert(client, name);
+        }
+    }
+    names
+}

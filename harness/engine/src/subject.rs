@@ -1,0 +1,215 @@
+//! The interface between the engine and everything that it tests.
+//!
+//! A [`Subject`] turns a seed into a judged run, and declares how such a run can be [repeated](Repeat). The sweep, the
+//! rules for a valid verdict and the investigation of failures need nothing else.
+//!
+//! | subject | repeats by | a failure is shrunk by |
+//! |---|---|---|
+//! | a simulated protocol or actor, a stepped Maelstrom program | [`Repeat::Steps`] | removing steps of its trace |
+//! | an async service, a server in virtual time | [`Repeat::Script`] | removing operations and faults |
+//! | anything in real time | [`Repeat::Never`] | nothing |
+
+use std::path::PathBuf;
+
+use tribunal_checkers::properties::PropertyInfo;
+use tribunal_checkers::transactions::level::RequiredLevels;
+use tribunal_histories::NodeId;
+
+use crate::coverage::Demands;
+use crate::guide::Situations;
+use crate::investigate::Steps;
+use crate::judge::Outcomes;
+use crate::script::Scripted;
+use crate::workload;
+
+/// A system under test with its workload and faults: everything that determines a run, except the seed.
+pub trait Subject: Send + Sync {
+    /// Describes the subject, and what its runs must cover.
+    fn describe(&self) -> Description;
+
+    /// Returns how a run can be repeated.
+    fn repeat(&self) -> Repeat<'_>;
+
+    /// Runs a seed and judges the run. With `record`, a subject that has steps includes its trace.
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes;
+
+    /// Returns the command that runs a seed again.
+    fn command(&self, seed: u64) -> String;
+
+    /// Runs a seed, and also returns the situations that it reached, as feedback for the [guide](crate::guide).
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
+        (self.run(seed, false, stop), Situations::default())
+    }
+
+    /// Returns the same subject on a second runtime, which must produce the same runs.
+    fn on_other_runtime(&self) -> Option<Box<dyn Subject + '_>> {
+        None
+    }
+
+    /// Returns a node's name, and where to find what it did in the run of a seed.
+    fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
+        (node.to_string(), format!("see seed {seed}"))
+    }
+
+    /// Returns what a run has left behind, apart from its outcomes.
+    fn artifacts(&self, _run: &Outcomes) -> Artifacts {
+        Artifacts::default()
+    }
+}
+
+/// How the runs of a subject can be repeated.
+#[derive(Clone, Copy)]
+pub enum Repeat<'a> {
+    /// A run has a trace whose steps can be replayed one by one.
+    Steps(&'a dyn Steps),
+    /// A run can be repeated from a script of its operations and faults.
+    Script(&'a dyn Scripted),
+    /// A seed repeats a run, but only as a whole.
+    Seed,
+    /// The same seed gives a different run each time.
+    Never,
+}
+
+impl Repeat<'_> {
+    /// Returns whether a seed always gives the same run.
+    pub fn is_possible(self) -> bool {
+        !matches!(self, Self::Never)
+    }
+
+    /// Returns whether a run has a trace.
+    pub fn has_steps(self) -> bool {
+        matches!(self, Self::Steps(_))
+    }
+}
+
+/// The facts about a subject that do not depend on the seed.
+#[derive(Clone, Debug)]
+pub struct Description {
+    /// The name of the protocol, or of the kind of system.
+    pub name: &'static str,
+    /// The workload, and what the runs must cover for a valid verdict.
+    pub demands: Demands,
+    /// True if faults were requested.
+    pub has_faults: bool,
+    /// The requested faults that are skipped because the system does not claim to survive them.
+    pub skipped_faults: Option<String>,
+    /// Which seeds run this subject, if a sweep has several.
+    pub sampling: Sampling,
+    /// The flags that select this subject, if only some seeds run it: `--workload kv --nodes 3 `.
+    pub flags: String,
+    /// The planted bugs that are enabled.
+    pub bugs: Vec<PlantedBug>,
+    /// The cluster properties that are checked.
+    pub properties: &'static [&'static PropertyInfo],
+    /// True if a cluster that stops answering is invalid, and not merely unknown.
+    pub checks_liveness: bool,
+    /// What a valid verdict claims, if the clients' history is not checked.
+    pub claim: Option<&'static str>,
+    /// Probes that some run must hit.
+    pub required_probes: Vec<&'static str>,
+    /// Probes that some run must hit, but only in a sweep of thousands of runs.
+    pub rare_probes: &'static [&'static str],
+    /// True if every property and every probe of the workload must be exercised.
+    pub requires_coverage: bool,
+    /// How clients are assigned to nodes, if each stays with one node.
+    pub affinity: Option<Affinity>,
+    /// What to do if two runs of a seed differ.
+    pub determinism_advice: &'static str,
+}
+
+impl Description {
+    /// Describes a subject with faults, of which only the clients' history is checked.
+    pub fn new(name: &'static str, demands: Demands) -> Self {
+        Self {
+            name,
+            demands,
+            has_faults: true,
+            skipped_faults: None,
+            sampling: Sampling::Always,
+            flags: String::new(),
+            bugs: Vec::new(),
+            properties: &[],
+            checks_liveness: false,
+            claim: None,
+            required_probes: Vec::new(),
+            rare_probes: &[],
+            requires_coverage: false,
+            affinity: None,
+            determinism_advice: "the program depends on something that the seed does not control",
+        }
+    }
+
+    /// Returns the workload of the clients.
+    pub fn workload(&self) -> &'static workload::Entry {
+        self.demands.workload
+    }
+
+    /// Returns whether only some seeds run the subject.
+    pub fn is_sampled(&self) -> bool {
+        self.sampling != Sampling::Always
+    }
+}
+
+/// Which seeds of a sweep run a subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sampling {
+    /// Every seed.
+    Always,
+    /// Each seed draws one of these subjects.
+    Random,
+    /// The guide chooses among these subjects, and chooses their seeds.
+    Guided,
+}
+
+/// A deliberate bug in a built-in protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PlantedBug {
+    /// Its code: `RD1`.
+    pub id: &'static str,
+    /// Its name: `vote-without-log-check`.
+    pub name: &'static str,
+}
+
+/// Assigns clients to nodes in turn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Affinity {
+    /// The number of concurrent clients.
+    pub clients: usize,
+    /// The number of nodes.
+    pub nodes: usize,
+}
+
+impl Affinity {
+    /// Returns the node of a client. A client that replaces a timed-out one keeps its node.
+    pub fn node_of(self, client: u32) -> NodeId {
+        NodeId::from_index(client as usize % self.clients % self.nodes)
+    }
+}
+
+/// What a run has left behind, apart from its outcomes.
+#[derive(Clone, Debug, Default)]
+pub struct Artifacts {
+    /// The folder with the nodes' output.
+    pub logs: Option<PathBuf>,
+    /// The folder with a recording that `tribunal replay` accepts.
+    pub recording: Option<PathBuf>,
+    /// How `tribunal check` can reproduce the verdict from the history alone.
+    pub check: Option<HistoryCheck>,
+}
+
+/// The arguments with which `tribunal check` judges a history.
+#[derive(Clone, Debug)]
+pub struct HistoryCheck {
+    /// The model.
+    pub model: &'static str,
+    /// The isolation levels, if they are not the model's default.
+    pub levels: Option<RequiredLevels>,
+}
+
+/// Returns the subjects as trait objects, so that the engine is compiled once for all of them.
+pub fn erased<S: Subject>(subjects: &[S]) -> Vec<&dyn Subject> {
+    subjects
+        .iter()
+        .map(|subject| subject as &dyn Subject)
+        .collect()
+}

@@ -1,0 +1,293 @@
+//! Puts a failure into words.
+
+use std::path::Path;
+
+use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_checkers::{CheckRequest, Verdict};
+use tribunal_engine::anomaly::{Anomaly, decisive};
+use tribunal_engine::command;
+use tribunal_engine::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun};
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::story::Story;
+use tribunal_engine::subject::PlantedBug;
+use tribunal_histories::History;
+
+use crate::explain::Glance;
+use crate::report::Fact;
+use crate::table;
+
+/// How many rows the table of a finding has at most. The last ones matter most.
+const ROWS_MAX: usize = 60;
+
+/// A failure in words, with the data from which pages draw it.
+#[derive(Clone, Debug)]
+pub struct Explanation<'a> {
+    /// Identifies the failure within its report: the fingerprint of a finding.
+    pub id: String,
+    /// The violated property: `RI1`, `linearizability`.
+    pub property: String,
+    /// The headline, the steps that matter, and the picture.
+    pub glance: Glance,
+    /// Short phrases below the headline: how often it fails, and what it violates.
+    pub context: Vec<String>,
+    /// Why this is a failure.
+    pub reasons: Vec<String>,
+    /// Further sentences, which a terminal shows only with `--verbose`.
+    pub details: Vec<String>,
+    /// Every step, as rows of text below a heading.
+    pub table: Vec<String>,
+    /// Paths and commands for this failure.
+    pub links: Vec<Fact>,
+    /// Further paths and commands, which a terminal shows only with `--verbose`.
+    pub more_links: Vec<Fact>,
+    /// The files of the failure, relative to the page of the report.
+    pub files: Vec<String>,
+    /// What clients saw.
+    pub history: &'a History,
+    /// The verdict on it.
+    pub verdict: &'a Verdict,
+    /// The steps, if they are known.
+    pub story: Option<&'a Story>,
+    /// For each event of the history, its line in a file. Empty if there is no file.
+    pub lines: &'a [u32],
+    /// How the history was checked, if not with the defaults of its model.
+    pub request: Option<&'a CheckRequest>,
+}
+
+impl<'a> Explanation<'a> {
+    /// Explains an invalid verdict on a history and, if there are any, on its steps.
+    pub fn of(history: &'a History, verdict: &'a Verdict, story: Option<&'a Story>) -> Self {
+        Self::with_anomaly(
+            history,
+            verdict,
+            story,
+            Anomaly::of(history, verdict).as_ref(),
+        )
+    }
+
+    fn with_anomaly(
+        history: &'a History,
+        verdict: &'a Verdict,
+        story: Option<&'a Story>,
+        anomaly: Option<&Anomaly>,
+    ) -> Self {
+        let story = story.filter(|story| !story.steps.is_empty());
+        let glance = Glance::of_anomaly(story, history, verdict, anomaly);
+        let decisive = decisive(verdict);
+        let mut reasons = decisive.sentences.get(1..).unwrap_or_default().to_vec();
+        // The last sentence about a core only says whether it is minimal.
+        let is_core = matches!(
+            decisive.judgement,
+            Judgement::Invalid {
+                counterexample: Counterexample::Core(_)
+            }
+        );
+        let details = if is_core { reasons.pop() } else { None };
+        // The headline has only the first line of a message, such as that of a panic.
+        let rest = decisive
+            .sentences
+            .first()
+            .and_then(|first| first.split_once('\n'));
+        reasons.splice(0..0, rest.map(|(_, rest)| rest.to_owned()));
+
+        let violated =
+            Some(glance.headline.violated.clone()).filter(|violated| !violated.is_empty());
+        Self {
+            id: "failure".to_owned(),
+            property: tribunal_engine::judge::violated_by_verdict(decisive).to_owned(),
+            context: Vec::from_iter(violated),
+            glance,
+            reasons,
+            details: Vec::from_iter(details),
+            table: story.map(table::of_story).unwrap_or_default(),
+            links: Vec::new(),
+            more_links: Vec::new(),
+            files: Vec::new(),
+            history,
+            verdict,
+            story,
+            lines: &[],
+            request: None,
+        }
+    }
+
+    /// Explains a finding of a sweep with this many runs.
+    pub fn of_finding(finding: &'a Finding, runs: u64) -> Self {
+        let story = finding.story.as_ref();
+        let mut explanation = Self::with_anomaly(
+            &finding.history,
+            &finding.verdict,
+            story,
+            Some(&finding.anomaly),
+        );
+        explanation.id = finding.fingerprint();
+        explanation.property.clone_from(&finding.run.violated);
+
+        if explanation.context.is_empty() {
+            explanation
+                .context
+                .push(format!("violates {}", finding.run.violated));
+        }
+        let first = [
+            Some(frequency(finding, runs)),
+            planted(&finding.subject.bugs),
+        ];
+        explanation
+            .context
+            .splice(0..0, first.into_iter().flatten());
+
+        if let (Anomaly::Isolation { .. }, Some(_)) = (&finding.anomaly, &finding.artifacts.check) {
+            explanation.reasons.push(
+                "If the system promises a weaker isolation level, select it with `--level`."
+                    .to_owned(),
+            );
+        }
+        explanation.reasons.extend(replay_warning(finding));
+        explanation
+            .details
+            .extend(finding.shrinking.as_ref().map(shrunk));
+        explanation
+            .details
+            .extend(finding.smaller.as_ref().map(smaller));
+        explanation.table = table::last_rows(table::of_finding(finding), ROWS_MAX);
+
+        let logs = finding.artifacts.logs.iter();
+        explanation
+            .links
+            .extend(logs.map(|folder| Fact::new("logs", folder.display())));
+        let smaller = finding.smaller.iter().map(|smaller| &smaller.command);
+        let scripted = finding
+            .shrinking
+            .iter()
+            .filter_map(|shrinking| shrinking.run.as_ref());
+        let commands = smaller
+            .chain(scripted.map(|run| &run.command))
+            .filter(|command| !command.is_empty());
+        explanation
+            .more_links
+            .extend(commands.map(|command| Fact::new("shrunk", command)));
+        explanation
+    }
+
+    /// Numbers the operations by their lines in a file. `lines` has the line of each event.
+    #[must_use]
+    pub fn with_lines(mut self, lines: &'a [u32]) -> Self {
+        let invocations: Vec<_> = self.history.invocations().collect();
+        for moment in &mut self.glance.moments {
+            let line = invocations
+                .get(moment.number - 1)
+                .and_then(|event| lines.get(*event));
+            moment.number = line.map_or(moment.number, |line| *line as usize);
+        }
+        self.lines = lines;
+        self
+    }
+
+    /// Returns what happened, in a sentence.
+    pub fn headline(&self) -> &str {
+        &self.glance.headline.what
+    }
+
+    /// Returns the context on one line.
+    pub fn context_line(&self) -> String {
+        self.context.join(" · ")
+    }
+}
+
+/// Returns the command that shows a finding again from its files in `folder`, if there is one.
+pub fn replay_command(finding: &Finding, folder: &Path) -> Option<String> {
+    let artifacts = &finding.artifacts;
+    if finding.replay == Replay::Identical {
+        Some(command::of_trace(&folder.join("trace.jsonl")))
+    } else if let Some(recording) = &artifacts.recording {
+        Some(command::of_trace(recording))
+    } else {
+        let check = artifacts.check.as_ref()?;
+        Some(command::of_history(
+            &folder.join("history.jsonl"),
+            check.model,
+            check.levels.as_ref(),
+        ))
+    }
+}
+
+/// Describes planted bugs by name, with their codes.
+pub(crate) fn planted(bugs: &[PlantedBug]) -> Option<String> {
+    let names: Vec<_> = bugs
+        .iter()
+        .map(|bug| crate::explain::labelled(bug.name, bug.id))
+        .collect();
+    let plural = if bugs.len() == 1 { "" } else { "s" };
+    (!bugs.is_empty()).then(|| format!("planted bug{plural} {}", names.join(", ")))
+}
+
+fn frequency(finding: &Finding, runs: u64) -> String {
+    let (seed, failing) = (finding.run.seed, finding.seeds.len() as u64);
+    match (failing, runs) {
+        (_, 0 | 1) => format!("seed {seed}"),
+        (1, _) => format!("1 of {} runs fails this way (seed {seed})", grouped(runs)),
+        _ => format!(
+            "{} of {} runs fail this way (first: seed {seed})",
+            grouped(failing),
+            grouped(runs)
+        ),
+    }
+}
+
+fn replay_warning(finding: &Finding) -> Option<String> {
+    let advice = finding.subject.determinism_advice;
+    match &finding.replay {
+        Replay::Identical | Replay::NotTried => None,
+        Replay::Different(None) => Some(format!("The replay differed from the run: {advice}.")),
+        Replay::Different(Some(step)) => Some(format!(
+            "The replay differed from the run in {step}: {advice}."
+        )),
+        Replay::Impossible => Some(
+            "This run used real time, so the same seed may give a different result.".to_owned(),
+        ),
+    }
+}
+
+fn shrunk(shrinking: &Shrinking) -> String {
+    let (from, to) = (grouped(shrinking.from as u64), shrinking.to as u64);
+    let size = match &shrinking.run {
+        None => format!("{from} to {}", counted(to, "step")),
+        Some(LesserRun {
+            faults: (all, left),
+            ..
+        }) => {
+            format!(
+                "{from} to {} and from {all} to {}",
+                counted(to, "operation"),
+                counted(*left as u64, "fault")
+            )
+        }
+    };
+    let end = if shrinking.minimal {
+        "nothing more can be removed"
+    } else {
+        "shrinking stopped early"
+    };
+    format!(
+        "Shrunk from {size} in {}; {end}.",
+        counted(shrinking.tried as u64, "attempt")
+    )
+}
+
+fn smaller(run: &SmallerRun) -> String {
+    let (from, to, size, seed) = (
+        grouped(run.from as u64),
+        counted(run.to as u64, "step"),
+        &run.size,
+        run.seed,
+    );
+    let end = if run.minimal {
+        "no smaller one failed"
+    } else {
+        "the search stopped early"
+    };
+    format!(
+        "This is a smaller run that fails the same way: {to} instead of {from} ({size}, seed {seed}). After {}, {end}.",
+        counted(run.tried as u64, "attempt")
+    )
+}

@@ -1,0 +1,389 @@
+//! The run folder: everything that a command has found, for `serve`, `replay`, `shrink` and CI.
+//!
+//! ```text
+//! target/tribunal/latest → 2026-01-31T09-30-00-raft-register/
+//!   run.json  verdict.json  index.html  summary.md  junit.xml  failure.svg
+//!   failures/705ee0/
+//!     README.txt  failure.svg  history.html  history.jsonl  history.edn  trace.jsonl  replay.sh
+//! ```
+//!
+//! A file that cannot be written causes a warning, and never changes the verdict.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use chrono::SecondsFormat;
+use maud::Markup;
+use serde::Serialize;
+use serde_json::Value;
+use tribunal_engine::command::{program, quoted};
+use tribunal_engine::finding::{Finding, Replay};
+use tribunal_histories::{Format, History, Trace};
+
+use crate::directory::{kept, latest, run_directory, write_json, write_text, write_whole};
+use crate::exit::{Exit, Failure};
+use crate::explanation::{Explanation, replay_command};
+use crate::pages::{html, picture};
+use crate::progress::note;
+use crate::report::{Fact, Report};
+use crate::terminal::{self, Detail};
+use crate::{json, junit, markdown};
+
+/// The most log files that a page links to.
+const LOGS_MAX: usize = 24;
+
+/// The folder of a running command. If it is dropped unfinished, it records that the run has ended without a verdict.
+pub struct RunFolder {
+    /// The folder that contains all run folders.
+    out: PathBuf,
+    path: PathBuf,
+    record: RunRecord,
+}
+
+/// `run.json`: what was run, and whether it was completed. It is written at the start, and again at the end.
+#[derive(Serialize)]
+struct RunRecord {
+    tool_version: &'static str,
+    command: Vec<String>,
+    config: Value,
+    host: String,
+    started: String,
+    ended: Option<String>,
+    complete: bool,
+    runs: u64,
+    exit_code: Option<u8>,
+}
+
+/// How a command ended.
+pub struct Ending<'a> {
+    /// The content of `verdict.json`: an object with `conclusion` and `findings`.
+    pub verdict: &'a Value,
+    /// Further parts of the page, below the failures.
+    pub extra: Markup,
+    /// The number of runs.
+    pub runs: u64,
+    /// The exit code.
+    pub exit: Exit,
+    /// Where to write a copy of `junit.xml`.
+    pub junit: Option<&'a Path>,
+}
+
+impl RunFolder {
+    /// Creates a folder in `out`, and makes `latest` point to it. `config` has the values of the command's flags.
+    ///
+    /// # Errors
+    /// If `out` cannot be a folder. If it is merely read-only or full, the command goes on without files.
+    pub fn create(out: &Path, name: &str, config: Value) -> Result<Self, Failure> {
+        Ok(Self::at(out, run_directory(out, name)?, config))
+    }
+
+    /// Uses a folder that [`run_directory`] has created.
+    pub fn at(out: &Path, path: PathBuf, config: Value) -> Self {
+        let arguments = std::env::args_os().map(|argument| argument.to_string_lossy().into_owned());
+        let record = RunRecord {
+            tool_version: env!("CARGO_PKG_VERSION"),
+            command: arguments.collect(),
+            config,
+            host: format!("{} {}", std::env::consts::OS, std::env::consts::ARCH),
+            started: now(),
+            ended: None,
+            complete: false,
+            runs: 0,
+            exit_code: None,
+        };
+        let folder = Self {
+            out: out.to_owned(),
+            path,
+            record,
+        };
+        folder.write_record();
+        folder
+    }
+
+    /// Returns the folder.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the arguments of this process.
+    pub fn arguments(&self) -> &[String] {
+        &self.record.command
+    }
+
+    /// Returns the folder of a failure.
+    pub fn failure_path(&self, id: &str) -> PathBuf {
+        self.path.join("failures").join(id)
+    }
+
+    /// Writes the files of a failure, and lists them in its explanation. `history` is that of the whole run, unless it
+    /// is stored elsewhere.
+    pub fn write_failure(
+        &self,
+        failure: &mut Explanation<'_>,
+        history: Option<&History>,
+        trace: Option<&Trace>,
+    ) {
+        let folder = self.failure_path(&failure.id);
+        kept(failure_files(&folder, failure, history, trace));
+
+        let names = [
+            "failure.svg",
+            "history.html",
+            "trace.jsonl",
+            "trace.full.jsonl",
+            "history.jsonl",
+            "history.edn",
+            "seeds.txt",
+            "replay.sh",
+        ];
+        let existing = names.iter().filter(|name| folder.join(name).exists());
+        failure.files = existing
+            .map(|name| format!("failures/{}/{name}", failure.id))
+            .collect();
+    }
+
+    /// Writes the files of a finding, and returns it as JSON.
+    pub fn write_finding(&self, finding: &Finding, failure: &mut Explanation<'_>) -> Value {
+        let folder = self.failure_path(&failure.id);
+        let replay = replay_command(finding, &folder);
+        failure
+            .more_links
+            .extend(replay.map(|command| Fact::new("replay", command)));
+        let json = json::finding(finding, failure, &folder);
+
+        kept(self.finding_files(&folder, finding, &json));
+        self.write_failure(failure, Some(&finding.run.history), finding.trace.as_ref());
+        failure.files.extend(
+            finding
+                .artifacts
+                .logs
+                .iter()
+                .flat_map(|logs| self.log_files(logs)),
+        );
+        json
+    }
+
+    /// Writes the report in every medium, and adds the link to its page if that was written.
+    pub fn finish(mut self, report: &mut Report<'_>, ending: &Ending<'_>) {
+        let arguments = self
+            .record
+            .command
+            .iter()
+            .skip(1)
+            .map(|argument| quoted(argument));
+        let command: Vec<_> = [program().to_owned()]
+            .into_iter()
+            .chain(arguments)
+            .collect();
+        report.command = Some(command.join(" "));
+
+        let summary = markdown::render(report);
+        let junit = junit::render(report, ending.exit == Exit::Valid);
+        let write = |name: &str, text: &str| kept(write_text(&self.path.join(name), text));
+        kept(write_json(&self.path.join("verdict.json"), ending.verdict));
+        write("junit.xml", &junit);
+        write("summary.md", &summary);
+        if let Some(first) = report.failures.first() {
+            write("failure.svg", &html::svg(first));
+        }
+        if write("index.html", &html::render(report, &ending.extra)).is_some() {
+            let page = latest(&self.out, &self.path).join("index.html");
+            report.links.insert(0, Fact::new("report", page.display()));
+        }
+
+        if let Some(path) = ending.junit {
+            kept(write_text(path, &junit));
+        }
+        tell_github(report, &summary);
+
+        self.record.complete = ending.exit != Exit::Interrupted;
+        self.record.runs = ending.runs;
+        self.record.exit_code = Some(ending.exit.code());
+    }
+
+    fn write_record(&self) {
+        kept(write_json(&self.path.join("run.json"), &self.record));
+    }
+
+    fn finding_files(&self, folder: &Path, finding: &Finding, json: &Value) -> Result<(), Failure> {
+        create(folder)?;
+        if let Some(full) = finding
+            .run
+            .trace
+            .as_ref()
+            .filter(|_| finding.trace.is_some())
+        {
+            write_trace(&folder.join("trace.full.jsonl"), full)?;
+        }
+        write_json(
+            &folder.join("counterexample.json"),
+            &(json, &finding.run.verdict),
+        )?;
+        let seeds: String = finding
+            .seeds
+            .iter()
+            .map(|seed| format!("{seed}\n"))
+            .collect();
+        write_text(&folder.join("seeds.txt"), &seeds)?;
+        write_text(&folder.join("replay.sh"), &self.replay_script(finding))
+    }
+
+    /// Returns a script that reproduces a finding from any working directory.
+    fn replay_script(&self, finding: &Finding) -> String {
+        let tool = format!("\"${{TRIBUNAL:-{}}}\"", program());
+        let here = |file: &str| format!("\"$(dirname \"$0\")\"/{}", quoted(file));
+        let recording = finding.artifacts.recording.as_deref();
+        let recording = recording.and_then(|recording| recording.strip_prefix(&self.path).ok());
+
+        let command = if finding.replay == Replay::Identical {
+            format!("exec {tool} replay {}", here("trace.jsonl"))
+        } else if let Some(recording) = recording {
+            format!(
+                "exec {tool} replay {}",
+                here(&format!("../../{}", recording.display()))
+            )
+        } else if let Some(check) = &finding.artifacts.check {
+            let levels = check
+                .levels
+                .as_ref()
+                .map(|levels| format!(" --level {levels}"));
+            format!(
+                "exec {tool} check {} --model {}{}",
+                here("history.jsonl"),
+                check.model,
+                levels.unwrap_or_default()
+            )
+        } else {
+            // The command may name files relative to the directory in which it ran.
+            let directory = std::env::current_dir().unwrap_or_default();
+            let arguments = finding
+                .command
+                .strip_prefix(program())
+                .unwrap_or(&finding.command);
+            format!(
+                "cd {} 2>/dev/null\nexec {tool}{arguments}",
+                quoted(&directory.to_string_lossy())
+            )
+        };
+        format!("#!/bin/sh\n# TRIBUNAL=path/to/tribunal sh replay.sh\n{command} \"$@\"\n")
+    }
+
+    /// Lists the non-empty logs in a folder, relative to the run folder.
+    fn log_files(&self, folder: &Path) -> Vec<String> {
+        let is_log = |entry: &fs::DirEntry| {
+            let has_suffix = entry
+                .path()
+                .extension()
+                .is_some_and(|suffix| suffix == "log" || suffix == "stderr");
+            has_suffix && entry.metadata().is_ok_and(|file| file.len() > 0)
+        };
+        let logs = fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(is_log);
+        let logs = logs.filter_map(|entry| {
+            Some(
+                entry
+                    .path()
+                    .strip_prefix(&self.path)
+                    .ok()?
+                    .display()
+                    .to_string(),
+            )
+        });
+
+        let mut logs: Vec<_> = logs.collect();
+        // The logs of nodes have shorter names than those of clients, and matter more.
+        logs.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+        logs.truncate(LOGS_MAX);
+        logs
+    }
+}
+
+impl Drop for RunFolder {
+    fn drop(&mut self) {
+        self.record.ended = Some(now());
+        self.write_record();
+    }
+}
+
+fn failure_files(
+    folder: &Path,
+    failure: &Explanation<'_>,
+    history: Option<&History>,
+    trace: Option<&Trace>,
+) -> Result<(), Failure> {
+    create(folder)?;
+    if let Some(history) = history {
+        write_history(folder, history)?;
+    }
+    if let Some(trace) = trace {
+        write_trace(&folder.join("trace.jsonl"), trace)?;
+    }
+
+    let write = |name: &str, text: &str| write_text(&folder.join(name), text);
+    write(
+        "README.txt",
+        &(terminal::plain_failure(failure, Detail::Verbose) + "\n"),
+    )?;
+    write("failure.svg", &html::svg(failure))?;
+    html::judged_history(failure).map_or(Ok(()), |history| {
+        write("history.html", &picture::page(&history))
+    })
+}
+
+/// In a GitHub job, annotates the failures and appends the summary to that of the step.
+fn tell_github(report: &Report<'_>, summary: &str) {
+    if std::env::var_os("GITHUB_ACTIONS").is_some() {
+        report
+            .failures
+            .iter()
+            .for_each(|failure| note(&markdown::annotation(failure)));
+    }
+    if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") {
+        let file = OpenOptions::new().create(true).append(true).open(&path);
+        let written = file.and_then(|mut file| file.write_all(summary.as_bytes()));
+        kept(written.map_err(Failure::cannot("write", Path::new(&path))));
+    }
+}
+
+/// Writes a trace, and creates its folder if needed.
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn write_trace(path: &Path, trace: &Trace) -> Result<(), Failure> {
+    create(path.parent().unwrap_or(Path::new("")))?;
+    write_whole(path, |out| trace.write(out))
+}
+
+/// Writes `history.jsonl` and, for Knossos and Elle, `history.edn`. Creates the folder if needed.
+///
+/// # Errors
+/// If a file cannot be written.
+pub fn write_history(folder: &Path, history: &History) -> Result<(), Failure> {
+    create(folder)?;
+    for (name, format) in [
+        ("history.jsonl", Format::Jsonl),
+        ("history.edn", Format::Edn),
+    ] {
+        write_whole(&folder.join(name), |out| {
+            let mut writer = format.writer(out).map_err(io::Error::other)?;
+            history
+                .records()
+                .try_for_each(|event| writer.write(&event))?;
+            writer.finish()
+        })?;
+    }
+    Ok(())
+}
+
+fn create(folder: &Path) -> Result<(), Failure> {
+    fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))
+}
+
+/// Returns the current time in the format of RFC 3339.
+fn now() -> String {
+    chrono::Utc::now().to_rfc3339_opts(SecondsFormat::Nanos, true)
+}

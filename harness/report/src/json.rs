@@ -1,0 +1,111 @@
+//! Renders conclusions and findings as JSON. The fields are part of the interface: they are added to, but never renamed.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use tribunal_engine::anomaly::{decisive, involved};
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::finding::{Finding, Replay};
+
+use crate::explanation::{Explanation, replay_command};
+use crate::summary;
+
+/// Renders the conclusion of a sweep. `what` describes its runs.
+pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
+    let subjects = &conclusion.subjects;
+    let bugs = subjects.iter().take(1).flat_map(|subject| &subject.bugs);
+    let mut json = json!({
+        "answer": conclusion.answer,
+        "headline": summary::headline(conclusion),
+        "nondeterministic": conclusion.is_nondeterministic(),
+        "internal": conclusion.has_unexpected_panic(),
+        "reasons": Vec::from_iter(conclusion.doubts.iter().map(summary::reason)),
+        "untested": Vec::from_iter(conclusion.untested.iter().map(untested)),
+        "refused": conclusion.refused,
+        "accepted": conclusion.accepted,
+        "finish": conclusion.finish,
+        "what": what,
+        "plain_checkers": conclusion.plain_checkers(),
+        "is_ours": subjects.iter().all(|subject| subject.checks_liveness),
+        "live": !conclusion.is_repeatable,
+        "bugs": Vec::from_iter(bugs.map(|bug| bug.id)),
+        "elapsed_ms": u64::try_from(conclusion.elapsed.as_millis()).unwrap_or(u64::MAX),
+        "totals": conclusion.totals,
+    });
+
+    if let Some(skipped) = subjects
+        .iter()
+        .find_map(|subject| subject.skipped_faults.as_deref())
+    {
+        json["left_out"] = skipped.into();
+    }
+    json
+}
+
+/// Programs identify a property by its code.
+fn untested(doubt: &tribunal_engine::conclusion::Doubt) -> String {
+    match doubt {
+        tribunal_engine::conclusion::Doubt::PropertyNotTested { id, .. } => (*id).to_owned(),
+        _ => summary::untested(doubt),
+    }
+}
+
+/// Renders a finding whose files are in `folder`.
+pub fn finding(finding: &Finding, explanation: &Explanation<'_>, folder: &Path) -> Value {
+    let (run, history) = (&finding.run, &finding.history);
+    let record = if finding.trace.is_some() {
+        json!({ "trace": folder.join("trace.jsonl").to_string_lossy() })
+    } else {
+        json!({ "history": folder.join("history.jsonl").to_string_lossy() })
+    };
+    let replays = match finding.replay {
+        Replay::Identical => Some(true),
+        Replay::Different(_) => Some(false),
+        Replay::NotTried | Replay::Impossible => None,
+    };
+
+    let wrong = finding.anomaly.wrong_operation();
+    let operations = involved(history, &finding.verdict)
+        .into_iter()
+        .filter_map(|invoked| history.operation(invoked));
+    let operations = operations.map(|operation| {
+        json!({
+            "invoked": operation.invoked,
+            "returned": operation.returned,
+            "client": operation.process.to_string(),
+            "f": history.function(operation.function),
+            "key": history.value(operation.key),
+            "input": history.value(operation.input),
+            "output": history.value(operation.output),
+            "is_wrong": wrong == Some(operation.invoked),
+        })
+    });
+    let faults = finding.faults().into_iter();
+    let faults = faults.map(|fault| json!({ "kind": fault.kind, "what": fault.what, "began": fault.began, "ended": fault.ended }));
+
+    json!({
+        "fingerprint": explanation.id,
+        "protocol": finding.subject.name,
+        "is_ours": finding.subject.checks_liveness,
+        "bugs": Vec::from_iter(finding.subject.bugs.iter().map(|bug| bug.id)),
+        "violated": run.violated,
+        "kind": finding.anomaly.kind(),
+        "operations": Vec::from_iter(operations),
+        "nodes": Vec::from_iter(finding.nodes().iter().map(|node| node.index())),
+        "faults": Vec::from_iter(faults),
+        "headline": decisive(&finding.verdict).sentences.first().unwrap_or(&run.violated),
+        "sentence": explanation.headline(),
+        "because": Vec::from_iter(explanation.reasons.iter().chain(&explanation.details)),
+        "seed": run.seed,
+        "digest": run.digest,
+        "seeds": finding.seeds,
+        "shrinking": finding.shrinking,
+        "smaller": finding.smaller,
+        "stderr": finding.artifacts.logs.as_deref().map(Path::to_string_lossy),
+        "replays": replays,
+        "table": crate::table::of_finding(finding),
+        "record": record,
+        "replay_command": replay_command(finding, folder),
+        "seed_command": finding.command,
+    })
+}

@@ -1,0 +1,109 @@
+//! The one report that every test produces, and that every renderer shows.
+//!
+//! ```text
+//! ✗ INVALID  stale read: read x returned nil after write x 2 had completed     status, headline
+//!   22 of 225 runs fail this way (first: seed 4) · not linearizable            ┐
+//!                                                                              │ a failure
+//!      1  client 2  write x 2                                                  │
+//!   ✗ 23  client 9  nil, from n1                                               ┘
+//!
+//!   report     target/tribunal/latest/index.html                               links
+//! ```
+//!
+//! Its texts are raw. Each renderer escapes them for its medium.
+
+use std::time::Duration;
+
+use tribunal_engine::verdict::Status;
+
+use crate::explanation::Explanation;
+
+/// The result of a test, for people.
+#[derive(Clone, Debug)]
+pub struct Report<'a> {
+    /// What was tested: `raft-register`, or the name of a file.
+    pub title: String,
+    /// The verdict.
+    pub status: Status,
+    /// The sentence after the verdict.
+    pub headline: String,
+    /// Paragraphs directly below the headline.
+    pub notes: Vec<String>,
+    /// The failures, the one in the headline first.
+    pub failures: Vec<Explanation<'a>>,
+    /// What ran, what it covered, and what limits the verdict.
+    pub facts: Vec<Fact>,
+    /// Further figures, which a terminal shows only with `--verbose`.
+    pub statistics: Vec<Fact>,
+    /// Paths and commands, which are never wrapped or shortened.
+    pub links: Vec<Fact>,
+    /// The properties that were checked. JUnit has a test case for each.
+    pub checked: Vec<Checked>,
+    /// The command that produced the report, if there is one.
+    pub command: Option<String>,
+    /// How long the test took.
+    pub elapsed: Duration,
+}
+
+/// A text with a label.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Fact {
+    /// The label: `ran`, `reproduce`.
+    pub label: &'static str,
+    /// The text. It may have several lines.
+    pub text: String,
+}
+
+impl Fact {
+    /// Returns a labelled text.
+    pub fn new(label: &'static str, text: impl ToString) -> Self {
+        Self {
+            label,
+            text: text.to_string(),
+        }
+    }
+}
+
+/// A property that was checked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Checked {
+    /// The name by which a failure refers to it: `RI1`, `linearizability`.
+    pub id: String,
+    /// The name of its test case.
+    pub name: String,
+}
+
+impl<'a> Report<'a> {
+    /// Returns a report with only a verdict and a headline.
+    pub fn new(
+        title: impl Into<String>,
+        status: impl Into<Status>,
+        headline: impl Into<String>,
+    ) -> Self {
+        Self {
+            title: title.into(),
+            status: status.into(),
+            headline: headline.into(),
+            notes: Vec::new(),
+            failures: Vec::new(),
+            facts: Vec::new(),
+            statistics: Vec::new(),
+            links: Vec::new(),
+            checked: Vec::new(),
+            command: None,
+            elapsed: Duration::ZERO,
+        }
+    }
+
+    /// Returns the report on a single failure.
+    pub fn of_failure(title: impl Into<String>, failure: Explanation<'a>) -> Self {
+        let mut report = Self::new(title, Status::Invalid, failure.headline());
+        report.failures.push(failure);
+        report
+    }
+
+    /// Says in the headline that the test was interrupted.
+    pub fn mark_interrupted(&mut self) {
+        self.headline += " (interrupted)";
+    }
+}

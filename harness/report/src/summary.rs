@@ -1,0 +1,220 @@
+//! Puts the conclusion of a sweep into words.
+
+mod doubts;
+mod statistics;
+
+use std::cmp::Reverse;
+
+use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::{Conclusion, Doubt};
+use tribunal_engine::coverage::Topic;
+use tribunal_engine::divergence::Divergence;
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::sweep::Finish;
+use tribunal_histories::SortByIndex;
+
+pub use doubts::{reason, untested};
+
+use crate::explanation::{Explanation, planted};
+use crate::report::{Checked, Fact, Report};
+
+impl<'a> Report<'a> {
+    /// Returns the report on a sweep. `what` describes the runs: `raft, 5 nodes, register`.
+    pub fn of_sweep(
+        title: &str,
+        what: &str,
+        conclusion: &Conclusion,
+        failures: Vec<Explanation<'a>>,
+    ) -> Self {
+        let mut report = Self::new(title, conclusion.status(), headline(conclusion));
+        let mut doubts = conclusion.doubts.iter().map(reason);
+        if let Some(first) = failures.first() {
+            first.headline().clone_into(&mut report.headline);
+        } else if conclusion.answer == Answer::Unknown {
+            // The first line of the first doubt is the headline. The others may have a program's output, or advice.
+            let first = doubts.next().unwrap_or_default();
+            report
+                .notes
+                .extend(first.lines().skip(1).map(str::to_owned));
+        }
+        if conclusion.finish == Finish::Interrupted && conclusion.answer == Answer::Invalid {
+            report.mark_interrupted();
+        }
+
+        report
+            .facts
+            .extend(doubts.map(|doubt| Fact::new("also", doubt)));
+        report.facts.extend(limits(conclusion));
+        let evidence = [
+            Fact::new("ran", ran(conclusion, what)),
+            Fact::new("covered", covered(conclusion)),
+        ];
+        match failures.len() {
+            0 => report.facts.extend(evidence),
+            1 => report.statistics.extend(evidence),
+            _ => {
+                report
+                    .facts
+                    .push(Fact::new("failures", headline(conclusion)));
+                report.statistics.extend(evidence);
+            }
+        }
+        report.statistics.extend(statistics::of(conclusion));
+        report.checked = checked_properties(conclusion);
+        report.elapsed = conclusion.elapsed;
+        report.failures = failures;
+        report
+    }
+}
+
+/// Returns the verdict in a sentence: what holds, why that is unknown, or how much fails.
+pub fn headline(conclusion: &Conclusion) -> String {
+    let totals = &conclusion.totals;
+    match (conclusion.answer, conclusion.doubts.first()) {
+        (Answer::Valid, _) => held(conclusion),
+        (Answer::Unknown, None) => "nothing ran".to_owned(),
+        (Answer::Unknown, Some(doubt)) => {
+            reason(doubt).lines().next().unwrap_or_default().to_owned()
+        }
+        (Answer::Invalid, _) => format!(
+            "{} in {} of {}",
+            counted(totals.failures.len() as u64, "distinct failure"),
+            grouped(totals.failing()),
+            counted(totals.runs, "run"),
+        ),
+    }
+}
+
+/// Says where two runs of a seed differ, and what to do.
+pub fn divergence(divergence: &Divergence, advice: &str) -> Vec<Fact> {
+    let quoted = |line: &Option<String>| {
+        line.clone()
+            .unwrap_or_else(|| "(the run has ended)".to_owned())
+    };
+    let (seed, (first, second)) = (divergence.seed, &divergence.lines);
+    let place = match divergence.line {
+        Some(line) => format!(
+            "seed {seed}, line {line}:\n{}\n{}",
+            quoted(first),
+            quoted(second)
+        ),
+        None => format!("seed {seed} gave equal runs when it was tried again"),
+    };
+    vec![Fact::new("difference", place), Fact::new("cause", advice)]
+}
+
+fn held(conclusion: &Conclusion) -> String {
+    let subjects = &conclusion.subjects;
+    let mut text = match &conclusion.plain_checkers()[..] {
+        [] => "linearizable".to_owned(),
+        checkers => format!("histories pass {}", checkers.join(", ")),
+    };
+    if subjects.iter().all(|subject| subject.checks_liveness) {
+        text += " and live";
+    }
+    match conclusion
+        .totals
+        .exercised
+        .values()
+        .filter(|count| **count > 0)
+        .count()
+    {
+        0 => {}
+        1 => text += ", 1 cluster property holds",
+        many => text += &format!(", {many} cluster properties hold"),
+    }
+    if let Some(claim) = subjects.iter().find_map(|subject| subject.claim) {
+        claim.clone_into(&mut text);
+    }
+
+    if !conclusion.refused.is_empty() {
+        let refused: Vec<_> = conclusion.refused.iter().copied().collect();
+        text += &format!(" without {}", refused.join(", "));
+    }
+    if !conclusion.accepted.is_empty() {
+        let topics: Vec<_> = conclusion.accepted.iter().map(Topic::to_string).collect();
+        text += &format!("; accepted as untested: {}", topics.join(", "));
+    }
+    text
+}
+
+/// Lists the faults that were skipped, and the missing coverage that the user accepts.
+fn limits(conclusion: &Conclusion) -> Vec<Fact> {
+    let skipped = conclusion
+        .subjects
+        .iter()
+        .find_map(|subject| subject.skipped_faults.as_ref());
+    let accepted = conclusion
+        .untested
+        .iter()
+        .filter(|doubt| doubt.topic().is_some());
+    let accepted = accepted.map(|doubt: &Doubt| Fact::new("untested", untested(doubt)));
+    skipped
+        .map(|faults| Fact::new("skipped", faults))
+        .into_iter()
+        .chain(accepted)
+        .collect()
+}
+
+fn ran(conclusion: &Conclusion, what: &str) -> String {
+    let runs = conclusion.totals.runs;
+    let mut text = match conclusion.runs_per_seed {
+        0 | 1 => counted(runs, "seed"),
+        each => format!(
+            "{} of {}",
+            counted(runs, "run"),
+            counted(runs.div_ceil(each), "seed")
+        ),
+    };
+    if !conclusion.elapsed.is_zero() {
+        text += &format!(" in {:.1} s", conclusion.elapsed.as_secs_f64());
+    }
+    if let Some(bugs) = conclusion
+        .subjects
+        .first()
+        .and_then(|subject| planted(&subject.bugs))
+    {
+        text += &format!(" with {bugs}");
+    }
+    format!("{text}: {what}")
+}
+
+/// Counts operations and faults, the most frequent faults first.
+fn covered(conclusion: &Conclusion) -> String {
+    let totals = &conclusion.totals;
+    let (all, ok) = (
+        counted(totals.operations.total(), "operation"),
+        grouped(totals.operations.ok),
+    );
+    let mut faults: Vec<_> = totals.injected_faults().into_iter().collect();
+    faults.order_by_key(|(_, count)| Reverse(*count));
+    let faults: Vec<_> = faults
+        .iter()
+        .map(|(name, count)| format!("{name} {}", grouped(*count)))
+        .collect();
+
+    let mut text = if faults.is_empty() {
+        format!("{all} ({ok} ok), no faults")
+    } else {
+        format!("{all} ({ok} ok), faults: {}", faults.join(", "))
+    };
+    if let Some(messages) = statistics::messages_per_operation(totals) {
+        text += &format!(", messages: {messages}");
+    }
+    text
+}
+
+fn checked_properties(conclusion: &Conclusion) -> Vec<Checked> {
+    let properties = conclusion
+        .subjects
+        .first()
+        .map_or(&[][..], |subject| subject.properties);
+    let exercised = properties
+        .iter()
+        .filter(|info| conclusion.totals.has_exercised(info.id));
+    let checked = exercised.map(|info| Checked {
+        id: info.id.to_owned(),
+        name: format!("{} {}", info.id, info.name),
+    });
+    checked.collect()
+}

@@ -1,0 +1,148 @@
+//! The figures of a sweep.
+
+use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::judge::Operations;
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::totals::Totals;
+
+use super::untested;
+use crate::explain::labelled;
+use crate::report::Fact;
+
+/// Lists the figures. Those that do not apply to the subject are left out.
+pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
+    let totals = &conclusion.totals;
+    let Operations { ok, fail, info } = totals.operations;
+    let [ok, fail, info] = [ok, fail, info].map(grouped);
+    let losses = [
+        ("unsynced writes lost", totals.writes_lost),
+        ("steps cut short by a crash", totals.steps_cut),
+    ];
+    let faults = totals
+        .injected_faults()
+        .into_iter()
+        .chain(losses.into_iter().filter(|(_, count)| *count > 0));
+    let properties = conclusion
+        .subjects
+        .first()
+        .map_or(&[][..], |subject| subject.properties)
+        .iter();
+    let properties = properties.filter_map(|info| {
+        Some((
+            labelled(info.name, info.id),
+            *totals.exercised.get(info.id)?,
+        ))
+    });
+    // Missing coverage does not matter once there is a failure.
+    let missing = conclusion
+        .untested
+        .iter()
+        .filter(|doubt| doubt.topic().is_none() && conclusion.answer != Answer::Invalid);
+
+    let facts = [
+        (
+            "operations",
+            format!("{ok} ok, {fail} failed, {info} indeterminate"),
+        ),
+        ("faults", listed(faults)),
+        ("probes", probes(totals)),
+        ("reached", listed(totals.notes.clone())),
+        ("properties", listed(properties)),
+        ("example", example(totals)),
+        ("determinism", determinism(conclusion)),
+        (
+            "untested",
+            missing.map(untested).collect::<Vec<_>>().join(", "),
+        ),
+        ("messages", messages(totals)),
+        ("speed", speed(conclusion)),
+    ];
+    let facts = facts.into_iter().filter(|(_, text)| !text.is_empty());
+    facts.map(|(label, text)| Fact::new(label, text)).collect()
+}
+
+fn listed<N: AsRef<str>>(counts: impl IntoIterator<Item = (N, u64)>) -> String {
+    let counts = counts
+        .into_iter()
+        .map(|(name, count)| format!("{} {}", name.as_ref(), grouped(count)));
+    counts.collect::<Vec<_>>().join(", ")
+}
+
+fn probes(totals: &Totals) -> String {
+    let Some(((workload, probe), runs)) = totals.probes.iter().min_by_key(|(_, runs)| **runs)
+    else {
+        return String::new();
+    };
+    let hit = totals.probes.values().filter(|runs| **runs > 0).count();
+    format!(
+        "{hit} of {} hit; rarest: “{probe}” of {workload} ({})",
+        totals.probes.len(),
+        counted(*runs, "run")
+    )
+}
+
+/// Quotes the checker on the first valid run.
+fn example(totals: &Totals) -> String {
+    let example = totals.example.as_ref();
+    example.map_or_else(String::new, |(run, sentences)| {
+        format!("seed {}: {}", run.seed, sentences.join("\n"))
+    })
+}
+
+fn determinism(conclusion: &Conclusion) -> String {
+    let totals = &conclusion.totals;
+    if !conclusion.is_repeatable {
+        return "not checked: runs in real time cannot be repeated".to_owned();
+    }
+    if totals.repeated() == 0 {
+        return "no seed was run twice".to_owned();
+    }
+
+    let mut text = format!("{} run twice", counted(totals.repeated(), "seed"));
+    if totals.repeated_other > 0 {
+        text += &format!(", {} on both runtimes", grouped(totals.repeated_other));
+    }
+    match totals.differing.len() {
+        0 => text + ": identical",
+        differing => format!("{text}: {differing} differed"),
+    }
+}
+
+/// Returns the average number of messages between nodes, if the subject counts them.
+pub(super) fn messages_per_operation(totals: &Totals) -> Option<String> {
+    let each = totals.packets_between_nodes as f64 / totals.operations.total().max(1) as f64;
+    (totals.packets_between_nodes > 0).then(|| format!("{each:.1} between nodes per operation"))
+}
+
+fn messages(totals: &Totals) -> String {
+    let counts = [
+        totals.packets,
+        totals.packets_lost,
+        totals.packets_duplicated,
+    ];
+    if counts == [0; 3] {
+        return String::new();
+    }
+    let [delivered, lost, duplicated] = counts.map(grouped);
+    format!("{delivered} delivered, {lost} lost, {duplicated} duplicated")
+}
+
+fn speed(conclusion: &Conclusion) -> String {
+    let (totals, seconds) = (&conclusion.totals, conclusion.elapsed.as_secs_f64());
+    let mut parts = Vec::new();
+    if conclusion.is_repeatable {
+        parts.push(format!(
+            "{} s simulated",
+            grouped(totals.simulated_us / 1_000_000)
+        ));
+    }
+    if seconds > 0.0 {
+        parts.push(format!("{:.1} runs/s", totals.runs as f64 / seconds));
+        parts.push(format!(
+            "{} messages/s",
+            grouped((totals.packets as f64 / seconds) as u64)
+        ));
+    }
+    parts.join(", ")
+}

@@ -1,0 +1,108 @@
+//! A plan as a subject of the engine.
+
+use tribunal_checkers::properties::properties_for;
+use tribunal_engine::coverage::{Demands, TRIES};
+use tribunal_engine::guide::Situations;
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::{LeftOut, Selection};
+use tribunal_engine::subject::{Description, PlantedBug, Repeat, Sampling, Subject};
+
+use super::{Driver, Plan, command};
+use crate::run;
+use crate::runner::runner;
+
+impl Subject for Plan {
+    fn describe(&self) -> Description {
+        let protocol = runner(self.protocol).protocol();
+        let left_out = protocol.map(|protocol| self.faults_left_out(protocol));
+        let bugs = self.protocol.bugs_in(self.bugs);
+        let properties = properties_for(self.protocol.name).filter(|_| self.properties);
+
+        Description {
+            has_faults: !matches!(self.nemesis, Selection::None),
+            skipped_faults: left_out.and_then(|left_out| self.nemesis.describe_left_out(left_out)),
+            sampling: match (self.is_drawn, self.is_guided) {
+                (false, _) => Sampling::Always,
+                (true, false) => Sampling::Random,
+                (true, true) => Sampling::Guided,
+            },
+            flags: self.drawn_flags(),
+            bugs: bugs
+                .map(|bug| PlantedBug {
+                    id: bug.id,
+                    name: bug.name,
+                })
+                .collect(),
+            properties: properties.unwrap_or_default(),
+            checks_liveness: true,
+            claim: self
+                .conditions
+                .replaces_history
+                .then_some("the nodes agree eventually"),
+            required_probes: self.conditions.required_probes(),
+            rare_probes: if self.reaches_all {
+                self.protocol.probes
+            } else {
+                &[]
+            },
+            requires_coverage: self.requires_coverage,
+            determinism_advice: "a node must take time and random numbers only from its context, and must not iterate \
+                                 over a hash map; for a built-in protocol, this is a bug in Tribunal",
+            ..Description::new(
+                self.protocol.name,
+                self.coverage_demands(left_out.unwrap_or_default()),
+            )
+        }
+    }
+
+    fn repeat(&self) -> Repeat<'_> {
+        Repeat::Steps(self)
+    }
+
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+        runner(self.protocol).run(self, seed, record, stop)
+    }
+
+    fn command(&self, seed: u64) -> String {
+        command::of_seed(self, seed)
+    }
+
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
+        match runner(self.protocol).protocol() {
+            Some(protocol) => run::run(protocol, self, seed, false, stop),
+            None => (self.run(seed, false, stop), Situations::default()),
+        }
+    }
+
+    fn on_other_runtime(&self) -> Option<Box<dyn Subject + '_>> {
+        Some(Box::new(self.with_other_driver()?))
+    }
+}
+
+impl Plan {
+    /// Returns the same plan on the other runtime, if this build has both.
+    pub(crate) fn with_other_driver(&self) -> Option<Self> {
+        let driver = match self.driver {
+            Driver::Madsim => Driver::Plain,
+            Driver::Plain => Driver::Madsim,
+        };
+        cfg!(madsim).then(|| Self {
+            driver,
+            ..self.clone()
+        })
+    }
+
+    fn coverage_demands(&self, left_out: LeftOut) -> Demands {
+        let mut families = self.nemesis.families();
+        families.retain(|family| !family.strikes.iter().all(|kind| left_out.has(kind)));
+
+        Demands {
+            families,
+            // A user's own protocol has no probes. It may lack an operation, such as compare-and-set.
+            may_refuse: self.protocol.probes.is_empty(),
+            // Only a few seeds draw each plan, so all tries may fail by chance.
+            tries_min: if self.is_drawn { TRIES } else { 0 },
+            ..Demands::of_simulation(self.workload)
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Replays, shrinks and narrates the traces of a plan, for the engine's investigation of a failure.
+//!
+//! A trace has no clock, so a liveness failure cannot be shrunk step by step. Instead, a smaller plan is searched for
+//! that also fails.
+
+use anyhow::Result;
+use tribunal_checkers::Limits;
+use tribunal_engine::finding::{Replay, Shrinking, SmallerRun};
+use tribunal_engine::investigate::{Effort, Narration, Steps};
+use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
+use tribunal_engine::story::{Story, changes};
+use tribunal_histories::{Kind, Trace, TraceLine};
+use tribunal_protocols::any::Implementation;
+use tribunal_report::table;
+
+use crate::conditions::NOT_YET;
+use crate::nearest::{STATES_MAX, shorten, until};
+use crate::no_return::point_of_no_return;
+use crate::plan::Plan;
+use crate::replay::{ReplayError, Replayed, replay};
+use crate::runner::runner;
+use crate::shrink::shrink;
+use crate::smaller::smaller;
+
+/// The longest trace whose steps are replayed. Messages that nobody receives pile up, so each step takes longer than
+/// the one before, and a cluster that never comes to rest would take hours.
+const STEPS_MAX: usize = 100_000;
+
+/// How many steps are kept after the last answer of a run that is not live. After that, its nodes only repeat
+/// themselves.
+const REPEATED: usize = 2_500;
+
+impl Steps for Plan {
+    fn replay(&self, trace: &Trace) -> Result<Replay> {
+        let is_replayable = is_short(trace) && !takes_time(&trace.end.violated);
+        let Some(protocol) = runner(self.protocol).protocol().filter(|_| is_replayable) else {
+            return Ok(Replay::NotTried);
+        };
+
+        let replayed = replay(protocol, trace, self.limits, &mut |_| {})?;
+        Ok(if replayed.faithful {
+            Replay::Identical
+        } else {
+            Replay::Different(None)
+        })
+    }
+
+    fn shrink(
+        &self,
+        trace: &Trace,
+        effort: Effort,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Option<(Trace, Shrinking)>> {
+        let protocol = runner(self.protocol).stepped()?;
+        let shrunk = if effort == Effort::Search {
+            shorten(
+                protocol,
+                trace,
+                self.limits,
+                Some(STATES_MAX),
+                stop,
+                &mut until(stop),
+            )?
+        } else {
+            shrink(protocol, trace, self.limits, stop)?
+        };
+        Ok(shrunk.into_result())
+    }
+
+    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>> {
+        let Some(protocol) = runner(self.protocol).protocol() else {
+            return Ok(None);
+        };
+        let start = until_last_change(trace).or_else(|| {
+            if is_short(trace) {
+                None
+            } else {
+                until_repeated(trace)
+            }
+        });
+        let shown = start.as_ref().unwrap_or(trace);
+        if start.is_none() && !is_short(trace) {
+            return Ok(None);
+        }
+
+        let (replayed, mut story) = story_of(protocol, shown, self.limits)?;
+        story.more = trace.end.steps.saturating_sub(story.steps.len());
+        Ok(Some(Narration {
+            story,
+            history: replayed.history,
+            verdict: replayed.verdict,
+            is_identical: replayed.faithful,
+        }))
+    }
+
+    fn smaller_run(
+        &self,
+        failing: &Outcomes,
+        stop: &dyn Fn() -> bool,
+    ) -> Option<(SmallerRun, Outcomes)> {
+        smaller(self, failing, stop)
+    }
+}
+
+/// Returns whether a trace is short enough to be replayed.
+fn is_short(trace: &Trace) -> bool {
+    trace.end.steps <= STEPS_MAX
+}
+
+/// The steps of a run that is not live, without those at its end in which nobody is answered and nodes repeat
+/// themselves. `None` if there are too many without them.
+fn until_repeated(trace: &Trace) -> Option<Trace> {
+    let (mut steps, mut answered) = (0, 0);
+    for line in &trace.lines {
+        match line {
+            TraceLine::Step(_) => steps += 1,
+            TraceLine::Event(event) if event.kind == Kind::Ok => answered = steps,
+            TraceLine::Event(_) | TraceLine::End(_) => {}
+        }
+    }
+    let most = answered + REPEATED;
+    if trace.end.violated != LIVENESS || most > STEPS_MAX {
+        return None;
+    }
+
+    let is_step = |line: &&TraceLine| matches!(line, TraceLine::Step(_));
+    let mut places = trace
+        .lines
+        .iter()
+        .enumerate()
+        .filter(|(_, line)| is_step(line));
+    let end = places.nth(most).map(|(place, _)| place);
+    Some(Trace {
+        lines: trace.lines[..end.unwrap_or(trace.lines.len())].to_vec(),
+        ..trace.clone()
+    })
+}
+
+/// The steps of a run in which an `eventually` condition stays false, up to the last change in why it is false. After
+/// that, the nodes only repeat themselves.
+fn until_last_change(trace: &Trace) -> Option<Trace> {
+    let remark = format!("remark {NOT_YET}");
+    let is_change =
+        |line: &TraceLine| matches!(line, TraceLine::Step(name) if name.starts_with(&remark));
+    let last = trace
+        .lines
+        .iter()
+        .rposition(is_change)
+        .filter(|last| *last < STEPS_MAX)?;
+
+    (trace.end.violated == LIVENESS).then(|| Trace {
+        lines: trace.lines[..=last].to_vec(),
+        ..trace.clone()
+    })
+}
+
+/// Replays a trace, and records the state of each node after each step.
+///
+/// # Errors
+/// If a step is not possible.
+pub fn story_of(
+    protocol: &'static dyn Implementation,
+    trace: &Trace,
+    limits: Limits,
+) -> Result<(Replayed, Story), ReplayError> {
+    let mut story = Story::default();
+    let replayed = replay(protocol, trace, limits, &mut |step| {
+        story.add(step, changes(step))
+    })?;
+    story.no_return = point_of_no_return(protocol, trace);
+    Ok((replayed, story))
+}
+
+/// Like [`story_of`], and also lays the steps out as a table.
+///
+/// # Errors
+/// If a step is not possible.
+pub fn narrate(
+    protocol: &'static dyn Implementation,
+    trace: &Trace,
+    limits: Limits,
+) -> Result<(Replayed, Vec<String>, Story), ReplayError> {
+    let (replayed, story) = story_of(protocol, trace, limits)?;
+    let table = if story.steps.is_empty() {
+        Vec::new()
+    } else {
+        table::of_story(&story)
+    };
+    Ok((replayed, table, story))
+}
+
+#[cfg(test)]
+mod table_tests;
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use tribunal_engine::anomaly::Anomaly;
+    use tribunal_engine::investigate::Investigator;
+    use tribunal_engine::subject::Subject;
+
+    use super::*;
+
+    #[test]
+    fn a_liveness_failure_is_shown_by_a_smaller_run() {
+        let usual = Plan::named("paxos", "consensus");
+        let plan = Plan {
+            bugs: usual.protocol.bugs_named(["BP19"]).unwrap(),
+            nodes: 3,
+            ..usual
+        };
+        let mut runs = (0..20).map(|seed| plan.run(seed, false, &|| false));
+        let run = runs.find(|run| run.violated == LIVENESS).unwrap();
+        let asked = Cell::new(0);
+        let investigator = Investigator {
+            effort: Effort::On,
+            stop: &|| asked.replace(asked.get() + 1) > 1_000,
+            interrupted: &|| false,
+            progress: &|_| {},
+        };
+
+        let finding = investigator.investigate(&plan, run, Vec::new()).unwrap();
+
+        let (smaller, trace) = (finding.smaller.unwrap(), finding.trace.unwrap());
+        assert!(smaller.to < smaller.from, "{smaller:?}");
+        assert_eq!(
+            (trace.end.steps, &*trace.end.violated),
+            (smaller.to, LIVENESS)
+        );
+        assert_eq!(finding.story.unwrap().steps.len(), smaller.to);
+        assert_eq!(finding.anomaly, Anomaly::Stuck);
+    }
+}

@@ -1,0 +1,139 @@
+//! Arguments and results of the user's callbacks.
+
+use std::error::Error;
+use std::fmt;
+use std::net::{IpAddr, Ipv4Addr};
+use std::ops::{Deref, DerefMut};
+
+use tribunal_histories::NodeId;
+use tribunal_protocols::draw::Draw;
+
+/// Returns the address of a node: `10.0.0.1` is that of `n1`.
+pub(super) fn ip_of(node: usize) -> IpAddr {
+    Ipv4Addr::new(10, 0, 0, last_byte(node)).into()
+}
+
+/// Returns the address of a client.
+pub(super) fn ip_of_client(client: usize) -> IpAddr {
+    Ipv4Addr::new(10, 0, 1, last_byte(client)).into()
+}
+
+fn last_byte(index: usize) -> u8 {
+    u8::try_from(index + 1).expect("the plan was checked")
+}
+
+/// A node, as its function is given it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Node {
+    pub(super) id: NodeId,
+    pub(super) count: usize,
+}
+
+impl Node {
+    /// Returns its name: `n1` is the first.
+    pub fn id(&self) -> NodeId {
+        self.id
+    }
+
+    /// Returns its address.
+    pub fn ip(&self) -> IpAddr {
+        ip_of(self.id.index())
+    }
+
+    /// Returns the addresses of all nodes, this one among them.
+    pub fn nodes(&self) -> Vec<IpAddr> {
+        (0..self.count).map(ip_of).collect()
+    }
+
+    /// Returns the addresses of all other nodes.
+    pub fn others(&self) -> Vec<IpAddr> {
+        let others = (0..self.count).filter(|other| *other != self.id.index());
+        others.map(ip_of).collect()
+    }
+}
+
+/// A client, as its function is given it for an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Client {
+    pub(super) number: usize,
+    pub(super) node: usize,
+    pub(super) nodes: usize,
+}
+
+impl Client {
+    /// Returns its number, from 0.
+    pub fn number(&self) -> usize {
+        self.number
+    }
+
+    /// Returns the address of a node that was drawn for this operation.
+    pub fn node(&self) -> IpAddr {
+        ip_of(self.node)
+    }
+
+    /// Returns the addresses of all nodes.
+    pub fn nodes(&self) -> Vec<IpAddr> {
+        (0..self.nodes).map(ip_of).collect()
+    }
+}
+
+/// The randomness of an operation: the same in every run of a seed, whatever else happens there.
+#[derive(Clone, Debug)]
+pub struct Random {
+    pub(super) draw: Draw,
+    pub(super) number: u64,
+}
+
+impl Random {
+    /// Returns the number of the operation in its run, from 1: a value that no other operation writes.
+    pub fn unique(&self) -> u64 {
+        self.number
+    }
+}
+
+impl Deref for Random {
+    type Target = Draw;
+
+    fn deref(&self) -> &Draw {
+        &self.draw
+    }
+}
+
+impl DerefMut for Random {
+    fn deref_mut(&mut self) -> &mut Draw {
+        &mut self.draw
+    }
+}
+
+/// The reason why an operation has no result. `?` makes it of any error: the operation may then have happened or not.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failed {
+    pub(super) why: String,
+    /// True if it did not happen, and never will.
+    pub(super) is_sure: bool,
+}
+
+impl Failed {
+    /// Says that the operation may have happened or not, or may yet happen.
+    pub fn maybe(why: impl fmt::Display) -> Self {
+        Self {
+            why: why.to_string(),
+            is_sure: false,
+        }
+    }
+
+    /// Says that the operation did not happen, and never will: the service refused it. A wrong answer is then reported
+    /// where there is none, if it did happen after all.
+    pub fn surely(why: impl fmt::Display) -> Self {
+        Self {
+            why: why.to_string(),
+            is_sure: true,
+        }
+    }
+}
+
+impl<E: Error> From<E> for Failed {
+    fn from(error: E) -> Self {
+        Self::maybe(error)
+    }
+}

@@ -1,0 +1,92 @@
+//! An async service as a subject of the engine.
+
+use tribunal_checkers::Spec;
+use tribunal_engine::coverage::Demands;
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes};
+use tribunal_engine::nemesis::{Capability, Selection};
+use tribunal_engine::script::{Attempt, Script, Scripted};
+use tribunal_engine::subject::{Description, Repeat, Subject};
+use tribunal_engine::workload::{self, Entry};
+
+use super::plan::{Plan, Rerun};
+#[cfg(madsim)]
+use super::world::run;
+
+/// The probe for runs in which disk faults can have an effect.
+pub(super) const USES_DISK: &str =
+    "a node wrote to a file of `asynchronous::fs`, which disk faults need";
+
+/// How many seeds of madsim are tried before a part of a script counts as necessary. madsim draws latencies one after
+/// another, so removing an operation changes all later ones.
+const RESEED_ATTEMPTS: u64 = 6;
+
+/// The engine's view of the user's workload.
+static WORKLOAD: Entry = Entry {
+    name: "spec",
+    model: LINEARIZABILITY,
+    ..workload::USUAL
+};
+
+#[cfg(not(madsim))]
+fn run<S: Spec>(_: &Plan<S>, _: u64, _: Option<&Rerun>) -> (Outcomes, Script) {
+    unreachable!("without madsim, the plan is refused")
+}
+
+impl<S: Spec> Subject for Plan<S> {
+    fn describe(&self) -> Description {
+        let families = self.faults.families();
+        let mut needs = families.iter().flat_map(|family| family.needs);
+        let needs_disk = needs.any(|need| [Capability::Disk, Capability::Space].contains(need));
+        let demands = Demands {
+            families,
+            longer_faults: "run more seeds, or more operations in each",
+            ..Demands::of_simulation(&WORKLOAD)
+        };
+
+        Description {
+            has_faults: !matches!(self.faults, Selection::None),
+            checks_liveness: true,
+            required_probes: Vec::from_iter(needs_disk.then_some(USES_DISK)),
+            determinism_advice: "add `biased;` to each `tokio::select!`, take random numbers from `madsim::rand`, and \
+                                 keep no state in a `static` between runs",
+            ..Description::new("the service", demands)
+        }
+    }
+
+    fn repeat(&self) -> Repeat<'_> {
+        Repeat::Script(self)
+    }
+
+    fn run(&self, seed: u64, _record: bool, _stop: &dyn Fn() -> bool) -> Outcomes {
+        run(self, seed, None).0
+    }
+
+    fn command(&self, seed: u64) -> String {
+        format!(".seeds({seed}..{})", seed.saturating_add(1))
+    }
+}
+
+impl<S: Spec> Scripted for Plan<S> {
+    fn script(&self, original: &Outcomes) -> Option<Script> {
+        Some(run(self, original.seed, None).1.split_by_node())
+    }
+
+    fn run_script(
+        &self,
+        original: &Outcomes,
+        script: &Script,
+        attempt: Attempt,
+        _: &dyn Fn() -> bool,
+    ) -> Option<Outcomes> {
+        let rerun = Rerun {
+            script: script.clone(),
+            variation: attempt.variation,
+            checks_liveness: original.violated == LIVENESS,
+        };
+        Some(run(self, original.seed, Some(&rerun)).0)
+    }
+
+    fn variations(&self) -> u64 {
+        RESEED_ATTEMPTS
+    }
+}

@@ -1,0 +1,83 @@
+//! Files about a failure: a page that shows it, its steps, and what clients saw.
+
+use std::fs::{self, File};
+use std::io::{self, BufReader, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use tribunal_engine::finding::Finding;
+use tribunal_histories::{Format, History, Trace};
+use tribunal_report::pages::{Markup, html};
+use tribunal_report::{Fact, Report};
+
+use super::{Failure, Reason, Simulate};
+use crate::runner::runner;
+use crate::steps::narrate;
+
+impl Simulate {
+    /// Writes files about a failing run into this folder: `failure.html` shows it in a browser, `trace.jsonl` has its
+    /// steps, which can be [taken again](Self::replay), and `history.jsonl` what clients saw.
+    #[must_use]
+    pub fn trace_dir(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.trace_dir = Some(folder.into());
+        self
+    }
+
+    /// Takes the steps of a `trace.jsonl` one by one, and returns a line for each. Nothing else runs, so that what the
+    /// nodes print, or a debugger, shows this run alone.
+    ///
+    /// # Errors
+    /// If the file is no trace of this protocol, or a step is not possible any more.
+    pub fn replay(self, trace: impl AsRef<Path>) -> Result<String, Failure> {
+        let path = trace.as_ref();
+        let refused = |error: &dyn std::fmt::Display| {
+            Failure::new(Reason::Refused, format!("{}: {error}", path.display()))
+        };
+        let file = File::open(path).map_err(|error| refused(&error))?;
+        let trace = Trace::read(BufReader::new(file)).map_err(|error| refused(&error))?;
+
+        let protocol = runner(self.plan.protocol).stepped();
+        let protocol = protocol.map_err(|error| refused(&error))?;
+        let replayed = narrate(protocol, &trace, self.plan.limits);
+        let (replayed, mut lines, _) = replayed.map_err(|error| refused(&error))?;
+        lines.extend(replayed.verdict.sentences);
+        Ok(lines.join("\n"))
+    }
+}
+
+/// Writes the files of a failure. Returns the links to them, or the reason why they are missing.
+pub(super) fn write(folder: &Path, report: &Report<'_>, finding: &Finding) -> Vec<Fact> {
+    let warning = |error| {
+        vec![Fact::new(
+            "warning",
+            format!("cannot write to {} ({error})", folder.display()),
+        )]
+    };
+    try_to_write(folder, report, finding).unwrap_or_else(warning)
+}
+
+fn try_to_write(folder: &Path, report: &Report<'_>, finding: &Finding) -> io::Result<Vec<Fact>> {
+    fs::create_dir_all(folder)?;
+    let page = folder.join("failure.html");
+    fs::write(&page, html::render(report, &Markup::default()))?;
+    write_history(&folder.join("history.jsonl"), &finding.history)?;
+    let mut links = vec![Fact::new("report", page.display())];
+
+    if let Some(trace) = &finding.trace {
+        let path = folder.join("trace.jsonl");
+        let mut out = BufWriter::new(File::create(&path)?);
+        trace.write(&mut out)?;
+        out.flush()?;
+        links.push(Fact::new("replay", format!(".replay({path:?})")));
+    }
+    Ok(links)
+}
+
+fn write_history(path: &Path, history: &History) -> io::Result<()> {
+    let mut out = BufWriter::new(File::create(path)?);
+    let mut writer = Format::Jsonl.writer(&mut out).map_err(io::Error::other)?;
+    for event in history.records() {
+        writer.write(&event)?;
+    }
+    writer.finish()?;
+    out.flush()
+}

@@ -1,0 +1,187 @@
+//! Watches the runs of a sweep as they end: shows progress, logs events, and remembers what the report needs.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use maud::{Markup, html};
+use tribunal_audit::AVAILABILITY;
+use tribunal_checkers::{Answer, CheckerEntry, Verdict};
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::finding::Finding;
+use tribunal_engine::judge::{LIVENESS, Outcomes, violated_by};
+use tribunal_engine::subject::{Description, Subject};
+use tribunal_engine::sweep::{Ended, Run};
+use tribunal_engine::totals::Totals;
+use tribunal_histories::SortedSet;
+use tribunal_report::Checked;
+use tribunal_report::directory::kept;
+use tribunal_report::event::{Event, EventLog};
+use tribunal_report::folder::write_history;
+use tribunal_report::pages::load::charts;
+use tribunal_report::pages::run::RunPicture;
+use tribunal_report::progress::{Progress, note};
+
+use super::RUNS;
+use crate::cli::interrupted;
+
+pub(super) struct Observer<'a> {
+    subjects: &'a [&'a dyn Subject],
+    descriptions: Vec<Description>,
+    folder: PathBuf,
+    verbose: bool,
+    /// The checkers that decided at least one run.
+    checkers: SortedSet<String>,
+    /// The run with the most successful operations. The page draws it if nothing fails.
+    busiest: Option<(Run, Outcomes)>,
+}
+
+impl<'a> Observer<'a> {
+    pub(super) fn new(subjects: &'a [&'a dyn Subject], folder: &Path, verbose: bool) -> Self {
+        Self {
+            subjects,
+            descriptions: subjects.iter().map(|subject| subject.describe()).collect(),
+            folder: folder.to_owned(),
+            verbose,
+            checkers: SortedSet::new(),
+            busiest: None,
+        }
+    }
+
+    pub(super) fn observe(
+        &mut self,
+        ended: &Ended,
+        totals: &Totals,
+        events: &mut EventLog,
+        progress: &mut Progress,
+    ) -> ControlFlow<()> {
+        let description = &self.descriptions[ended.run.plan];
+        progress.at(totals.runs, totals.failing());
+        events.emit(&event_of(description, ended));
+        if self.verbose {
+            progress.aside(|| note(&line_of(description, ended)));
+        }
+        let Ok(outcomes) = &ended.outcomes else {
+            return ControlFlow::Continue(());
+        };
+
+        self.add_checkers(&outcomes.verdict);
+        let is_busier = |(run, busiest): &(Run, Outcomes)| {
+            (outcomes.operations.ok, *run) > (busiest.operations.ok, ended.run)
+        };
+        if self.busiest.as_ref().is_none_or(is_busier) {
+            self.busiest = Some((ended.run, (**outcomes).clone()));
+        }
+
+        // Without a trace, a run is slow to repeat or cannot be repeated at all, so it is stored and announced now.
+        if !self.subjects[ended.run.plan].repeat().has_steps() {
+            kept(write_history(
+                &self.folder.join(RUNS).join(outcomes.seed.to_string()),
+                &outcomes.history,
+            ));
+            if totals
+                .failures
+                .get(&outcomes.violated)
+                .is_some_and(|runs| runs.len() == 1)
+            {
+                let what = outcomes
+                    .verdict
+                    .sentences
+                    .first()
+                    .unwrap_or(&outcomes.violated);
+                progress.say(&format!("seed {}: {what}", outcomes.seed));
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Lists what was checked, apart from cluster properties.
+    pub(super) fn checked(&self) -> impl Iterator<Item = Checked> {
+        self.checkers.iter().map(|name| Checked {
+            id: name.clone(),
+            name: name.clone(),
+        })
+    }
+
+    /// Draws a run over time: the failing one if there is one, and otherwise the busiest.
+    pub(super) fn pictures(self, finding: Option<&Finding>, limit: Duration) -> Markup {
+        if let Some(finding) = finding {
+            return if finding.trace.is_some() {
+                Markup::default()
+            } else {
+                charts(&finding.run.history)
+            };
+        }
+        let Some((run, mut outcomes)) = self.busiest else {
+            return Markup::default();
+        };
+
+        let subject = self.subjects[run.plan];
+        let has_steps = subject.repeat().has_steps();
+        if has_steps && outcomes.trace.is_none() && !interrupted() {
+            let deadline = Deadline::in_time(limit);
+            outcomes = subject.run(run.seed, true, &|| deadline.is_over());
+        }
+        let picture = match &outcomes.trace {
+            Some(trace) => RunPicture::of_trace(trace, &outcomes.history),
+            None => RunPicture::of_history(&outcomes.history),
+        };
+        html! {
+            @if let Some(picture) = picture { (picture.part(&format!("seed {}", run.seed))) }
+            @if !has_steps { (charts(&outcomes.history)) }
+        }
+    }
+
+    fn add_checkers(&mut self, verdict: &Verdict) {
+        for part in verdict
+            .parts
+            .iter()
+            .filter(|part| part.answer() != Answer::Unknown)
+        {
+            let checker = part.checker.as_str();
+            let name = match CheckerEntry::named(checker) {
+                Some(_) => violated_by(checker),
+                None if [LIVENESS, AVAILABILITY].contains(&checker) => checker,
+                None => continue,
+            };
+            if !self.checkers.contains(name) {
+                self.checkers.insert(name.to_owned());
+            }
+        }
+    }
+}
+
+fn event_of<'a>(subject: &'a Description, ended: &'a Ended) -> Event<'a> {
+    let (seed, workload) = (ended.run.seed, subject.workload().name);
+    match &ended.outcomes {
+        Ok(outcomes) => Event::Run {
+            seed,
+            workload,
+            drawn: subject.flags.trim_end(),
+            answer: outcomes.verdict.answer().name(),
+            violated: &outcomes.violated,
+            digest: outcomes.digest,
+            operations: outcomes.operations,
+        },
+        Err(message) => Event::Panicked {
+            seed,
+            workload,
+            message,
+        },
+    }
+}
+
+/// Describes a run on one line.
+fn line_of(subject: &Description, ended: &Ended) -> String {
+    let seed = match subject.flags.trim_end() {
+        "" => ended.run.seed.to_string(),
+        flags => format!("{}, {flags}", ended.run.seed),
+    };
+    match &ended.outcomes {
+        Ok(outcomes) => {
+            let (answer, violated) = (outcomes.verdict.answer().name(), &outcomes.violated);
+            format!("seed {seed}: {answer} {violated} {}", outcomes.digest)
+        }
+        Err(message) => format!("seed {seed}: panicked: {message}"),
+    }
+}
