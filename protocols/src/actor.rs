@@ -137,7 +137,8 @@ pub enum ActorEffect<A: Actor> {
 
 /// The reason why an actor cannot be explored that looks at its clock or draws numbers.
 #[doc(hidden)]
-pub const HAS_NO_TIME: &str = "an exploration has no clock and no random numbers: it takes all steps in every order, whatever the time";
+pub const HAS_NO_TIME: &str = "clocks and random numbers are not available in an exploration, which tries the steps \
+ in every order; use `simulate` to test code that needs them";
 
 /// A hundred years in microseconds, which is as good as never.
 const CENTURY_US: u64 = 100 * 365 * 24 * 3_600 * 1_000_000;
@@ -260,7 +261,7 @@ impl<A: Actor> Context<'_, A> {
     pub fn set_timer(&mut self, timer: A::Timer, after: RangeInclusive<Duration>) {
         assert!(
             after.start() <= after.end(),
-            "no time is at least {:?} and at most {:?}: timer {timer:?}",
+            "empty timeout range {:?}..={:?} for timer {timer:?}",
             after.start(),
             after.end()
         );

@@ -44,7 +44,9 @@ impl fmt::Display for CrashLoss {
 
 /// A text does not say what a crash loses.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` does not say what is lost; e.g. `losing 2 writes`, `losing all unsynced writes`")]
+#[error(
+    "`{0}` is not a disk loss; expected for example `losing 2 writes` or `losing all unsynced writes`"
+)]
 pub struct NotALoss(pub String);
 
 impl FromStr for CrashLoss {

@@ -15,7 +15,7 @@ use super::runner::{ActionRunner, SearchAction};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QuestionError {
     /// The protocol has no such operation.
-    #[error("{protocol} does not understand the operation `{operation}`")]
+    #[error("{protocol} has no operation `{operation}`")]
     Operation {
         /// The protocol.
         protocol: &'static str,
@@ -23,7 +23,7 @@ pub enum QuestionError {
         operation: String,
     },
     /// A step of [`Budget::begin`] is not possible.
-    #[error("the search cannot begin so: {why}; what can happen there is: {enabled}")]
+    #[error("cannot start the search from these steps: {why}; enabled steps: {enabled}")]
     Begin {
         /// The step, and why it is not possible.
         why: String,
@@ -76,7 +76,7 @@ impl InitialState {
                 None => return Ok(()),
             }
         }
-        Err(self.error(&"nodes answer each other without end"))
+        Err(self.error(&"the nodes never stop exchanging messages"))
     }
 
     /// Takes a step, and then everything that follows from it.

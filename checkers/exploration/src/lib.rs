@@ -62,9 +62,12 @@ pub use bounds::{Asked, Atomicity, Budget, KINDS_MAX, Limits, Reductions, Strate
 pub use config::SearchConfig;
 use config::search_of;
 #[cfg(feature = "stateright")]
+#[doc(hidden)]
 pub use explorer::{Draw, serve};
 pub use found::{Cut, Found, SearchPath};
+#[doc(hidden)]
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
+#[doc(hidden)]
 pub use search::{NOT_LIVE, WRONG_HISTORY};
 pub use trace_bounds::{MessageScope, TraceBounds};
 pub use tribunal_checkers::explore::Progress;

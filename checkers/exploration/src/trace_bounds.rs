@@ -47,12 +47,10 @@ impl MessageScope {
     pub fn text(self) -> &'static str {
         match self {
             Self::Deliveries => {
-                "no more messages of a kind on a link than arrived in the known trace"
+                "at most as many messages of each kind on each link as the known trace delivered"
             }
-            Self::Links => "messages of the kinds, and on the links, of the known trace",
-            Self::Kinds => {
-                "messages of the kinds of the known trace, between the nodes that take part in it"
-            }
+            Self::Links => "only the message kinds and links of the known trace",
+            Self::Kinds => "only the message kinds and nodes of the known trace",
             Self::Everything => "all messages",
         }
     }

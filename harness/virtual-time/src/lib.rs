@@ -39,6 +39,7 @@ mod kernel;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervisor;
 
+#[doc(hidden)]
 pub mod hosts;
 mod outcome;
 mod world;
@@ -56,6 +57,7 @@ pub use world::{FOLDER, ServeDisk, World};
 /// # Errors
 ///
 /// If the file cannot be read.
+#[doc(hidden)]
 pub fn file_digest(path: &Path) -> io::Result<u64> {
     let mut file = File::open(path)?;
     let mut digest = draw::Digest::default();

@@ -39,7 +39,7 @@ fn run() -> Result<Outcome, Box<dyn std::error::Error>> {
                 seed = value
                     .to_string_lossy()
                     .parse()
-                    .map_err(|_| "a seed is a number")?
+                    .map_err(|_| "--seed needs a number")?
             }
             Some("--results") => results = Some(value),
             Some("--trace") => trace = Some(value),

@@ -79,15 +79,15 @@ impl fmt::Display for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Exited { code, signal: 0 } => {
-                write!(f, "the program ended with exit code {code}")
+                write!(f, "the program exited with code {code}")
             }
-            Self::Exited { signal, .. } => write!(f, "the program was ended by signal {signal}"),
-            Self::TimeLimit => f.write_str("the virtual time was up"),
-            Self::Stuck(threads) => write!(f, "all threads wait: {}", threads.join("; ")),
+            Self::Exited { signal, .. } => write!(f, "the program was killed by signal {signal}"),
+            Self::TimeLimit => f.write_str("the virtual time limit was reached"),
+            Self::Stuck(threads) => write!(f, "all threads are blocked: {}", threads.join("; ")),
             Self::UnknownCall { program, call } => write!(
                 f,
-                "{program} made the system call {call}, which virtual time does not know: it needs a row in \
-                 harness/virtual-time/src/calls/table.rs"
+                "{program} made the system call {call}, which virtual time does not support (the supported calls are \
+                 in harness/virtual-time/src/calls/table.rs)"
             ),
             Self::Computes {
                 program,
@@ -95,11 +95,11 @@ impl fmt::Display for Ending {
                 seconds,
             } => write!(
                 f,
-                "thread {thread} of {program} computed for {seconds} s without a system call, and nobody else could go on"
+                "thread {thread} of {program} ran for {seconds} s without a system call, which blocks all other threads"
             ),
             Self::WaitsInKernel { program, thread } => write!(
                 f,
-                "thread {thread} of {program} waits for something outside virtual time"
+                "thread {thread} of {program} is blocked on something outside virtual time"
             ),
         }
     }
@@ -112,7 +112,9 @@ pub enum Error {
     #[error("virtual time needs Linux on x86-64")]
     OtherSystem,
     /// The caller has more than one thread.
-    #[error("a world is started by a process with one thread, and this one has {0}")]
+    #[error(
+        "virtual time must be started from a single-threaded process, but this one has {0} threads"
+    )]
     Threads(usize),
     /// This machine does not allow something.
     #[error("{what}: {error}. {remedy}")]
@@ -141,7 +143,7 @@ pub enum Error {
         error: io::Error,
     },
     /// The supervisor ended without a result.
-    #[error("the supervisor of the world ended unexpectedly: {0}")]
+    #[error("the virtual-time supervisor exited unexpectedly: {0}")]
     Supervisor(String),
 }
 

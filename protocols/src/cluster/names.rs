@@ -120,7 +120,7 @@ impl Cluster {
         let found = armed.timers.keys().find(|armed| armed.to_string() == timer);
         let absent = NoSuchStep::Absent {
             name: name.to_owned(),
-            why: "no such timer is armed there",
+            why: "that node has no such timer armed",
         };
 
         found

@@ -121,9 +121,9 @@ impl Configuration for Config {
     fn objection(&self) -> Option<String> {
         let why = match (self.mode, self.fan_out) {
             (Mode::Off, _) => {
-                "without anti-entropy (`mode`) some nodes never hear of some updates: rumours leave a residue"
+                "`mode` must include anti-entropy: rumours alone leave some nodes without some updates"
             }
-            (_, 0) => "a rumour is told to at least one peer (`fan_out`)",
+            (_, 0) => "`fan_out` must be at least 1",
             _ => return None,
         };
         Some(why.to_owned())

@@ -17,13 +17,13 @@ impl Explored for Gossip {
             "--nodes 2 --grain exchanges --op 'write x 1' --op 'write x 2' --timeouts 2 --crashes 1 --set rumours=off --finally 'final-read x'";
         "cut-short" "a crash between two writes to the disk"
             "--nodes 2 --grain exchanges --op 'write x 1' --timeouts 2 --crashes 1 --crash-within-steps --finally 'final-read x'";
-        "clocks" "a write that comes after what its author read"
+        "clocks" "a write that follows a read"
             "--nodes 2 --grain exchanges --asks own --op 'write x 1; write x 2' --op 'read x; write x 3' --timeouts 2 --finally 'final-read x'";
-        "asked-again" "a client that asks again"
+        "asked-again" "a client that retries"
             "--nodes 2 --grain exchanges --resends 1 --asks own --op 'add +x 1' --timeouts 2 --finally 'final-read +x'";
-        "deletion" "a record that is deleted, as far as 5 actions"
+        "deletion" "a record that is deleted, up to 5 actions"
             "--grain exchanges --op 'write x 1; delete x' --timeouts 4 --depth 5";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--timeouts any --crashes 1 --asks own --op 'write x 1; delete x; add +y 1' --op 'write x 2; read x; write x 3' --op 'add +y 2; read +y' --strategy random --states 150000";
     };
 

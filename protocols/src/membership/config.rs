@@ -133,15 +133,15 @@ impl Configuration for Config {
 
     fn objection(&self) -> Option<String> {
         let why = if self.founders == 0 {
-            "without a founder nobody can be invited"
+            "the cluster needs at least one founding member"
         } else if self.replicas >= self.nodes {
-            "without a master nobody has a vote on who is gone"
+            "the cluster needs at least one master to vote on failures"
         } else if self.sections == 0 {
-            "messages that tell of no member spread nothing"
+            "each message must carry news of at least one member"
         } else if self.style == Style::Swim && self.answer_us >= self.period_us {
-            "others must be asked before the period of the probe is over"
+            "the direct probe must time out before the probe period ends"
         } else if self.style == Style::Swim && self.helpers == 0 {
-            "without helpers one bad link makes a member suspected"
+            "indirect probes need at least one helper, or a single bad link makes a member suspect"
         } else {
             return None;
         };

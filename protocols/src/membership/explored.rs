@@ -8,7 +8,7 @@ impl Explored for Membership {
     const NAMES_MATTER: Names = Names::OfActors;
 
     const QUICK: &'static [SearchPreset] = presets! {
-        "failures" "who is taken for failed, in the style of Redis Cluster"
+        "failures" "failure detection, in the style of Redis Cluster"
             "--actors 2 --grain exchanges --timeouts tick=6 --set timeout_ticks=1 --set ping_ticks=1 --finally read";
         "slots" "2 masters take slots over"
             "--nodes 2 --grain exchanges --op 'take s0' --op 'take s1' --op 'take s0' --timeouts 2";
@@ -24,9 +24,9 @@ impl Explored for Membership {
             "--nodes 2 --grain exchanges --op 'take s0' --timeouts 1 --finally 'take s0'";
         "replicas" "replicas beside masters"
             "--grain exchanges --timeouts tick=6 --set timeout_ticks=1 --set ping_ticks=1 --set replicas=1";
-        "old-reports" "reports that have been told for long, as far as 6 actions"
+        "old-reports" "old failure reports, up to 6 actions"
             "--grain exchanges --timeouts tick=8 --set timeout_ticks=1 --set ping_ticks=1 --depth 6";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--timeouts any --crashes 1 --op 'take s0; remove n3' --op 'take s0; join n3' --strategy random --states 150000";
     };
 

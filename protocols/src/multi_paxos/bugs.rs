@@ -13,43 +13,44 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
     FillsWithoutAdopting "MP2" "fills-without-adopting"
-        "A new leader fills every open slot with a no-op, whatever the promises tell."
+        "A new leader fills every open slot with a no-op, ignoring the votes in the promises."
         breaks ["PX5"], minimum "3 nodes, a change of leader",
         source "Paxos Made Simple §3", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
     BallotNotChecked "MP3" "ballot-not-checked"
-        "A deposed leader goes on, and acceptors vote without a look at the ballot: a leader has no competitor."
+        "A deposed leader keeps proposing, and acceptors vote without checking the ballot."
         breaks ["PX3"], minimum "3 nodes, a partition",
         source "the common belief that a leader needs no check", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
     OldVotesTakenForChosen "MP5" "old-votes-taken-for-chosen"
-        "Told that all slots up to one are chosen, a node takes its votes of any ballot for what was chosen."
+        "When a node learns that a prefix of slots is chosen, it treats its own votes from any ballot as the chosen \
+         values."
         breaks ["MP2"], minimum "3 nodes, 2 leaders, a lost proposal",
         source "derived, as Raft's RF11; atomix/copycat#265", found by [Simulation, Exploration],
         hunt Hunt { seeds: 100, ..Hunt::USUAL },
         explore "--terms 5 --timeouts election=2,heartbeat=1 --grain exchanges --op 'write x 1' --op 'write x 2'";
     AppliesPastAHole "MP6" "applies-past-a-hole"
-        "A node applies what is chosen in the order in which it learns of it, past slots that are open."
+        "A node applies chosen commands in the order in which it learns them, skipping open slots."
         breaks ["MP2"], minimum "3 nodes, reordered messages",
         source "apache/iggy#4073, oxia-db/oxia#1239", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
     MergedByPlace "MP7" "merged-by-place"
-        "A new leader merges the promises by the place of a vote in the list, not by its slot: behind a hole all shift."
+        "A new leader merges promised votes by list position instead of by slot, so all votes after a gap shift."
         breaks ["PX5", "PX4"], minimum "3 nodes, a hole in one acceptor's votes",
         source "Cjen1/OCons#21", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
     LeaderReadsAlone "MP9" "leader-reads-alone"
-        "A node that believes it leads answers reads from its own memory, without a lease and asking nobody."
+        "A leader serves reads from its local state, without a lease or a quorum."
         breaks ["linearizability"], minimum "3 nodes, a partition",
         source "Paxos Made Live §5.2; Burrows, Chubby (OSDI 2006)", found by [History, Exploration],
         hunt Hunt { nodes: 3, nemesis: "partition", set: &[("reads", "quorum")], seeds: 20, ..Hunt::USUAL },
         explore "--terms 5 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set reads=quorum";
     FollowerServesReads "MP10" "follower-serves-reads"
-        "A node that hears a leader answers reads from what it has applied itself, which may be old."
+        "A follower serves reads from its local state, which may be stale."
         breaks ["linearizability"], minimum "3 nodes, a delayed message",
         source "Ceph's monitors: a peon served state before the leader had invalidated it (commit fa1d957)",
         found by [History, Exploration],
@@ -84,7 +85,7 @@ planted_bugs! {
         source "derived, as Raft's RD2", found by [History],
         hunt Hunt { nodes: 3, nemesis: "kill,partition", set: &[("reads", "quorum")], seeds: 40, ..Hunt::USUAL };
     LeaseTooLong "MP17" "lease-too-long"
-        "A leader's lease lasts as long as the longest election timeout, though a follower may wait the shortest only."
+        "A lease lasts for the longest election timeout, although a follower may wait only for the shortest."
         breaks ["MP5"], minimum "3 nodes, a partition",
         source "derived from Paxos Made Live §5.2", found by [Simulation],
         hunt Hunt { nodes: 3, nemesis: "partition", set: &[("reads", "lease")], seeds: 20, ..Hunt::USUAL };

@@ -137,7 +137,7 @@ impl Configuration for Config {
     fn objection(&self) -> Option<String> {
         (self.reads == Reads::Lease && self.lease().max_us <= self.heartbeat_us).then(|| {
             format!(
-                "a lease of {} us ends before the next heartbeat, after {} us",
+                "a lease of {} us expires before the next heartbeat, which comes after {} us",
                 self.lease().max_us,
                 self.heartbeat_us
             )

@@ -12,17 +12,17 @@ impl Explored for MultiPaxos {
             "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
         "reads" "reads that ask a quorum"
             "--terms 5 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set reads=quorum";
-        "asked-again" "a client that asks again"
+        "asked-again" "a client that retries"
             "--terms 5 --timeouts election=2 --resends 1 --grain exchanges --op 'append x 1'";
-        "restart" "a crash of anybody"
+        "restart" "a crash of any node"
             "--terms 6 --timeouts election=2 --crashes 1 --grain exchanges --op 'write x 1'";
-        "answers" "whether a cluster still answers, whatever happened"
+        "answers" "liveness after any faults"
             "--terms 5 --timeouts election=2 --grain exchanges --op 'write x 1' --finally 'read x'";
-        "old-votes" "writes beside two leaders"
+        "old-votes" "writes with two leaders"
             "--terms 5 --timeouts election=2,heartbeat=1 --grain exchanges --op 'write x 1' --op 'write x 2'";
-        "sent-again" "commands that clients send again, and a restart"
+        "sent-again" "client retries and a restart"
             "--nodes 2 --terms 2 --timeouts election=2 --grain exchanges --crashes 1 --resends 1 --op 'append x 1'";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--terms 8 --timeouts election=4,heartbeat=4 --crashes 1 --op 'write x 1; write x 2' --op 'read x; read x' --set reads=quorum --strategy random --states 250000";
     };
 
@@ -31,7 +31,7 @@ impl Explored for MultiPaxos {
             "--ballots 4 --timeouts any --grain exchanges --actors 2 --asks own --op 'write x 1' --op 'write x 2' --strategy dfs";
         "crash" "the same with a crash, 2 ballots"
             "--ballots 2 --timeouts any --grain exchanges --actors 2 --asks own --op 'write x 1' --op 'write x 2' --crashes 1 --strategy dfs";
-        "answers-lost" "votes that are cast and not heard of"
+        "answers-lost" "votes whose replies are lost"
             "--ballots 2 --timeouts any --grain exchanges --actors 2 --asks own --op 'write x 1' --op 'write x 2' --drops 2 --strategy dfs";
     };
 

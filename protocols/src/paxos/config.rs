@@ -156,11 +156,11 @@ impl Configuration for Config {
         let all = NodeSet::all(self.nodes);
         let (prepare, accept) = (&self.prepare_quorum, &self.accept_quorum);
         if !prepare.is_reached(all, self.nodes) || !accept.is_reached(all, self.nodes) {
-            return Some("all nodes together are no quorum".to_owned());
+            return Some("a quorum needs more nodes than the cluster has".to_owned());
         }
         (!prepare.meets(accept, self.nodes)).then(|| {
             format!(
-                "a quorum that promises ({prepare:?}) need not meet one that accepts ({accept:?})"
+                "the prepare quorums ({prepare:?}) and the accept quorums ({accept:?}) do not always intersect"
             )
         })
     }

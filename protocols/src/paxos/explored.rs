@@ -10,29 +10,29 @@ impl Explored for Paxos {
     const QUICK: &'static [SearchPreset] = presets! {
         "2-acceptors" "2 proposers, every order of packets"
             "--nodes 2 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 1 --set refusals=false --set votes_to_all=false";
-        "any-proposer" "clients that ask anybody"
+        "any-proposer" "clients that contact any node"
             "--nodes 2 --actors 2 --op 'propose 1' --op 'propose 2' --timeouts 1 --set refusals=false --set votes_to_all=false";
-        "reads" "reads beside proposals, and votes that are told to all"
+        "reads" "reads during proposals, and votes that go to all learners"
             "--nodes 2 --grain packets --op 'propose 1' --op 'read; read' --timeouts 0 --set votes_to_all=true";
         "late-promises" "reads that end with promises from before them"
             "--nodes 2 --op 'read' --op 'propose 1; read' --timeouts 0 --set votes_to_all=true";
-        "reads-of-nothing" "whether a cluster still answers after reads that found nothing"
+        "reads-of-nothing" "liveness after reads that found no value"
             "--nodes 2 --op 'read; read' --timeouts 0 --set refusals=false --finally 'propose 1'";
         "3-acceptors" "2 proposers, 3 acceptors"
             "--actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 0 --set refusals=false --set votes_to_all=false";
-        "refused" "acceptors that say so when they refuse"
+        "refused" "acceptors that send rejections"
             "--nodes 2 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 1 --set votes_to_all=false";
-        "restart" "a crash of anybody"
+        "restart" "a crash of any node"
             "--actors 1 --op 'propose 1' --op 'propose 2' --timeouts 0 --crashes 1 --set refusals=false --set votes_to_all=false";
-        "answers" "whether a cluster still answers, whatever happened"
+        "answers" "liveness after any faults"
             "--nodes 2 --actors 2 --asks own --op 'propose 1' --timeouts 1 --set refusals=false --finally 'read'";
-        "later-ballots" "4 ballots, as far as 9 actions"
+        "later-ballots" "4 ballots, up to 9 actions"
             "--actors 2 --asks own --op 'propose 1' --op 'propose 2' --ballots 4 --timeouts round=1 --set refusals=false --set votes_to_all=false --depth 9";
-        "2-proposers-restart" "a crash beside 2 proposers, as far as 7 actions"
+        "2-proposers-restart" "2 proposers and a crash, up to 7 actions"
             "--actors 2 --asks own --op 'propose 1' --op 'propose 2' --timeouts 0 --crashes 1 --set refusals=false --set votes_to_all=false --depth 7";
         "progress" "whether anything is ever chosen"
             "--nodes 2 --actors 1 --op 'propose 1' --timeouts 0 --finally 'propose 2'";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--ballots 6 --timeouts any --crashes 1 --op 'propose 1; read' --op 'propose 2; read' --strategy random --states 250000";
     };
 
@@ -45,7 +45,7 @@ impl Explored for Paxos {
             "--nodes 5 --ballots 6 --grain rounds --contacts 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --properties PX1,PX7";
         "crash" "a crash anywhere, also between two effects of a step"
             "--ballots 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false --strategy dfs --crashes 1 --crash-within-steps --properties=-FPX";
-        "refusals" "acceptors that say so when they refuse, and votes that are told to all learners"
+        "refusals" "acceptors that send rejections, and votes that go to all learners"
             "--ballots 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=1,0 --strategy dfs --properties PX1,PX3,PX7";
     };
 

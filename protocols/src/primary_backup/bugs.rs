@@ -12,7 +12,7 @@ planted_bugs! {
         source "Jepsen: Redis Sentinel lost 56 % of the acknowledged writes", found by [Simulation, Exploration],
         explore "--nodes 2 --grain exchanges --op 'write x 1' --timeouts view=1,heartbeat=1";
     StaleBackupPromoted "PB2" "stale-backup-promoted"
-        "A node agrees to any primary, though that one lacks operations that the node has."
+        "A node votes for a primary that lacks operations that the node has."
         breaks ["PB-I3", "PB-I7"], minimum "3 nodes, 2 views",
         source "derived: the comparison of logs left out", found by [Simulation, Exploration],
         explore "--grain exchanges --op 'write x 1' --timeouts view=2 --late 1";
@@ -22,8 +22,8 @@ planted_bugs! {
         source "repmgr#42, repmgr#212, repmgr#439", found by [Simulation, Exploration],
         explore "--grain exchanges --op 'write x 1' --timeouts view=2";
     TruncatesToHighWatermark "PB4" "truncates-to-high-watermark"
-        "A node that starts again cuts its log off where it last knew operations to be committed, not where it parts \
-         from the primary's."
+        "A restarted node truncates its log at its last known commit index, instead of where it diverges from the \
+         primary's."
         breaks ["PB-I7"], minimum "2 nodes, 2 crashes",
         source "Kafka KIP-101 (PR#2743, PR#2808)", found by [Simulation, Exploration],
         explore "--grain exchanges --op 'write x 1' --timeouts view=2 --crashes 2";
@@ -33,17 +33,17 @@ planted_bugs! {
         source "semi-synchronous replication's timeout; pg_auto_failover#1149", found by [Simulation, Exploration],
         explore "--grain exchanges --op 'write x 1' --timeouts view=1,heartbeat=3 --set silent_heartbeats_max=1";
     StreamUnchecked "PB7" "stream-unchecked"
-        "A backup appends what the stream brings without looking where it belongs."
+        "A backup appends operations without checking their position."
         breaks ["PB-I4"], minimum "2 nodes, a repeated message",
         source "derived: full synchronisation, then a stream with a gap", found by [Simulation, Exploration],
         explore "--nodes 2 --grain packets --op 'write x 1' --op 'write x 2' --timeouts view=2,heartbeat=1 --duplicates 1";
     NotDeterministic "PB8" "not-deterministic"
-        "An operation does something else on every node, as if it asked a clock or for a random number."
+        "Operations are not deterministic, so each node gets a different result."
         breaks ["PB-I5", "linearizability"], minimum "2 nodes",
         source "derived: state machines that are not deterministic; Ongaro's dissertation, chapter 11", found by [Simulation, Exploration],
         explore "--nodes 2 --grain exchanges --op 'write x 1' --timeouts view=1,heartbeat=1";
     BackupsServeReads "PB10" "backups-serve-reads"
-        "Any node answers reads from its own state, and clients take the answers for current."
+        "Any node serves reads from its local state, which may be stale."
         breaks ["linearizability"], minimum "2 nodes",
         source "derived: replica reads", found by [History, Exploration],
         explore "--grain exchanges --op 'write x 1' --op 'read x' --timeouts view=2,heartbeat=2";
@@ -53,7 +53,7 @@ planted_bugs! {
         source "Expensify/Bedrock#919", found by [Simulation, Exploration],
         explore "--grain exchanges --op 'write x 1' --timeouts view=2";
     MinorityView "PB12" "minority-view"
-        "A node that no majority answers becomes primary with those who did, even alone."
+        "A node becomes primary without a majority, even alone."
         breaks ["PB-I1", "PB-I2", "PB-I3"], minimum "3 nodes, a partition",
         source "derived: unclean leader election, min.insync.replicas ignored", found by [Simulation, Exploration],
         explore "--grain exchanges --op 'write x 1' --timeouts view=2";
@@ -69,7 +69,7 @@ planted_bugs! {
         hunt Hunt { workload: "append", ..Hunt::USUAL },
         explore "--grain exchanges --op 'write x 1' --op 'read x' --timeouts view=2,heartbeat=2";
     AnyViewAnswers "PB15" "any-view-answers"
-        "A primary takes what a backup acknowledged in an earlier view for an answer to what it sends in this one."
+        "A primary counts acknowledgements from an earlier view for the current one."
         breaks ["linearizability"], minimum "3 nodes, 2 views, a message that is late across them",
         source "derived, as Raft's RD9", found by [History],
         hunt Hunt { nodes: 3, nemesis: "late,partition,pause", seeds: 900, ..Hunt::USUAL };

@@ -23,7 +23,7 @@ impl Explored for PrimaryBackup {
             "--grain exchanges --timeouts view=3,heartbeat=1";
         "twice" "packets in any order, one of them twice"
             "--nodes 2 --grain packets --op 'write x 1; write x 2' --timeouts view=1,heartbeat=1 --duplicates 1";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--terms 4 --timeouts any --crashes 1 --op 'write x 1; write x 3' --op 'write x 2; read x' --strategy random --states 250000";
     };
 

@@ -72,7 +72,8 @@ planted_bugs! {
         hunt Hunt { workload: "append", seeds: 20, ..Hunt::USUAL },
         explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1 --reduce=-nodes";
     TruncatesAlways "RF12" "truncates-always"
-        "A follower cuts its log behind every message, also where nothing conflicts: an old message undoes a newer one."
+        "A follower truncates its log after every AppendEntries, even without a conflict, so an old message undoes a \
+         newer one."
         breaks ["RI7", "RI5", "RI6", "RI11", "RI13"], minimum "3 nodes, reordered messages [MC]",
         source "RaftOS#26", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
@@ -84,31 +85,32 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 2 --grain exchanges --op 'write x 1' --set pre_vote=false";
     PreviousTermIgnored "RF14" "previous-term-ignored"
-        "A follower looks whether it has an entry before the new ones, not whether it is the leader's."
+        "A follower checks that it has the previous entry, but not that its term matches."
         breaks ["RI4", "RI6", "RI7", "RI11"], minimum "3 nodes, depth 6 [MC]",
         source "paper §5.3, rule 2 of AppendEntries, half of it", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
     FirstEntriesAlwaysFit "RF15" "first-entries-always-fit"
-        "A follower takes entries that begin at index 1 without a look at its log, also when it has compacted it: they end up behind its snapshot."
+        "A follower accepts entries from index 1 without checking its log, even after compaction, so they are \
+         appended after its snapshot."
         breaks ["RI4", "RI10", "RI6", "RI7", "RI11"], minimum "2 nodes, a duplicate, a snapshot",
         source "WRaft#118.1", found by [Simulation, Scenario, Exploration],
         hunt Hunt { nodes: 2, nemesis: "packet,kill", set: SMALL, seeds: 150, ..Hunt::USUAL },
         explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain packets --duplicates 1 --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     MatchIndexDecreases "RF16" "match-index-decreases"
-        "A leader believes the latest answer, though an earlier one, overtaken by it, said more."
+        "A leader lowers a follower's match index when replies arrive out of order."
         breaks ["RI9"], minimum "2 nodes, reordered answers",
         source "RaftOS#25, PySyncObj#167", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --op 'write x 1; write x 2' --set pre_vote=false";
     LeaderOverwrites "RF17" "leader-overwrites"
-        "A leader puts a command in the place of its last entry if that is not committed yet."
+        "A leader overwrites its last entry with a new command if that entry is not committed yet."
         breaks ["RI3", "RI4", "RI11"], minimum "1 node, 2 commands",
         source "derived: paper §5.3, Leader Append-Only left out", found by [Simulation, Scenario, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
     RefusalCounted "RF18" "refusal-counted"
-        "A leader takes what a follower says when it refuses for what it holds."
+        "A leader treats the index in a follower's rejection as its match index."
         breaks ["RI11", "RI6"], minimum "3 nodes",
         source "CCF (NSDI 2025) bug 3", found by [Simulation, Exploration],
         hunt Hunt { seeds: 60, ..Hunt::USUAL },
@@ -120,7 +122,7 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1";
     HeartbeatTruncates "RF20" "heartbeat-truncates"
-        "A follower takes a message without entries to say that the log ends there, though it may be old."
+        "A follower truncates its log on an empty AppendEntries, which may be stale."
         breaks ["RI6", "RI7", "RI11", "RI13"], minimum "3 nodes, reordered messages",
         source "CCF (NSDI 2025) bug 4", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
@@ -132,7 +134,7 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --set pre_vote=false --finally 'read x'";
     FakeLeader "RF24" "fake-leader"
-        "A leader that learns of a newer term leads on, in that term."
+        "A leader that learns of a newer term keeps leading, in that term."
         breaks ["RI14", "RI1"], minimum "3 nodes, 2 terms",
         source "nebula#2419", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
@@ -168,19 +170,20 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
     NeverBacksUp "RF31" "never-backs-up"
-        "A leader that is refused sends the same entries again."
+        "A leader resends the same entries after a rejection."
         breaks ["liveness"], minimum "2 nodes",
         source "xraft; PySyncObj#167", found by [Liveness],
         hunt Hunt { seeds: 20, ..Hunt::USUAL };
     NextIndexFallsBack "RF32" "next-index-falls-back"
-        "A leader that is refused goes back behind what it knows the follower to have, for the refusal is old."
+        "After a stale rejection, a leader moves a follower's next index below its match index."
         breaks ["RI12"], minimum "2 nodes, a refusal that comes late",
         source "PySyncObj, WRaft and RaftOS, found with TLA+ (SandTable, EuroSys 2024): nextIndex <= matchIndex",
         found by [Simulation, Exploration],
         hunt Hunt { seeds: 100, ..Hunt::USUAL },
         explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --actors 1 --grain elections --duplicates 1 --op 'write x 1' --set pre_vote=false --set entries_per_message=1";
     EntriesAtBoundary "SN1" "entries-at-boundary"
-        "A leader that has just forgotten the entry that a follower lacks next sends the entries behind it instead of its snapshot."
+        "A leader that has just compacted the next entry for a follower sends the later entries instead of its \
+         snapshot."
         breaks ["RI6", "RI4", "RI11"], minimum "2 nodes, a snapshot",
         source "WRaft#118.2", found by [Simulation, Scenario, Exploration],
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
@@ -192,40 +195,40 @@ planted_bugs! {
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2,heartbeat=2 --grain exchanges --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     OldSnapshotInstalled "SN3" "old-snapshot-installed"
-        "A snapshot that comes late takes the place of a state that has gone on since."
+        "A delayed snapshot overwrites a newer state."
         breaks ["RI20", "linearizability"], minimum "2 nodes, a delayed snapshot",
         source "eBay/NuRaft#407, openraft#1894, openraft#1930", found by [Simulation, History, Scenario],
         hunt Hunt { nodes: 3, workload: "append", set: SMALL, seeds: 250, ..Hunt::USUAL };
     AppliesBeforeSnapshot "SN5" "applies-before-snapshot"
-        "A follower applies entries behind a snapshot while that is still on its way to the disk: to its old state."
+        "A follower applies later entries to its old state while a snapshot is still being written."
         breaks ["RI20", "RI16", "linearizability"], minimum "2 nodes, a slow disk",
         source "tikv PR#1287", found by [Simulation, History],
         hunt Hunt { nodes: 3, workload: "append", set: SMALL, seeds: 20, ..Hunt::USUAL };
     CommitForgottenInSnapshot "SN6" "commit-forgotten-in-snapshot"
-        "A node that restarts takes nothing for committed, not even what is in its snapshot."
+        "A restarted node treats nothing as committed, not even its snapshot."
         breaks ["RI12"], minimum "1 node, 1 restart",
         source "sofa-jraft#1092", found by [Simulation, Exploration],
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
         explore "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
     SnapshotWithoutSessions "SN7" "snapshot-without-sessions"
-        "A snapshot has the objects and not the sessions."
+        "Snapshots leave out the client sessions."
         breaks ["RI16", "linearizability"], minimum "2 nodes, a snapshot, a lost answer",
         source "dissertation §5 and §6.3", found by [Simulation, History, Scenario, Exploration],
         hunt Hunt { nodes: 3, workload: "append", set: SMALL, seeds: 20, ..Hunt::USUAL },
         explore "--terms 1 --timeouts election=1 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
     ConflictingSnapshotRefused "SN8" "conflicting-snapshot-refused"
-        "A follower refuses a snapshot whose last entry differs from what its log has there, for ever."
+        "A follower keeps rejecting a snapshot whose last entry conflicts with its log."
         breaks ["liveness"], minimum "3 nodes, a snapshot, a conflicting entry",
         source "WRaft#3, nebula#1769", found by [Liveness],
         hunt Hunt { nodes: 3, workload: "membership", set: SMALL, seeds: 120, ..Hunt::USUAL };
     ChangeBeforeOwnCommit "MC1" "change-before-own-commit"
-        "A leader changes the voters by one before an entry of its own term is committed."
+        "A leader adds or removes a voter before it has committed an entry of its own term."
         breaks ["RI14"], minimum "4 nodes, two removals, 3 terms, depth 6 [MC]",
         source "D. Ongaro, raft-dev, July 2015: the rule that he added to single-server changes", found by [Simulation, Scenario, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
         explore "--terms 3 --timeouts election=3 --grain elections --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
     JumpsConfigurations "MC2" "jumps-configurations"
-        "A leader goes from one set of voters to another in one step, whatever they have in common."
+        "A leader switches to a new set of voters in one step, even if their majorities do not overlap."
         breaks ["RI14"], minimum "3 nodes to 1, depth 7 [MC]",
         source "dissertation figure 4.2", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
@@ -267,19 +270,19 @@ planted_bugs! {
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
         explore "--nodes 4 --terms 2 --timeouts election=1 --grain exchanges --op 'add-node n4' --set pre_vote=false --set members=3";
     PrematureRetirement "MC10" "premature-retirement"
-        "A node takes part no more once its log says that it is to go, before that is committed."
+        "A node stops participating as soon as its removal is in its log, before it is committed."
         breaks ["liveness"], minimum "3 nodes",
         source "CCF (NSDI 2025) bug 6", found by [Liveness, Exploration],
         hunt Hunt { nodes: 3, workload: "membership", seeds: 100, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --op 'remove-node n1; remove-node n2' --set pre_vote=false --finally 'read x'";
     RemovedNodeDisrupts "MC11" "removed-node-disrupts"
-        "A node that hears from a leader helps whoever wants another: one that was removed, and waits in vain for its leader."
+        "A node with a live leader still grants votes, so a removed node can disrupt the cluster."
         breaks ["RI15"], minimum "3 nodes",
         source "dissertation §4.2.3", found by [Simulation, Exploration],
         hunt Hunt { workload: "membership", seeds: 40, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2 --grain exchanges --set pre_vote=true --set check_quorum=true";
     ConfigurationNotRolledBack "MC12" "configuration-not-rolled-back"
-        "A configuration stays in force when its entry was cut off the log."
+        "A configuration stays in force after its entry was truncated from the log."
         breaks ["RI14"], minimum "3 nodes, a change of leader",
         source "derived: dissertation §4.1, a server must be prepared to fall back", found by [Simulation, Exploration],
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
@@ -291,7 +294,7 @@ planted_bugs! {
         hunt Hunt { nodes: 5, workload: "membership", seeds: 100, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2 --grain exchanges --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false";
     LeaderGrantsPreVote "PV1" "leader-grants-pre-vote"
-        "A leader tells a node that it would vote for it."
+        "A leader grants pre-votes."
         breaks ["RI15"], minimum "3 nodes",
         source "daos-stack/raft#70", found by [Simulation, Exploration],
         hunt Hunt { seeds: 40, ..Hunt::USUAL },
@@ -302,13 +305,13 @@ planted_bugs! {
         source "hashicorp/raft#605, #606", found by [Liveness],
         hunt Hunt { nodes: 3, seeds: 40, ..Hunt::USUAL };
     PreVoteRaisesTerm "PV4" "pre-vote-raises-term"
-        "A node raises its term when it asks whether it would be voted for."
+        "A node increments its term when it requests pre-votes."
         breaks ["RI15"], minimum "2 nodes",
         source "derived: dissertation §9.6", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 2 --timeouts 3 --grain exchanges --late 1 --set pre_vote=true";
     LocalRead "RD1" "local-read"
-        "A node that believes it leads answers reads from its own memory, asking nobody."
+        "A leader serves reads from its local state without confirming its leadership."
         breaks ["RI17", "linearizability"], minimum "3 nodes, a partition",
         source "etcd#741; dissertation §6.4", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
@@ -320,13 +323,13 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2 --grain elections --op 'write x 1' --op 'read x' --set pre_vote=false";
     ReadWithoutQuorum "RD3" "read-without-quorum"
-        "A leader remembers the commit index for a read but does not ask whether it still leads."
+        "A leader records the commit index for a read but does not confirm its leadership."
         breaks ["RI17", "linearizability"], minimum "3 nodes, a partition",
         source "dissertation §6.4, step 3 left out", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 70, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
     LeaseWithoutDrift "RD4" "lease-without-drift"
-        "A lease lasts as long as an election timeout may: nothing is allowed for clocks that differ."
+        "A lease lasts a full election timeout, with no margin for clock drift."
         breaks ["RI18", "RI17", "linearizability"], minimum "3 nodes, a slow clock or a pause",
         source "tikv#964, etcd#6005, etcd#20418", found by [Simulation, History, Scenario],
         hunt Hunt { nodes: 3, nemesis: "clock,partition", set: &[("lease_reads", "true")], seeds: 200, ..Hunt::USUAL };
@@ -336,7 +339,7 @@ planted_bugs! {
         source "tikv#1593, raft-rs#234, openraft#1748", found by [Simulation],
         hunt Hunt { nodes: 3, workload: "membership", nemesis: "packet,partition", set: &[("lease_reads", "true"), ("lease_drift", "1")], seeds: 100 };
     ReadContextDropped "RD7" "read-context-dropped"
-        "A leader that is deposed answers the reads that wait, from what it has."
+        "A deposed leader answers pending reads from its local state."
         breaks ["RI17", "linearizability"], minimum "3 nodes, a change of leader",
         source "tikv#12109", found by [Simulation, History, Exploration],
         hunt Hunt { seeds: 100, ..Hunt::USUAL },
@@ -346,12 +349,12 @@ planted_bugs! {
         breaks ["RI18"], minimum "3 nodes, a crash",
         source "derived: dissertation §6.4.1", found by [Scenario];
     OldRefusalCounted "RD9" "old-refusal-counted"
-        "A leader takes the refusal of a message from an earlier leadership of its own for an answer to the read that it asks about now."
+        "A leader counts a rejection from one of its earlier terms as confirmation of a current read."
         breaks ["RI17", "RI18", "linearizability"], minimum "3 nodes, 4 terms, a message that is late across two of them",
         source "derived: dissertation §6.4, step 3, where rounds are counted by leadership", found by [Simulation, Scenario],
         hunt Hunt { nodes: 3, nemesis: "late,partition,pause", set: &[("pre_vote", "false")], seeds: 150, ..Hunt::USUAL };
     TransferTrusted "TR1" "transfer-trusted"
-        "A leader hands over to a node that lacks entries, and nodes vote for it all the same."
+        "A leader transfers leadership to a node that lacks entries, and the others vote for it anyway."
         breaks ["RI5"], minimum "3 nodes, 1 entry",
         source "dissertation §3.10, steps 2 and 3 left out", found by [Simulation, Exploration],
         hunt Hunt { workload: "membership", seeds: 100, ..Hunt::USUAL },
@@ -396,7 +399,7 @@ planted_bugs! {
         source "Adya 1999: G0, a cycle of writes", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
     AbortKeepsWrites "TX2" "abort-keeps-writes"
-        "A transaction that is aborted for a conflict leaves what it wrote. Read uncommitted holds."
+        "The writes of a transaction that aborts on a conflict stay visible. Read uncommitted holds."
         breaks ["txn-list-append"], minimum "2 transactions that conflict, a read",
         source "Redis: commands of a MULTI that fails are not undone; Adya 1999: G1a", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
@@ -416,27 +419,27 @@ planted_bugs! {
         source "PostgreSQL: read committed takes a snapshot for each statement", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
     MissesCause "TX6" "misses-cause"
-        "A reader sees the last transaction and not the one before, which the last has seen. Read atomic holds."
+        "A reader sees a transaction but not the earlier one that it depends on. Read atomic holds."
         breaks ["txn-list-append"], minimum "3 transactions, 2 objects",
         source "derived: a replica that applies transactions as they come in", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
     ReplicasDisagree "TX7" "replicas-disagree"
-        "Of two transactions that know nothing of each other, one reader sees the first alone and another the second alone. Parallel snapshot isolation holds."
+        "Two readers see two independent transactions in opposite orders. Parallel snapshot isolation holds."
         breaks ["txn-list-append"], minimum "4 transactions, 2 objects",
         source "Jepsen: Amazon RDS for PostgreSQL 17.4, a long fork between primary and replicas", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
     NoConflictCheck "TX8" "no-conflict-check"
-        "Transactions read a snapshot, and nobody looks whether what they write was written since. Prefix consistency holds."
+        "Transactions read a snapshot, and write conflicts are not detected. Prefix consistency holds."
         breaks ["txn-list-append"], minimum "2 transactions, 1 object",
         source "Jepsen: MySQL 8.0.34, lost updates at repeatable read", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
     SnapshotsForSerializable "TX9" "snapshots-for-serializable"
-        "Transactions that are to be serializable get snapshot isolation."
+        "Transactions that ask for serializability get snapshot isolation."
         breaks ["txn-list-append"], minimum "2 transactions, 2 objects",
         source "PostgreSQL before 9.1; Berenson et al. 1995: write skew", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };
     OldSnapshots "TX10" "old-snapshots"
-        "A transaction that only reads sees what was committed some transactions ago. Serializability holds, and not in real time."
+        "A read-only transaction reads a stale snapshot. Serializability holds, but strict serializability does not."
         breaks ["txn-list-append"], minimum "6 transactions",
         source "derived: reads of a replica that is behind", found by [History],
         hunt Hunt { workload: "txn-list-append", nemesis: "none", ..Hunt::USUAL };

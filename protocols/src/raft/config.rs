@@ -181,6 +181,6 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
-        (self.members == 0).then(|| "without a member nobody can decide".to_owned())
+        (self.members == 0).then(|| "the cluster needs at least one member".to_owned())
     }
 }

@@ -24,7 +24,7 @@ impl Explored for Raft {
             "--nodes 2 --terms 1 --timeouts 1 --grain exchanges --sync explicit --op 'write x 1' --set pre_vote=false";
         "leader-disk" "a leader alone whose disk is slow, and a crash"
             "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --sync explicit --op 'write x 1; read x' --set pre_vote=false";
-        "2-clients" "reads beside writes, 3 leaders"
+        "2-clients" "concurrent reads and writes, 3 leaders"
             "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --op 'read x' --set pre_vote=false";
         "2-reads" "a client that reads twice, each at a node of its own"
             "--terms 2 --timeouts election=2 --grain exchanges --asks own --op 'write x 1' --op 'read x; read x' --set pre_vote=false";
@@ -32,7 +32,7 @@ impl Explored for Raft {
             "--terms 3 --timeouts 3 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false";
         "small-messages" "one entry a message, and a leader that goes back in steps"
             "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1";
-        "snapshots" "logs that are cut behind snapshots"
+        "snapshots" "log compaction"
             "--terms 2 --timeouts election=2,heartbeat=2 --grain exchanges --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
         "snapshots-slow-disk" "a snapshot for a node that is behind, on its way to the disk"
             "--terms 1 --timeouts election=1,heartbeat=2 --actors 1 --contacts 1 --grain exchanges --sync explicit --op 'append x 1; append x 2; append x 3' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
@@ -46,29 +46,29 @@ impl Explored for Raft {
             "--nodes 4 --terms 2 --timeouts election=1 --grain exchanges --op 'add-node n4' --set pre_vote=false --set members=3";
         "transfer" "the leadership is handed over"
             "--terms 2 --timeouts election=1 --grain exchanges --op 'transfer-leadership n3' --op 'write x 1' --op 'read x' --set pre_vote=false";
-        "answers" "whether a cluster still answers, whatever happened"
+        "answers" "liveness after any faults"
             "--nodes 2 --terms 2 --timeouts election=2 --grain exchanges --op 'write x 1' --finally 'read x'";
         "answers-after-removals" "the same after changes of the nodes"
             "--terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --op 'remove-node n1; remove-node n2' --set pre_vote=false --finally 'read x'";
         "quorum-check" "leaders that step down when no quorum answers"
             "--terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --op 'write x 1' --set pre_vote=true --set check_quorum=true";
-        "quorum-check-answers" "whether a cluster answers after its leader has stepped down so"
+        "quorum-check-answers" "liveness after such a step-down"
             "--nodes 2 --terms 2 --timeouts election=1,check-quorum=2,0 --grain exchanges --op 'write x 1' --set check_quorum=true --finally 'read x'";
         "snapshots-late" "snapshots that come late, after others or twice"
             "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain packets --duplicates 1 --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
-        "asked-again" "a client that asks again"
+        "asked-again" "a client that retries"
             "--terms 2 --timeouts election=2 --grain exchanges --resends 1 --op 'append x 1; append x 2' --set pre_vote=false";
-        "late-leader" "what a new leader does before it hears of anything, as far as 7 actions"
+        "late-leader" "what a new leader does before it hears of anything, up to 7 actions"
             "--terms 2 --timeouts election=2 --grain elections --op 'write x 1' --op 'read x' --set pre_vote=false --depth 7";
-        "early-change" "voters that a new leader changes at once, as far as 4 actions"
+        "early-change" "voters that a new leader changes at once, up to 4 actions"
             "--terms 3 --timeouts election=3 --grain elections --op 'remove-node n2' --op 'remove-node n3' --set pre_vote=false --depth 4";
         "leases" "a leader with a lease, and a crash"
             "--terms 3 --timeouts election=2,heartbeat=1 --begin 'fire n1 election' --begin 'fire n2 election' --grain exchanges --crashes 1 --op 'write x 1' --op 'read x' --set pre_vote=false --set lease_reads=true";
-        "pre-votes-answer" "whether a cluster with pre-votes still answers after a crash"
+        "pre-votes-answer" "liveness with pre-votes after a crash"
             "--terms 2 --timeouts election=2 --grain exchanges --crashes 1 --op 'write x 1' --finally 'read x'";
-        "sent-again" "commands that clients send again"
+        "sent-again" "client retries"
             "--nodes 1 --terms 1 --timeouts 1 --resends 1 --op 'write x 1; write x 2' --op 'read x' --set pre_vote=false";
-        "2-sessions" "the same of two clients"
+        "2-sessions" "the same with two clients"
             "--nodes 1 --terms 1 --timeouts 1 --resends 1 --op 'write x 1' --op 'write x 2; read x' --set pre_vote=false";
         "transactions" "transactions over two lists"
             "--nodes 1 --terms 1 --timeouts 1 --op 'txn append 1 1, append 2 1, append 1 3; txn r 1, r 2' --op 'txn append 2 2, append 1 2; txn r 2, r 1' --set pre_vote=false";
@@ -80,7 +80,7 @@ impl Explored for Raft {
             "--terms 3 --timeouts election=1,heartbeat=1 --begin 'fire n1 election' --begin 'fire n2 election' --grain exchanges --late 1 --op 'transfer-leadership n3' --op 'write x 1' --op 'read x' --set pre_vote=false --set lease_reads=true";
         "lease-2-heirs" "the same twice, and the first request comes late"
             "--terms 4 --timeouts election=1,transfer=1,0 --begin 'fire n1 election' --begin 'fire n2 election' --grain exchanges --late 1 --op 'transfer-leadership n3' --op 'transfer-leadership n2' --set pre_vote=false --set lease_reads=true";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--terms 4 --timeouts election=4,heartbeat=4 --crashes 1 --duplicates 1 --op 'write x 1; write x 2; read x' --op 'write x 3; read x' --set pre_vote=false --strategy random --states 150000";
         "walks-snapshots" "the same with snapshots and slow disks"
             "--terms 3 --timeouts election=3,heartbeat=5 --crashes 1 --sync explicit --op 'write x 1; write x 2; write x 3' --op 'write x 4; read x' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0 --strategy random --states 150000";
@@ -95,7 +95,7 @@ impl Explored for Raft {
             "--terms 4 --timeouts any --grain exchanges --set pre_vote=false --strategy dfs --op 'write x 1; write x 2' --crashes 1 --properties RI1,RI4,RI5,RI6,RI8";
         "votes" "every property, 2 terms, a crash anywhere"
             "--terms 2 --timeouts any --grain exchanges --set pre_vote=false --strategy dfs --op 'write x 1' --crashes 1 --crash-within-steps";
-        "reads" "linearizable reads beside writes"
+        "reads" "linearizable reads during writes"
             "--terms 2 --timeouts any --grain exchanges --set pre_vote=false --strategy dfs --op 'write x 1' --op 'read x'";
         "packets" "one term, packet by packet, an answer lost or late"
             "--terms 1 --timeouts election=1,heartbeat=1,0 --set pre_vote=false --op 'write x 1' --strategy dfs --properties=-RI2,-RI9,-RI14";

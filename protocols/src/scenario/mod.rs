@@ -95,8 +95,8 @@ pub struct Scenario<'a> {
 /// The text does not begin like a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "not a scenario: it begins with `# ID name: what it shows`, and has a line `# Verdict: …` and then a line \
-     `cluster PROTOCOL nodes=…`"
+    "not a scenario: expected a first line `# ID name: what it shows`, then `# Verdict: …` and `cluster PROTOCOL \
+     nodes=…`"
 )]
 pub struct NotAScenario;
 

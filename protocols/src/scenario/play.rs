@@ -33,13 +33,13 @@ pub struct ScenarioError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Wrong {
     /// Several packets begin like this.
-    #[error("several packets begin so: {}", .0.join("; "))]
+    #[error("several packets match: {}", .0.join("; "))]
     Ambiguous(Vec<String>),
     /// There is no such cluster of this protocol.
-    #[error("not a cluster: {0}")]
+    #[error("invalid cluster: {0}")]
     Cluster(String),
     /// There is no such disk.
-    #[error("not what a disk of a node of this cluster can hold in {0}")]
+    #[error("invalid disk content for this cluster in {0}")]
     Disk(&'static str),
     /// The cluster does not come to rest.
     #[error("still not settled after {0} steps")]
@@ -48,16 +48,16 @@ pub enum Wrong {
     #[error(transparent)]
     NotEnabled(#[from] NotEnabled),
     /// No packet begins like this.
-    #[error("no such packet can arrive; on that way are: {}", .0.join("; "))]
+    #[error("no such packet is in flight; this link has: {}", .0.join("; "))]
     NoPacket(Vec<String>),
     /// The command does not understand these words.
-    #[error("not understood; it is written `{0}`")]
+    #[error("syntax error: expected `{0}`")]
     NotUnderstood(&'static str),
     /// There is no such command or step.
     #[error(transparent)]
     Step(#[from] NoSuchStep),
     /// An expectation is not met.
-    #[error("it is not so: {0}")]
+    #[error("expectation failed: {0}")]
     Unmet(String),
 }
 

@@ -27,11 +27,15 @@ pub(super) fn cluster(protocol: &'static dyn Implementation, words: &str) -> Res
     let nodes = field("nodes").and_then(|nodes| nodes.parse().ok());
     let nodes = nodes
         .filter(|nodes| (1..=NODES_MAX).contains(nodes))
-        .ok_or_else(|| Wrong::Cluster(format!("it needs nodes=N, N from 1 to {NODES_MAX}")))?;
+        .ok_or_else(|| Wrong::Cluster(format!("expected nodes=N, with N from 1 to {NODES_MAX}")))?;
     let sync = match field("sync") {
         None | Some("immediate") => SyncMode::Immediate,
         Some("explicit") => SyncMode::Explicit,
-        Some(_) => return Err(Wrong::Cluster("sync is immediate or explicit".to_owned())),
+        Some(_) => {
+            return Err(Wrong::Cluster(
+                "sync must be immediate or explicit".to_owned(),
+            ));
+        }
     };
     let others = fields
         .iter()

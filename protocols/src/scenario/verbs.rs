@@ -40,7 +40,7 @@ impl ScenarioCluster {
         match &matching[..] {
             [(_, packet)] => self.take(&Step::Deliver(packet.clone())),
             [] if on_the_way.is_empty() && words == way && self.is_way(way) => {
-                self.shown.push(format!("nothing is on its way {way}"));
+                self.shown.push(format!("no packet is in flight {way}"));
                 Ok(())
             }
             [] => Err(Wrong::NoPacket(names(&on_the_way))),

@@ -39,7 +39,7 @@ planted_bugs! {
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --grain packets --op 'transfer a b 5' --timeouts 1";
     PreparedInMemoryOnly "TP6" "prepared-in-memory-only"
-        "A participant votes yes and does not write down what it is prepared for."
+        "A participant votes yes without persisting its prepared state."
         breaks ["TC5"], minimum "2 participants, 1 crash [MC]",
         source "horizontal-scaling-convex#101", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
@@ -51,14 +51,13 @@ planted_bugs! {
         hunt Hunt { set: &[("scheme", "backup")], seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --grain packets --op 'transfer a b 5' --timeouts 2 --set scheme=backup";
     BackupDoesNotLook "TP8" "backup-does-not-look"
-        "A backup that is asked aborts without reading what it has written down."
+        "A backup coordinator aborts on request without checking its own log."
         breaks ["TC4"], minimum "2 participants, a lost outcome [MC]",
         source "2PCwithBTM.tla (Demirbas)", found by [Simulation, Exploration],
         hunt Hunt { set: &[("scheme", "backup")], seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --grain packets --op 'transfer a b 5' --timeouts 2 --set scheme=backup";
     AbortUnderAnotherKey "TP9" "abort-under-another-key"
-        "A backup that aborts for a participant in doubt writes that down under another transaction's name: the \
-         coordinator's commit finds nothing in its way."
+        "A backup coordinator records an abort under the wrong transaction, so the coordinator can still commit."
         breaks ["TC1", "linearizability"], minimum "2 participants, a slow coordinator",
         source "scalardb#2135, found by Jepsen: lazy recovery", found by [Simulation, Exploration],
         hunt Hunt { set: &[("scheme", "backup")], seeds: 20, ..Hunt::USUAL },
@@ -70,13 +69,13 @@ planted_bugs! {
         hunt Hunt { set: &[("scheme", "presumed-abort")], seeds: 20, ..Hunt::USUAL },
         explore "--grain packets --op 'transfer b c 5' --timeouts 2 --set scheme=presumed-abort";
     ReadsPreparedData "TP12" "reads-prepared-data"
-        "A read takes no heed of locks and sees what is prepared as if it were committed."
+        "A read ignores locks and sees prepared writes as committed."
         breaks ["linearizability"], minimum "2 participants, a transfer that is aborted or half prepared",
         source "derived: dirty reads (Gray 1978)", found by [History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --grain packets --op 'transfer a b 5' --op read --timeouts 1";
     OwnVoteNotCounted "TP13" "own-vote-not-counted"
-        "A coordinator that takes part itself does not count its own yes, and aborts when its patience ends."
+        "A coordinator that is also a participant does not count its own vote, and aborts on timeout."
         breaks ["TC3"], minimum "2 participants",
         source "derived: TCommit.tla demands nothing that an abort of everything would not satisfy",
         found by [Simulation, Exploration],

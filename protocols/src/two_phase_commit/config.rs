@@ -127,6 +127,6 @@ impl Configuration for Config {
 
     fn objection(&self) -> Option<String> {
         (!(1..=ACCOUNTS_MAX).contains(&self.accounts))
-            .then(|| format!("a bank has 1 to {ACCOUNTS_MAX} accounts"))
+            .then(|| format!("the number of accounts must be from 1 to {ACCOUNTS_MAX}"))
     }
 }

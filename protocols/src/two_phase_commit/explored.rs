@@ -9,9 +9,9 @@ impl Explored for TwoPhaseCommit {
     const QUICK: &'static [SearchPreset] = presets! {
         "read" "a read of all accounts"
             "--op read --timeouts 1";
-        "2-nodes" "a transfer beside a read, packet by packet"
+        "2-nodes" "a transfer during a read, packet by packet"
             "--nodes 2 --grain packets --op 'transfer a b 5' --op read --timeouts 1";
-        "2-transfers" "2 transfers that meet, packet by packet"
+        "2-transfers" "2 conflicting transfers, packet by packet"
             "--nodes 2 --grain packets --op 'transfer a b 5' --op 'transfer b a 3' --timeouts 1";
         "doubt" "participants in doubt"
             "--nodes 2 --grain packets --op 'transfer a b 5' --timeouts 2";
@@ -21,20 +21,20 @@ impl Explored for TwoPhaseCommit {
             "--nodes 2 --grain packets --op 'transfer a b 5' --timeouts 2 --set scheme=backup";
         "backup-3" "the same among 3 nodes"
             "--grain packets --op 'transfer a b 5' --timeouts 2 --set scheme=backup";
-        "presumed-abort" "aborts that are not written down"
+        "presumed-abort" "presumed abort"
             "--grain packets --op 'transfer b c 5' --timeouts 2 --set scheme=presumed-abort";
         "old-request" "a request that arrives once more after the next one was refused"
             "--nodes 1 --grain packets --op 'read; transfer a b 500' --resends 1 --timeouts 0";
         "transactions" "two transactions that read and write lists"
             "--nodes 2 --grain packets --timeouts 0 --op 'txn r 1, r 2' --op 'txn append 1 1, append 2 2'";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--timeouts 6 --crashes 2 --op 'transfer a b 5; read' --op 'transfer b c 3; read' --strategy random --states 250000";
     };
 
     const GRID: &'static [SearchPreset] = presets! {
         "5-participants" "a read of all accounts on 5 nodes, a crash, timeouts"
             "--nodes 5 --grain exchanges --timeouts votes=1,doubt=2,resend=1 --asks own --op read --crashes 1 --strategy dfs";
-        "transfer" "a transfer beside a read, a crash"
+        "transfer" "a transfer during a read, a crash"
             "--nodes 5 --grain exchanges --timeouts votes=1,doubt=2,resend=1 --asks own --op 'transfer a b 5' --op read --crashes 1 --strategy dfs";
         "packets" "a transfer between 2 of 3 nodes, packet by packet, a crash anywhere"
             "--timeouts votes=1,doubt=1,resend=1 --asks own --actors 1 --op 'transfer a b 5' --crashes 1 --crash-within-steps --strategy dfs";

@@ -27,13 +27,13 @@ planted_bugs! {
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 1 --timeouts decide=2 --grain exchanges --op 'write x 1'";
     NewLeaderBeforeHistory "ZB5" "newleader-before-history"
-        "A follower takes NEWLEADER for the end of what it is sent, though the history may come after it."
+        "A follower treats NEWLEADER as the end of synchronisation, although the history may arrive after it."
         breaks ["ZI12", "ZI11"], minimum "3 nodes, reordered messages",
         source "ZOOKEEPER-3104", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 1 --timeouts decide=2 --grain elections --op 'write x 1; write x 2'";
     NoTruncation "ZB6" "no-truncation"
-        "A follower keeps what its history has more than the leader's."
+        "A follower keeps transactions that are not in the leader's history."
         breaks ["ZI12", "liveness"], minimum "3 nodes, depth 14 [MC]",
         source "ZOOKEEPER-1154, ZOOKEEPER-2832", found by [Simulation, Liveness, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
@@ -46,7 +46,7 @@ planted_bugs! {
         hunt Hunt { nodes: 3, seeds: 5, ..Hunt::USUAL },
         explore "--epochs 1 --timeouts decide=2 --grain exchanges --op 'write x 1' --finally 'read x'";
     SnapshotOfUncommitted "ZB8" "snapshot-of-uncommitted"
-        "A snapshot for a follower has all that the leader has, committed or not."
+        "A snapshot for a follower includes uncommitted transactions."
         breaks ["ZI3", "ZI13"], minimum "3 nodes, a crash",
         source "ZOOKEEPER-1549", found by [Simulation],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", set: &[("window", "1")], seeds: 100 };
@@ -57,39 +57,39 @@ planted_bugs! {
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts retry=2,decide=3 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1; write x 2; write x 3' --set window=1";
     LogsAfterShutdown "ZB10" "logs-after-shutdown"
-        "A node that looks for another leader goes on to log and acknowledge what its former one proposes."
+        "A node that is looking for a new leader still logs and acknowledges its old leader's proposals."
         breaks ["ZI7", "ZI3", "ZI8"], minimum "3 nodes, a change of leader",
         source "ZOOKEEPER-4712", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 200, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts leader=2,decide=2,retry=1,0 --contacts 1 --grain elections --asks own --begin 'fire n3 decide' --begin 'fire n2 decide' --begin 'fire n1 decide' --op '' --op 'write y 1' --op 'write x 2' --properties ZI7";
     CommitDuringSyncLost "ZB11" "commit-during-sync-lost"
-        "A follower that hears of a commit between NEWLEADER and UPTODATE looks for the transaction among those that it has yet \
-         to log, where it is no more, and never delivers it."
+        "A follower that gets a commit between NEWLEADER and UPTODATE looks for the transaction among the unlogged \
+         ones, misses it, and never delivers it."
         breaks ["ZI5", "total-order"], minimum "3 nodes, a write while a follower synchronises",
         source "ZOOKEEPER-4394, found with TLA+: there the follower falls over a null pointer",
         found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 100, ..Hunt::USUAL },
         explore "--epochs 1 --timeouts retry=2,decide=3 --grain elections --silent-start --asks own --op '' --op '' --op 'write x 1; write x 2'";
     DiffWithHole "ZB12" "diff-with-hole"
-        "A leader that has compacted what a follower lacks sends it what it still has, as if that followed."
+        "A leader that has compacted transactions that a follower lacks sends only the later ones, leaving a gap."
         breaks ["ZI12", "ZI3"], minimum "3 nodes, a late follower",
         source "ZOOKEEPER-4925", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts retry=2,decide=3 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1; write x 2; write x 3' --set window=1";
     AckDiffBeforeSync "ZB13" "ack-diff-before-sync"
-        "A follower that is sent what its history lacks (DIFF) acknowledges NEWLEADER before that is on its disk."
+        "A follower acknowledges NEWLEADER before the DIFF is on its disk."
         breaks ["ZI12"], minimum "3 nodes, a late follower",
         source "ZOOKEEPER-4785", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 1 --timeouts retry=2,decide=3 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1'";
     NewestByZxid "ZB15" "newest-by-zxid"
-        "The newest history is that with the last transaction, whoever's history it was taken over from."
+        "Histories are compared by their last transaction alone, ignoring the current epoch."
         breaks ["ZI7", "ZI8"], minimum "3 nodes, 3 epochs [MC]",
         source "paper §5, phase 1, half of it", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 50, ..Hunt::USUAL },
         explore "--epochs 3 --timeouts retry=2,decide=6,leader=2,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7";
     NewestByAcceptedEpoch "ZB16" "newest-by-accepted-epoch"
-        "Histories are compared by the epoch that was promised, not by that whose history was taken over."
+        "Histories are compared by the accepted epoch instead of the current epoch."
         breaks ["ZI7", "ZI8"], minimum "3 nodes [MC]",
         source "paper §5, f.p in place of f.a", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 50, ..Hunt::USUAL },
@@ -101,7 +101,7 @@ planted_bugs! {
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 50, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts retry=2,decide=4,leader=1 --grain exchanges --silent-start --asks own --op 'write x 1' --op 'write x 2' --op 'write x 3'";
     NewestByCounter "ZB18" "newest-by-counter"
-        "The newest history is that whose last transaction has the highest counter, of whatever epoch."
+        "Histories are compared by the counter of their last transaction, ignoring its epoch."
         breaks ["ZI7", "ZI8", "ZI3"], minimum "3 nodes [MC]",
         source "derived: histories compared by length", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
@@ -143,12 +143,12 @@ planted_bugs! {
         hunt Hunt { nodes: 5, seeds: 40, ..Hunt::USUAL },
         explore "--nodes 5 --epochs 2 --timeouts retry=1,decide=6,leader=1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI3";
     LaterEpochIgnored "ZB28" "later-epoch-ignored"
-        "A leader goes on though a node has promised a later epoch, and can never follow it."
+        "A leader continues although a node has accepted a later epoch and can never follow it."
         breaks ["liveness"], minimum "3 nodes, a leader that was not established",
         source "derived: ZooKeeper's getEpochToPropose once the epoch is settled", found by [Liveness],
         hunt Hunt { nodes: 3, seeds: 500, ..Hunt::USUAL };
     ReadNotOrdered "ZB29" "read-not-ordered"
-        "A leader answers a read from what it has delivered, asking nobody."
+        "A leader serves reads from its local state without asking a quorum."
         breaks ["linearizability"], minimum "3 nodes, a partition",
         source "ZooKeeper's guide on sync: not a quorum operation", found by [History, Exploration],
         hunt Hunt { nodes: 3, workload: "register", seeds: 40, ..Hunt::USUAL },
@@ -159,13 +159,13 @@ planted_bugs! {
         source "ZOOKEEPER-22 (requests retried after a connection loss)", found by [History],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL };
     HistoryRenamed "ZB31" "history-renamed"
-        "A new leader gives what it does not know to be committed names of its own epoch."
+        "A new leader renumbers transactions that it does not know to be committed into its own epoch."
         breaks ["ZI2"], minimum "3 nodes, 2 epochs",
         source "derived: paper §3, a transaction keeps the identifier of its primary", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts retry=1,decide=4,quorum=2 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1'";
     DeliversNewestFirst "ZB32" "delivers-newest-first"
-        "Transactions that are committed together are delivered in the order opposite to that of their proposals."
+        "Transactions that are committed together are delivered in reverse order."
         breaks ["ZI4", "total-order"], minimum "3 nodes, 2 transactions",
         source "derived: paper §4, Total order left out", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
@@ -183,7 +183,7 @@ planted_bugs! {
         hunt Hunt { nodes: 4, seeds: 20, ..Hunt::USUAL },
         explore "--nodes 4 --epochs 1 --timeouts retry=2,decide=4 --grain exchanges --silent-start";
     ProposalsDuringSyncLost "ZB35" "proposals-during-sync-lost"
-        "What a leader proposes while a follower synchronises is never sent to that follower."
+        "Proposals made while a follower synchronises are never sent to that follower."
         breaks ["total-order", "liveness"], minimum "3 nodes, a late follower",
         source "derived: LearnerHandler without startForwarding", found by [History],
         hunt Hunt { nodes: 3, seeds: 40, ..Hunt::USUAL };

@@ -147,14 +147,14 @@ impl Configuration for Config {
             Quorum::Hierarchical { groups, weights } => Some((weights.len(), groups.len())),
         };
         if weights.is_some_and(|(weights, others)| weights != self.nodes || others != self.nodes) {
-            return Some("the quorums are not of so many nodes".to_owned());
+            return Some("the quorums are defined for a different number of nodes".to_owned());
         }
         if !self.is_quorum(NodeSet::all(self.nodes)) {
-            return Some("not even all nodes together are a quorum".to_owned());
+            return Some("a quorum needs more nodes than the cluster has".to_owned());
         }
         if !self.quorum.meets(&self.quorum, self.nodes) {
-            return Some("two quorums need not meet".to_owned());
+            return Some("two quorums do not always intersect".to_owned());
         }
-        (self.counter_max == 0).then(|| "an epoch without transactions serves nobody".to_owned())
+        (self.counter_max == 0).then(|| "an epoch must allow at least one transaction".to_owned())
     }
 }

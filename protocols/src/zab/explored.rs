@@ -21,7 +21,7 @@ impl Explored for Zab {
             "--epochs 2 --timeouts retry=1,decide=4,leader=1 --crashes 1 --crash-within-steps --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1'";
         "3-writers" "writes at every server"
             "--epochs 2 --timeouts retry=2,decide=4,leader=1 --grain exchanges --silent-start --asks own --op 'write x 1' --op 'write x 2' --op 'write x 3'";
-        "reads" "a read beside a write"
+        "reads" "a read during a write"
             "--epochs 2 --timeouts retry=2,decide=4,leader=1 --grain exchanges --silent-start --asks own --op '' --op 'write x 1' --op 'read x'";
         "window" "histories that are sent in parts"
             "--epochs 2 --timeouts retry=2,decide=3 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1; write x 2; write x 3' --set window=1";
@@ -29,17 +29,17 @@ impl Explored for Zab {
             "--nodes 2 --epochs 2 --timeouts retry=2,decide=4,leader=1,quorum=2 --grain exchanges --silent-start --asks own --op '' --op 'write x 1; write x 2' --set counter_max=1";
         "4-servers" "an even number of servers"
             "--nodes 4 --epochs 1 --timeouts retry=2,decide=4 --grain exchanges --silent-start";
-        "asked-again" "a client that asks again"
+        "asked-again" "a client that retries"
             "--epochs 2 --timeouts retry=1,decide=4,leader=1 --grain exchanges --silent-start --resends 1 --op 'append x 1; read x'";
-        "late-history" "a history that comes late, as far as 9 actions"
+        "late-history" "a history that comes late, up to 9 actions"
             "--epochs 1 --timeouts decide=2 --grain elections --op 'write x 1; write x 2' --depth 9";
-        "2-leaders" "a leader that another has replaced without its knowing"
+        "2-leaders" "a leader that does not know that it was replaced"
             "--epochs 2 --timeouts leader=2,decide=2,retry=1,0 --contacts 1 --grain elections --asks own --begin 'fire n3 decide' --begin 'fire n2 decide' --begin 'fire n1 decide' --op '' --op 'write y 1' --op 'write x 2' --properties ZI7";
-        "newest-history" "whose history is the newest, as far as 14 actions"
+        "newest-history" "whose history is the newest, up to 14 actions"
             "--epochs 3 --timeouts retry=2,decide=6,leader=2,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7 --depth 14";
-        "failed-elections" "the same with elections that come to nothing, as far as 16 actions"
+        "failed-elections" "the same with failed elections, up to 16 actions"
             "--epochs 4 --timeouts retry=1,decide=8,leader=3,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7 --depth 16";
-        "walks" "whatever may happen to 3 nodes, on random walks"
+        "walks" "random walks on 3 nodes, with all faults"
             "--epochs 3 --timeouts any --crashes 2 --resends 1 --op 'append x 1; append x 2' --op 'append x 3; read x' --set window=1 --strategy random --states 250000";
     };
 

@@ -65,26 +65,26 @@ fn wrong(cluster: &str, commands: &str) -> String {
 fn an_expectation_that_is_not_met_says_what_is() {
     assert_eq!(
         wrong("raft nodes=3", "expect n2 leader in term 1"),
-        "line 4, `expect n2 leader in term 1`: it is not so: n2 follower t0 log empty"
+        "line 4, `expect n2 leader in term 1`: expectation failed: n2 follower t0 log empty"
     );
     let text = wrong(
         "raft nodes=3",
         "elect n1\nsettle\ninvoke c0→n1 #1 write x 5\nsettle\nexpect value x = 6 at n1",
     );
-    assert!(text.ends_with("it is not so: x = 5 at n1"), "{text}");
+    assert!(text.ends_with("expectation failed: x = 5 at n1"), "{text}");
     let text = wrong("raft nodes=3", "partition n1 | n2 n3\nelect n1");
     assert!(
-        text.ends_with("it is not so: n1 pre-candidate t0 log empty"),
+        text.ends_with("expectation failed: n1 pre-candidate t0 log empty"),
         "{text}"
     );
     let text = wrong("raft nodes=3", "expect c0 ok");
     assert!(
-        text.ends_with("it is not so: c0 has done nothing"),
+        text.ends_with("expectation failed: c0 has done nothing"),
         "{text}"
     );
     let text = wrong("raft nodes=2", "disk n1 term 1 log 1\nexpect logs equal");
     assert!(
-        text.ends_with("it is not so: n1 follower t1 log 1; n2 follower t0 log empty"),
+        text.ends_with("expectation failed: n1 follower t1 log 1; n2 follower t0 log empty"),
         "{text}"
     );
 }
@@ -98,19 +98,19 @@ fn a_line_that_cannot_be_done_says_why() {
         ("crash n4", "`crash n4` is not the name of a step"),
         (
             "settle n7",
-            "not understood; it is written `… n1 n2 n3, nodes of this cluster`",
+            "syntax error: expected `… n1 n2 n3, nodes of this cluster`",
         ),
         (
             "partition n1 n2",
-            "not understood; it is written `partition n1 n2 | n3 n4 n5`",
+            "syntax error: expected `partition n1 n2 | n3 n4 n5`",
         ),
         (
             "fire n1 election\ndeliver n1→n2 Append",
-            "no such packet can arrive; on that way are: n1→n2 RequestVote t1 log 0@0",
+            "no such packet is in flight; this link has: n1→n2 RequestVote t1 log 0@0",
         ),
         (
             "fire n1 election\nfire n1 election\ndeliver n1→n2 RequestVote",
-            "several packets begin so: n1→n2 RequestVote t1 log 0@0; n1→n2 RequestVote t2 log 0@0",
+            "several packets match: n1→n2 RequestVote t1 log 0@0; n1→n2 RequestVote t2 log 0@0",
         ),
     ] {
         let text = wrong(plain, commands);
@@ -123,17 +123,17 @@ fn a_cluster_that_cannot_be_is_refused() {
     for (cluster, why) in [
         (
             "raft nodes=0",
-            "not a cluster: it needs nodes=N, N from 1 to 64",
+            "invalid cluster: expected nodes=N, with N from 1 to 64",
         ),
         (
             "raft nodes=3 sync=never",
-            "not a cluster: sync is immediate or explicit",
+            "invalid cluster: sync must be immediate or explicit",
         ),
         (
             "raft nodes=3 bugs=RF999",
             "raft has no planted bug `RF999`; see `tribunal list bugs`",
         ),
-        ("zab nodes=3", "not a cluster: `zab` is not raft"),
+        ("zab nodes=3", "invalid cluster: `zab` is not raft"),
     ] {
         let text = wrong(cluster, "");
         assert!(text.ends_with(why), "{text}");
@@ -148,7 +148,7 @@ fn a_cluster_that_cannot_be_is_refused() {
     ] {
         let text = wrong("raft nodes=3", &format!("disk {disk}"));
         assert!(
-            text.ends_with("not what a disk of a node of this cluster can hold in raft"),
+            text.ends_with("invalid disk content for this cluster in raft"),
             "{text}"
         );
     }

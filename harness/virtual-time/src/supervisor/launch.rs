@@ -49,7 +49,7 @@ enum Refusal {
 /// The steps that a machine may forbid, and what helps in each case.
 const REMEDIES: [(&str, &str); 4] = [
     (
-        "cannot make a user namespace",
+        "cannot create a user namespace",
         "Allow them: sysctl kernel.unprivileged_userns_clone=1 or kernel.apparmor_restrict_unprivileged_userns=0; a \
          container needs --security-opt seccomp=unconfined",
     ),
@@ -63,7 +63,7 @@ const REMEDIES: [(&str, &str); 4] = [
         "Allow ptrace: sysctl kernel.yama.ptrace_scope=1; a container needs --cap-add SYS_PTRACE",
     ),
     (
-        "cannot ask for the time",
+        "cannot read the clock",
         "The machine's clock is before 1970",
     ),
 ];
@@ -89,7 +89,7 @@ pub(crate) fn run(world: &World) -> Result<Outcome, Error> {
     }
     let program = find(world).ok_or_else(|| Error::Start {
         program: world.program.to_string_lossy().into_owned(),
-        error: "there is no such program".to_owned(),
+        error: "no such program".to_owned(),
     })?;
     // The world sees all files as read-only, so this one is opened before.
     let trace = world.trace.as_ref().map(|path| {
