@@ -80,6 +80,7 @@ impl Format {
     /// Reads the events of a file, and finds out what its records are. Times may still carry [marks](crate::timestamp)
     /// of their unit.
     fn records<'a>(self, input: impl BufRead + 'a) -> (LineKind, Events<'a>) {
+        let input = erased(input);
         let events: Events<'a> = match self {
             Self::Jsonl => Box::new(jsonl::read(input)),
             Self::Edn => Box::new(edn::read(input)),
@@ -101,6 +102,11 @@ impl Format {
 
         (LineKind::Events, events)
     }
+}
+
+/// Hides the type of an input, so that each reader is compiled only once.
+fn erased<'a>(input: impl BufRead + 'a) -> BufReader<Box<dyn Read + 'a>> {
+    BufReader::with_capacity(64 << 10, Box::new(input))
 }
 
 /// Removes the mark from an event's time. Before the end of a file, the unit of its times cannot be known.
@@ -166,8 +172,6 @@ pub struct Loaded {
 
 /// Loads the history of a file.
 ///
-/// All readers are generic, as this function is, so only programs that read histories compile them.
-///
 /// # Errors
 /// As [`read_history`], and when the file cannot be opened.
 pub fn load(
@@ -189,22 +193,34 @@ pub fn load(
 /// The first line that cannot be read or that breaks a rule of histories; content that tells no format; events without
 /// an order; a history without events.
 pub fn read_history(
-    input: impl BufRead,
+    mut input: impl BufRead,
+    format: Option<Format>,
+    options: BuildOptions,
+) -> Result<Loaded, LoadError> {
+    read_erased(&mut input, format, options)
+}
+
+/// An inline function is compiled by the crates that call it, so a program that reads no histories does not compile the
+/// readers. The feature `readers` compiles them here instead, with this crate's optimisations.
+#[cfg_attr(not(feature = "readers"), inline)]
+#[cfg_attr(feature = "readers", inline(never))]
+fn read_erased(
+    input: &mut dyn BufRead,
     format: Option<Format>,
     options: BuildOptions,
 ) -> Result<Loaded, LoadError> {
     let failed = |source| ReadError::Io { line: 1, source };
     let mut input = Utf8::new(input).map_err(failed)?;
     let sample = sample_of(&mut input).map_err(failed)?;
-    let text = io::Cursor::new(&sample).chain(input);
+    let mut text = io::Cursor::new(&sample).chain(input);
     let Some(decoration) = Decoration::of(&sample) else {
-        return read_text(&sample, text, format, options);
+        return read_text(&sample, &mut text, format, options);
     };
 
-    let mut text: Box<dyn BufRead> = Box::new(Undecorated::new(text, decoration));
+    let mut text = Undecorated::new(text, decoration);
     let sample = sample_of(&mut text).map_err(failed)?;
-    let text = io::Cursor::new(&sample).chain(text);
-    read_text(&sample, text, format, options)
+    let mut text = io::Cursor::new(&sample).chain(text);
+    read_text(&sample, &mut text, format, options)
 }
 
 /// Consumes and returns the beginning of an input.
@@ -216,9 +232,10 @@ fn sample_of(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
 }
 
 /// Reads a history from an input whose beginning was already consumed.
+#[inline]
 fn read_text(
     sample: &[u8],
-    input: impl BufRead,
+    input: &mut dyn BufRead,
     format: Option<Format>,
     options: BuildOptions,
 ) -> Result<Loaded, LoadError> {

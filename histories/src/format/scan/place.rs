@@ -5,7 +5,7 @@ use std::io::BufRead;
 use super::super::edn::{self, EdnPosition};
 use super::super::jepsen_json::{self, JsonPosition};
 use super::super::operations::table::{self, TableColumns};
-use super::super::{Events, Format, jsonl, operations};
+use super::super::{Events, Format, erased, jsonl, operations};
 use super::block::Block;
 use super::chunks::{LastEnd, form_end, line_end};
 use super::json_array;
@@ -103,6 +103,7 @@ impl ScannedTo {
 
     /// Parses the rest of the input with the reader.
     pub(super) fn read<'a>(self, scanner: Scanner<'a>, rest: impl BufRead + 'a) -> Events<'a> {
+        let rest = erased(rest);
         match scanner {
             Scanner::Jsonl => Box::new(jsonl::read_from(rest, self.line, self.events)),
             Scanner::Edn => Box::new(edn::read_from(rest, self.line, self.in_edn)),
