@@ -8,7 +8,8 @@ cd "$(dirname "$0")/../.."
 unset RUSTFLAGS
 repository=$PWD
 export CARGO_TARGET_DIR=$PWD/target
-cargo package --workspace --no-verify --allow-dirty --quiet 2>/dev/null
+rm -rf target/package
+cargo package --workspace --exclude tribunal-test-needs --no-verify --allow-dirty --quiet
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 patches=()

@@ -1,0 +1,469 @@
+#!/usr/bin/env python3
+"""Checks that the library still has everything that the last release exported.
+
+usage: ci/release/api.py [--write] [--json FOLDER]
+
+The API is a set of facts, read from rustdoc's JSON. api.txt has those of the last release:
+
+    struct tribunal_histories::Digest
+    field tribunal_histories::Digest.0: u64
+    impl tribunal_histories::Digest: Clone | Copy | Debug
+
+The check fails if one of them no longer holds. Hidden and deprecated items count as present. Re-exports and type
+aliases are followed across crates, and a type keeps its released name in signatures, so an item may move or be
+renamed as long as its old paths lead to it. (cargo-semver-checks reports an item that moved to another crate as
+missing.) Not covered: the `columnar` feature, types without a public path, and the auto traits of hidden types.
+"""
+
+import argparse
+import json
+import os
+import subprocess
+import sys
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+LISTING = Path(__file__).with_name("api.txt")
+TYPES = ("struct", "enum", "union", "trait", "type_alias")
+# Traits that the compiler implements and that stable code cannot name.
+UNSTABLE_TRAITS = ("Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin")
+AUTO_TRAITS = ("RefUnwindSafe", "Send", "Sync", "Unpin", "UnwindSafe")
+
+Json = dict[str, Any]
+
+
+@dataclass(eq=False)
+class Item:
+    """An item of rustdoc's index, with the crate in which its ids are valid."""
+
+    crate: Json
+    json: Json
+
+    @property
+    def name(self) -> str:
+        return str(self.json["name"])
+
+    @property
+    def kind(self) -> str:
+        return str(next(iter(self.json["inner"])))
+
+    @property
+    def inner(self) -> Any:
+        return self.json["inner"][self.kind]
+
+    @property
+    def is_documented(self) -> bool:
+        hidden = any("doc(hidden)" in str(attr) for attr in self.json["attrs"])
+        return not hidden and not self.json["deprecation"]
+
+    @property
+    def is_exhaustive(self) -> bool:
+        return "non_exhaustive" not in self.json["attrs"]
+
+    def children(self, ids: Iterable[int | None]) -> list["Item"]:
+        items = self.crate["items"]
+        return [items[id] for id in ids if id in items]
+
+
+def crate_name(crate: Json) -> str:
+    return str(crate["items"][crate["root"]].name)
+
+
+class Library:
+    """The crates of the workspace, and every public path of each of their items."""
+
+    def __init__(self, folder: Path, released_names: set[str]) -> None:
+        files = sorted(folder.glob("tribunal*.json"))
+        self.crates: list[Json] = [json.loads(file.read_text()) for file in files]
+        self.definitions: dict[tuple[str, ...], Item] = {}
+        for crate in self.crates:
+            index = crate["index"].values()
+            crate["items"] = {item["id"]: Item(crate, item) for item in index}
+            for id, summary in crate["paths"].items():
+                if summary["crate_id"] == 0 and int(id) in crate["items"]:
+                    key = (summary["kind"], *summary["path"])
+                    self.definitions[key] = crate["items"][int(id)]
+
+        self.paths: dict[Item, list[str]] = defaultdict(list)
+        self.foreign: dict[str, str] = {}
+        self.documented: set[Item] = set()
+        for crate in self.crates:
+            self.walk(crate["items"][crate["root"]], crate_name(crate), True, ())
+
+        def rank(path: str) -> tuple[bool, int, str]:
+            return path not in released_names, path.count("::"), path
+
+        self.names = {item: min(paths, key=rank) for item, paths in self.paths.items()}
+
+    def resolve(self, crate: Json, id: int | None) -> Item | None:
+        """Finds the definition of an id, if it is in the workspace."""
+        summary = crate["paths"].get(str(id))
+        if summary and summary["crate_id"] != 0:
+            return self.definitions.get((summary["kind"], *summary["path"]))
+        item: Item | None = crate["items"].get(id)
+        return item
+
+    def renamed(self, item: Item) -> Item:
+        """Follows `type Old<T> = New<T>` to `New`."""
+        if item.kind != "type_alias" or "resolved_path" not in item.inner["type"]:
+            return item
+        path = item.inner["type"]["resolved_path"]
+        arguments = (path["args"] or {}).get("angle_bracketed", {}).get("args", [])
+        passed = [arg.get("lifetime") or arg.get("type", {}).get("generic") for arg in arguments]
+        target = self.resolve(item.crate, path["id"])
+        if target and passed == [param["name"] for param in item.inner["generics"]["params"]]:
+            return self.renamed(target)
+        return item
+
+    def walk(self, item: Item, path: str, documented: bool, parents: tuple[Item, ...]) -> None:
+        documented = documented and item.is_documented
+        item = self.renamed(item)
+        self.paths[item].append(path)
+        if documented:
+            self.documented.add(item)
+        if item.kind == "module":
+            self.walk_members(item, path, documented, parents)
+
+    def walk_members(self, module: Item, path: str, documented: bool, parents: tuple[Item, ...]) -> None:
+        if module in parents:
+            return
+        parents = (*parents, module)
+        for member in module.children(module.inner["items" if module.kind == "module" else "variants"]):
+            if member.kind == "impl" or member.json["visibility"] not in ("public", "default"):
+                continue
+            if member.kind != "use":
+                self.walk(member, f"{path}::{member.name}", documented, parents)
+                continue
+
+            use = member.inner
+            target = self.resolve(member.crate, use["id"])
+            shown = documented and member.is_documented
+            if target is None:
+                self.foreign[f"{path}::{use['name']}"] = foreign_name(member.crate, use["id"])
+            elif use["is_glob"]:
+                self.walk_members(target, path, shown, parents)
+            else:
+                self.walk(target, f"{path}::{use['name']}", shown, parents)
+
+
+def foreign_name(crate: Json, id: int | None) -> str:
+    """Names an item without its modules, which are often private."""
+    path = crate["paths"].get(str(id), {"path": ["?"]})["path"]
+    if path[0] in ("alloc", "core", "std"):
+        return "::".join(path[1 :: len(path) - 2] if path[-1] in ("Error", "Result", "Write") else path[-1:])
+    return str(path[-1] if path[0].startswith("tribunal") else f"{path[0]}::{path[-1]}")
+
+
+class Printer:
+    """Writes the types and signatures of one crate."""
+
+    def __init__(self, library: Library, crate: Json) -> None:
+        self.library = library
+        self.crate = crate
+        self.self_type = "Self"
+
+    def path(self, path: Json) -> str:
+        item = self.library.resolve(self.crate, path["id"])
+        item = item and self.library.renamed(item)
+        if item and item.kind == "type_alias" and not item.inner["generics"]["params"]:
+            return Printer(self.library, item.crate).type(item.inner["type"])
+        name = self.library.names.get(item) if item else None
+        return (name or foreign_name(self.crate, path["id"])) + self.arguments(path["args"])
+
+    def arguments(self, arguments: Json | None) -> str:
+        if not arguments:
+            return ""
+        if call := arguments.get("parenthesized"):
+            return f"({self.types(call['inputs'])}){self.result(call['output'])}"
+        listed = arguments["angle_bracketed"]
+        parts = [self.term(arg) for arg in listed["args"] if arg.get("lifetime", "'static") == "'static"]
+        for constraint in listed["constraints"]:
+            binding = constraint["binding"]
+            value = self.term(binding["equality"]) if "equality" in binding else self.bounds(binding["constraint"])
+            parts.append(f"{constraint['name']} = {value}")
+        return f"<{', '.join(parts)}>" if parts else ""
+
+    def term(self, term: Json) -> str:
+        kind, value = next(iter(term.items()))
+        if kind == "type":
+            return self.type(value)
+        return str(value if kind == "lifetime" else value["expr"])
+
+    def types(self, types: Iterable[Json]) -> str:
+        return ", ".join(map(self.type, types))
+
+    def result(self, type: Json | None) -> str:
+        return f" -> {self.type(type)}" if type else ""
+
+    def type(self, type: Json) -> str:
+        kind, value = next(iter(type.items()))
+        match kind:
+            case "resolved_path":
+                return self.path(value)
+            case "generic" | "primitive":
+                return self.self_type if value == "Self" else str(value)
+            case "tuple":
+                return f"({self.types(value)})"
+            case "slice":
+                return f"[{self.type(value)}]"
+            case "array":
+                return f"[{self.type(value['type'])}; {value['len']}]"
+            case "borrowed_ref" | "raw_pointer":
+                sign = "&" if kind == "borrowed_ref" else "*"
+                lifetime = "'static " if value.get("lifetime") == "'static" else ""
+                return f"{sign}{lifetime}{'mut ' if value['is_mutable'] else ''}{self.type(value['type'])}"
+            case "impl_trait":
+                return f"impl {self.bounds(value)}"
+            case "dyn_trait":
+                return "dyn " + " + ".join(sorted(self.path(one["trait"]) for one in value["traits"]))
+            case "function_pointer":
+                return f"fn{self.signature(value['sig'])}"
+            case "qualified_path":
+                return f"{self.type(value['self_type'])}::{value['name']}"
+        raise ValueError(f"rustdoc has a new kind of type: {kind}")
+
+    def bounds(self, bounds: list[Json]) -> str:
+        parts = ["'static" for bound in bounds if bound.get("outlives") == "'static"]
+        for bound in bounds:
+            if trait := bound.get("trait_bound"):
+                parts.append(("?" if trait["modifier"] == "maybe" else "") + self.path(trait["trait"]))
+        return " + ".join(sorted(parts))
+
+    def generics(self, generics: Json) -> str:
+        """Writes the parameters, with their bounds in one form wherever they were written."""
+        bounds: dict[str, list[Json]] = {}
+        for param in generics["params"]:
+            type = param["kind"].get("type", {})
+            if "lifetime" not in param["kind"] and not type.get("is_synthetic"):
+                bounds[param["name"]] = list(type.get("bounds", []))
+        for predicate in generics["where_predicates"]:
+            if bound := predicate.get("bound_predicate"):
+                bounds.setdefault(self.type(bound["type"]), []).extend(bound["bounds"])
+        parts = [f"{name}: {self.bounds(own)}".removesuffix(": ") for name, own in bounds.items()]
+        return f"<{', '.join(parts)}>" if parts else ""
+
+    def signature(self, signature: Json) -> str:
+        inputs = [("self: " if name == "self" else "") + self.type(type) for name, type in signature["inputs"]]
+        return f"({', '.join(inputs)}){self.result(signature['output'])}"
+
+    def facts(self, item: Item, name: str) -> Iterator[str]:
+        """Lists what code that uses an item may rely on."""
+        inner = item.inner
+        match item.kind:
+            case "function":
+                header = "".join(f" {word}" for word in ("async", "unsafe") if inner["header"][f"is_{word}"])
+                yield f"fn {name}{self.generics(inner['generics'])}{self.signature(inner['sig'])}{header}"
+                if inner["header"]["is_const"]:
+                    yield f"const-fn {name}"
+            case "constant" | "assoc_const" | "static":
+                yield f"const {name}: {self.type(inner['type'])}"
+            case "type_alias":
+                yield f"type {name}{self.generics(inner['generics'])} = {self.type(inner['type'])}"
+            case "assoc_type":
+                yield f"type {name}: {self.bounds(inner['bounds'])}".removesuffix(": ")
+            case "struct":
+                yield f"struct {name}{self.generics(inner['generics'])}"
+                yield from self.fields(item, name)
+            case "enum":
+                yield f"enum {name}{self.generics(inner['generics'])}"
+                variants = item.children(inner["variants"])
+                if item.is_exhaustive:
+                    yield f"exhaustive {name}: {', '.join(sorted(variant.name for variant in variants))}"
+                for variant in variants:
+                    yield from self.facts(variant, f"{name}::{variant.name}")
+            case "variant":
+                if inner["kind"] == "plain" or not item.is_exhaustive:
+                    yield f"variant {name}"
+                if inner["kind"] != "plain":
+                    yield from self.fields(item, name)
+            case "trait":
+                yield from self.trait(item, name)
+            case kind:
+                yield f"{kind} {name}"
+
+    def fields(self, item: Item, name: str) -> Iterator[str]:
+        shape = item.inner["kind"]
+        layout = [] if shape == "unit" else next(iter(shape.values()))
+        if isinstance(layout, list):
+            fields, has_private = item.children(layout), None in layout
+        else:
+            fields, has_private = item.children(layout["fields"]), layout["has_stripped_fields"]
+        for field in fields:
+            yield f"field {name}.{field.name}: {self.type(field.inner)}"
+        # Users may write a literal, or a pattern without `..`, so one more field breaks them.
+        if item.is_exhaustive and not has_private:
+            yield f"literal {name} {{{', '.join(sorted(field.name for field in fields))}}}"
+
+    def trait(self, item: Item, name: str) -> Iterator[str]:
+        inner = item.inner
+        yield f"trait {name}{self.generics(inner['generics'])}: {self.bounds(inner['bounds'])}".removesuffix(": ")
+        if inner["is_dyn_compatible"]:
+            yield f"dyn {name}"
+        defaults = {"function": "has_body", "assoc_type": "type", "assoc_const": "value"}
+        for member in item.children(inner["items"]):
+            yield from self.facts(member, f"{name}::{member.name}")
+            if not member.inner[defaults[member.kind]]:
+                yield f"required {name}::{member.name}"
+
+
+def public_members(block: Item) -> list[Item]:
+    members = block.children(block.inner["items"])
+    return [member for member in members if member.json["visibility"] == "public"]
+
+
+def impl_facts(library: Library, block: Item) -> Iterator[str]:
+    def is_private(path: Json) -> bool:
+        summary = block.crate["paths"].get(str(path["id"]))
+        item = library.resolve(block.crate, path["id"])
+        return (not summary or summary["path"][0].startswith("tribunal")) and item not in library.names
+
+    inner, printer = block.inner, Printer(library, block.crate)
+    trait, target = inner["trait"], inner["for"].get("resolved_path")
+    if inner["is_negative"] or any(path and is_private(path) for path in (trait, target)):
+        return
+    printer.self_type = printer.type(inner["for"])
+    if not trait:
+        for member in public_members(block):
+            yield from printer.facts(member, f"{printer.self_type}::{member.name}")
+    elif not inner["blanket_impl"] or library.resolve(block.crate, trait["id"]):
+        name = printer.path(trait)
+        if name not in UNSTABLE_TRAITS:
+            yield f"impl {printer.self_type}: {name}"
+
+
+def assumed_impls(item: Item, name: str) -> list[str]:
+    """rustdoc does not compute the auto traits of a type that is marked as hidden, so they are assumed to hold."""
+    if item.kind not in ("struct", "enum"):
+        return []
+    if any(block.inner["is_synthetic"] for block in item.children(item.inner["impls"])):
+        return []
+    params = [param["name"] for param in item.inner["generics"]["params"] if "lifetime" not in param["kind"]]
+    arguments = f"<{', '.join(params)}>" if params else ""
+    return [f"impl {name}{arguments}: {trait}" for trait in AUTO_TRAITS]
+
+
+def facts_of(library: Library) -> set[str]:
+    facts = {f"use {path} = {target}" for path, target in library.foreign.items()}
+    for item, name in library.names.items():
+        facts.update(assumed_impls(item, name))
+        for path in library.paths[item]:
+            # Only the identity of a type matters. A function or a constant may be replaced by an equal one.
+            if item.kind in TYPES and path != name:
+                facts.add(f"use {path} = {name}")
+            else:
+                facts.update(Printer(library, item.crate).facts(item, path))
+    for crate in library.crates:
+        for item in crate["items"].values():
+            if item.kind == "impl":
+                facts.update(impl_facts(library, item))
+    return facts
+
+
+def documented_items(library: Library) -> Counter[str]:
+    """Counts types, traits, functions, methods, constants and macros, in the crate that defines them."""
+    counts: Counter[str] = Counter()
+    for item in library.documented:
+        members = item.children(item.inner["items"]) if item.kind == "trait" else []
+        if item.kind in ("struct", "enum"):
+            for block in item.children(item.inner["impls"]):
+                if not block.inner["trait"] and block.is_documented:
+                    members += public_members(block)
+        if item.kind not in ("module", "variant"):
+            counts[crate_name(item.crate)] += 1 + sum(member.is_documented for member in members)
+    return counts
+
+
+def subject(fact: str) -> str:
+    """Returns the path that a fact is about."""
+    path = fact.split(" ")[1]
+    return path.split("(")[0].split("<")[0].rstrip(":")
+
+
+def write_listing(facts: set[str]) -> None:
+    lines, traits = [], defaultdict(list)
+    for fact in sorted(facts):
+        if fact.startswith("impl "):
+            head, trait = fact.split(": ", 1)
+            traits[head].append(trait)
+        else:
+            lines.append(fact)
+    lines += [f"{head}: {' | '.join(names)}" for head, names in traits.items()]
+    LISTING.write_text("".join(f"{line}\n" for line in sorted(lines, key=lambda line: (subject(line), line))))
+
+
+def read_listing() -> set[str]:
+    facts: set[str] = set()
+    for line in LISTING.read_text().splitlines():
+        if line.startswith("impl "):
+            head, traits = line.split(": ", 1)
+            facts.update(f"{head}: {trait}" for trait in traits.split(" | "))
+        else:
+            facts.add(line)
+    return facts
+
+
+def breaks(released: set[str], current: set[str]) -> list[str]:
+    """Describes each released fact that no longer holds, and each member that implementors would have to add."""
+    added = defaultdict(list)
+    for fact in current - released:
+        added[fact.split(" ")[0], subject(fact)].append(fact)
+
+    found = []
+    for fact in sorted(released - current, key=subject):
+        kind = fact.split(" ")[0]
+        if kind != "required":
+            instead = [] if kind == "impl" else added[kind, subject(fact)]
+            found.append("\n".join([f"- {fact}", *(f"+ {new}" for new in instead)]))
+
+    traits = {subject(fact) for fact in released if fact.startswith("trait ")}
+    for fact in sorted(current - released):
+        if fact.startswith("required ") and subject(fact).rpartition("::")[0] in traits:
+            found.append(f"+ {fact}")
+    return found
+
+
+def run_rustdoc() -> Path:
+    folder = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "doc"
+    folder.mkdir(parents=True, exist_ok=True)
+    for stale in folder.glob("*.json"):
+        stale.unlink()
+
+    # JSON output is unstable. If cargo itself saw RUSTC_BOOTSTRAP, it would compile the dependencies again.
+    wrapper = folder.with_name("rustdoc-json")
+    flags = "--cfg madsim --cap-lints allow -Z unstable-options --output-format json --document-hidden-items"
+    wrapper.write_text(f'#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc {flags} "$@"\n')
+    wrapper.chmod(0o755)
+    command = ["cargo", "doc", "--quiet", "--workspace", "--exclude", "tribunal-test-needs", "--lib", "--no-deps"]
+    subprocess.run(command, cwd=ROOT, env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
+    return folder
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Checks the public API against that of the last release.")
+    parser.add_argument("--write", action="store_true", help="record the current API as released")
+    parser.add_argument("--json", type=Path, metavar="FOLDER", help="read rustdoc's JSON from this folder")
+    args = parser.parse_args()
+
+    released = set() if args.write else read_listing()
+    names = {subject(fact) for fact in released if fact.split(" ")[0] in (*TYPES, "type")}
+    library = Library(args.json or run_rustdoc(), names)
+    current = facts_of(library)
+
+    counts = documented_items(library)
+    for crate, count in [*sorted(counts.items()), ("documented public items", counts.total())]:
+        print(f"{count:5}  {crate}")
+
+    if args.write:
+        write_listing(current)
+        return 0
+    found = breaks(released, current)
+    print(*found, f"{len(found)} of {len(released)} facts about the released API no longer hold", sep="\n")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
