@@ -42,9 +42,10 @@ pub fn scripted(calls: impl IntoIterator<Item = (u64, usize, Call)>) -> Box<dyn 
                 return next;
             }
         }
-        match calls.is_empty() {
-            true => Next::Done,
-            false => Next::Pending { until_us: None },
+        if calls.is_empty() {
+            Next::Done
+        } else {
+            Next::Pending { until_us: None }
         }
     })
     .boxed()
@@ -173,12 +174,13 @@ impl dyn Generator {
 
     /// Stops when the flag is set from outside, for systems in real time, whose runs cannot be repeated.
     pub fn until(self: Box<Self>, is_over: Arc<AtomicBool>) -> Box<Self> {
-        self.guarded(
-            move |generator, context| match is_over.load(Ordering::Relaxed) {
-                true => Next::Done,
-                false => generator.op(context),
-            },
-        )
+        self.guarded(move |generator, context| {
+            if is_over.load(Ordering::Relaxed) {
+                Next::Done
+            } else {
+                generator.op(context)
+            }
+        })
     }
 
     /// Stops when one of its operations has ended in `ok`. Jepsen's `until-ok`.
@@ -195,9 +197,10 @@ impl dyn Generator {
         let mut passed = false;
         self.guarded(move |generator, context| {
             passed |= context.free(&context.threads).eq(context.threads.clone());
-            match passed {
-                true => generator.op(context),
-                false => Next::Pending { until_us: None },
+            if passed {
+                generator.op(context)
+            } else {
+                Next::Pending { until_us: None }
             }
         })
     }

@@ -456,9 +456,10 @@ const LEADERS: (&str, &str) = (PRIMARIES, "the leader, or leaders");
 
 /// Picks the leaders, or a random node if there is none.
 fn primaries(round: &mut RoundContext<'_>) -> BTreeSet<NodeId> {
-    match round.context.leaders.is_empty() {
-        true => one(round),
-        false => round.context.leaders.iter().copied().collect(),
+    if round.context.leaders.is_empty() {
+        one(round)
+    } else {
+        round.context.leaders.iter().copied().collect()
     }
 }
 

@@ -167,7 +167,10 @@ impl Orchestrated for AuditDriver<'_> {
             nodes: self.subject.nodes(),
             leaders: self.subject.leaders(),
             up: self.subject.up(),
-            paused: { self.subject.as_pause() }.map_or(BTreeSet::new(), |power| power.paused()),
+            paused: self
+                .subject
+                .as_pause()
+                .map_or(BTreeSet::new(), |power| power.paused()),
             recovering: self.subject.recovering(),
         }
     }

@@ -151,8 +151,11 @@ pub(super) const G_COUNTER: Entry = Entry {
 
 /// Makes additions and reads, half of each.
 fn additions(amount: fn(&mut Draw) -> i64) -> Box<dyn Generator> {
-    calls(move |draw| match draw.chance(500_000) {
-        true => Call::new("read", Value::Nil, Value::Nil),
-        false => Call::new("add", Value::Nil, amount(draw)),
+    calls(move |draw| {
+        if draw.chance(500_000) {
+            Call::new("read", Value::Nil, Value::Nil)
+        } else {
+            Call::new("add", Value::Nil, amount(draw))
+        }
     })
 }

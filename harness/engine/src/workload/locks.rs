@@ -19,9 +19,12 @@ pub(super) const LOCK: Entry = Entry {
     ],
     evidence: &[&["acquire"], &["release"]],
     operations: |_| {
-        calls(|draw| match draw.chance(500_000) {
-            true => call("acquire"),
-            false => call("release"),
+        calls(|draw| {
+            if draw.chance(500_000) {
+                call("acquire")
+            } else {
+                call("release")
+            }
         })
     },
     keys: |_| Vec::new(),

@@ -154,16 +154,17 @@ fn read_at_the_end(context: &Context, keys: &[Value]) -> Vec<Value> {
             .is_none_or(|written| written.contains(*key))
     };
     let written: Vec<_> = keys.iter().filter(is_written).cloned().collect();
-    match written.is_empty() {
-        true => keys.iter().take(1).cloned().collect(),
-        false => written,
+    if written.is_empty() {
+        keys.iter().take(1).cloned().collect()
+    } else {
+        written
     }
 }
 
 /// Returns the keys that clients tried to write.
 pub fn written(events: &[EventRecord]) -> SortedSet<Value> {
     let is_client = |event: &&EventRecord| matches!(event.process, Process::Client(_));
-    let begun = { events.iter() }.filter(|event| event.kind == Kind::Invoke);
+    let begun = events.iter().filter(|event| event.kind == Kind::Invoke);
     let keys = begun
         .filter(is_client)
         .flat_map(|event| match &*event.function {
