@@ -10,6 +10,7 @@
 //! This crate is an implementation detail of `tribunal`. Use that instead.
 
 mod command;
+mod compat;
 mod ending;
 pub mod live;
 #[doc(hidden)]

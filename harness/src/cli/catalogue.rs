@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use clap::{Args as _, Command};
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
-use tribunal_audit::server::{operations, shipped};
+use tribunal_audit::server::{built_in, operations};
 use tribunal_checkers::model::Shape;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_checkers::transactions::level::{LEVELS, LevelInfo};
@@ -270,7 +270,7 @@ fn known_protocols() -> Vec<Entry> {
 }
 
 fn servers() -> Vec<Entry> {
-    let names = shipped::names();
+    let names = built_in::names();
     let entry = |server: &&str| {
         let prefix = format!("{server}/");
         let variants = names.iter().filter(|name| name.starts_with(&prefix));

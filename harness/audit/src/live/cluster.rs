@@ -146,7 +146,7 @@ impl LiveCluster {
         }
     }
 
-    /// Reads the reports of all nodes, and looks for nodes that have ended by themselves. These then count as down.
+    /// Reads the reports of all nodes, and looks for nodes that exited unexpectedly. These then count as down.
     pub fn look_after(&mut self) {
         for node in self.up() {
             self.hear(node, Duration::ZERO);
@@ -165,7 +165,7 @@ impl LiveCluster {
         Some(process.child.id())
     }
 
-    /// Returns the nodes that ended although nobody killed them, as far as [`look_after`](Self::look_after) has
+    /// Returns the nodes that exited although no fault killed them, as far as [`look_after`](Self::look_after) has
     /// noticed. They panicked, or their disks failed.
     pub fn exited(&self) -> &[(NodeId, ExitStatus)] {
         &self.exited
@@ -174,7 +174,7 @@ impl LiveCluster {
     fn signal(&mut self, node: NodeId, signal: Signal) {
         let place = &mut self.nodes[node.index()];
         if let Some(process) = &place.process {
-            // If the node has ended by itself, that is noticed elsewhere.
+            // If the node exited unexpectedly, that is noticed elsewhere.
             let _ended = kill_process(Pid::from_child(&process.child), signal);
             place.is_paused = signal == Signal::STOP;
         }
@@ -230,7 +230,7 @@ impl SystemUnderTest for LiveCluster {
                 kind,
                 value,
             };
-            // After the run is over, nobody waits for answers.
+            // After the run is over, the receiver is gone.
             let _ = answer.send((client, event, completion));
         });
     }

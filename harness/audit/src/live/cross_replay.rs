@@ -11,11 +11,9 @@ use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::Setup;
 use tribunal_simulator::replay::{ObservedCluster, ReplayError, setup_of};
 
+#[expect(deprecated, reason = "earlier releases had these names here")]
+pub use crate::compat::{Agreement, Performer};
 use crate::live::{ClusterOptions, scripted};
-
-/// The former name of [`ReplayBackend`].
-#[deprecated(note = "renamed to `ReplayBackend`")]
-pub type Performer = ReplayBackend;
 
 /// Where the nodes run that are compared with `Cluster`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,10 +23,6 @@ pub enum ReplayBackend {
     /// As real processes, with their files in this directory.
     Live(PathBuf),
 }
-
-/// The former name of [`ReplayComparison`].
-#[deprecated(note = "renamed to `ReplayComparison`")]
-pub type Agreement = ReplayComparison;
 
 /// The result of a comparison.
 #[derive(Clone, Debug, Default)]

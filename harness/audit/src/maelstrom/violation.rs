@@ -15,7 +15,7 @@ pub(super) enum NodeProblem {
     /// The node violates the protocol. The first text follows the node's name and says what it did, and the second says
     /// why that is wrong.
     Violation(String, String),
-    /// The node has ended by itself.
+    /// The node exited unexpectedly.
     Ended(ExitStatus),
     /// The node continues only if real time passes. The text follows its name and says what it does.
     AwaitsTime(String),

@@ -33,7 +33,7 @@ mod run;
 mod subject;
 
 pub use cluster::codec::operations;
-pub use config::built_in as shipped;
+pub use config::built_in;
 pub use config::claims::{claimed, needs_disks};
 pub use config::settings::Settings;
 pub use disk::serve_disk;

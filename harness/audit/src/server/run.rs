@@ -16,7 +16,7 @@ use super::earlier_faults;
 use super::logs::excerpt::LogLengths;
 use super::network::addresses::Addresses;
 use super::plan::Plan;
-use super::process::failure::failed;
+use super::process::failure::{Crash, failed};
 use crate::ending::ending;
 use crate::world::{as_scripted, keep_script};
 
@@ -34,8 +34,8 @@ pub struct EndedRun {
     pub(super) took_us: u64,
     /// Whether the run was completed, or why not.
     pub(super) ending: Verdict,
-    /// The finding about a node that exited unexpectedly, if there was one.
-    pub(super) crashed: Option<Verdict>,
+    /// The first node that exited unexpectedly, if any did.
+    pub(super) crashed: Option<Crash>,
     /// What the power failures of the run destroyed.
     pub(super) damage: Option<String>,
     /// The finding about nodes that communicated in spite of cuts, if there were any.
@@ -107,7 +107,7 @@ impl EndedRun {
             healed_after: driven.healed_after,
             took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
             ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
-            crashed: cluster.ended,
+            crashed: cluster.first_crash,
             damage: cluster.damages.remark(),
             bypass,
             traffic: cluster.network.traffic().into(),

@@ -1,4 +1,4 @@
-//! The hosts of a world: n1 is host 1, the clients beside it are host 2, and n2 is host 3.
+//! The hosts of a world: n1 is host 1, its clients are host 2, and n2 is host 3.
 
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::Host;
@@ -8,7 +8,7 @@ pub fn host_of_node(node: NodeId) -> Host {
     1 + 2 * node.index() as Host
 }
 
-/// Returns the host of the clients beside a node.
+/// Returns the host of a node's clients.
 pub fn host_of_clients(node: NodeId) -> Host {
     host_of_node(node) + 1
 }

@@ -48,7 +48,7 @@ pub(crate) struct Recipe {
     pub(super) directory: PathBuf,
     /// The run that the program makes: see [`INSIDE`].
     pub(super) run: String,
-    /// The virtual time after which the run is given up.
+    /// The virtual time after which the run is aborted.
     #[serde(default = "a_day")]
     limit: Duration,
     pub(crate) seed: u64,

@@ -13,7 +13,7 @@
 //! | 9 | a client of `n1` succeeds, and the next round begins |
 //!
 //! A run in real time has few rounds. So families take turns, beginning with cuts, and the first rounds of each hit the
-//! leader. If nobody knows the leader, each node is hit in turn. The first fault of disks is a power failure of all
+//! leader. If the leader is unknown, each node is hit in turn. The first fault of disks is a power failure of all
 //! nodes at once, because a node that kept its writes would send them to the others.
 
 use tribunal_histories::{NodeId, SortByIndex};

@@ -26,7 +26,7 @@ pub(super) const ENTRY: Entry = Entry {
     ..USUAL
 };
 
-/// Like `ENTRY`, for servers, of which nobody expects that reads are linearizable.
+/// Like `ENTRY`, for servers, whose reads need not be linearizable.
 pub(super) const BANK: Entry = Entry {
     name: "bank",
     systems: &[System::Program],

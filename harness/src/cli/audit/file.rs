@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
 use tribunal_audit::server::{
-    EarlierFaults, NODES_MAX, NetworkKind, PROCESSES, Plan, Settings, claimed, enter,
-    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, shipped,
+    EarlierFaults, NODES_MAX, NetworkKind, PROCESSES, Plan, Settings, built_in, claimed, enter,
+    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks,
 };
 use tribunal_audit::world::{
     ARGUMENTS, FirstRun, in_virtual_time, inner_run, is_in_world, worlds_have_disks,
@@ -350,9 +350,9 @@ impl Args {
     }
 
     /// Returns the subject file. For a built-in server, unpacks it, and also returns the parameter that its name sets.
-    fn subject(&self) -> Result<(PathBuf, Option<shipped::Parameter>), Failure> {
+    fn subject(&self) -> Result<(PathBuf, Option<built_in::Parameter>), Failure> {
         // `etcd`, `etdc` and `redis/failover` are names. `a.toml` and `dir/a` are paths.
-        let is_name = |name: &&str| shipped::is_named(name) || !name.contains(['.', '/']);
+        let is_name = |name: &&str| built_in::is_named(name) || !name.contains(['.', '/']);
         let name = self.file.to_str().filter(|_| !self.file.is_file());
         let Some(name) = name.filter(is_name) else {
             return Ok((self.file.clone(), None));
@@ -364,14 +364,14 @@ impl Args {
         } else {
             self.answer.report.out.join("subjects")
         };
-        let unpacked = shipped::unpack(name, &folder).map_err(|error| {
+        let unpacked = built_in::unpack(name, &folder).map_err(|error| {
             Failure::io(format!(
                 "cannot write the files of `{name}` to {}: {error}; choose another directory with `--out-dir DIR`",
                 folder.display()
             ))
         })?;
         unpacked.ok_or_else(|| {
-            let names = shipped::names().into_iter();
+            let names = built_in::names().into_iter();
             Failure::usage(spelling::unknown(
                 "subject file or built-in server ",
                 name,
@@ -384,7 +384,7 @@ impl Args {
     fn check_installed(&self) -> Result<(), Failure> {
         let name = self.file.to_str().filter(|_| !self.file.is_file());
         let path = std::env::var_os("PATH").unwrap_or_default();
-        name.map_or(Ok(()), |name| shipped::check_installed(name, &path))
+        name.map_or(Ok(()), |name| built_in::check_installed(name, &path))
             .map_err(Failure::unavailable)
     }
 

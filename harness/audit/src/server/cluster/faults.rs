@@ -226,8 +226,8 @@ impl Cluster {
 
     /// Starts the next programs of user-defined faults, and notes if one failed.
     pub(crate) fn poll_own_faults(&mut self) {
-        let serves = |node: NodeId| self.nodes[node.index()].is_healthy();
-        if let Err(failure) = self.own_faults.poll(serves) {
+        let is_healthy = |node: NodeId| self.nodes[node.index()].is_healthy();
+        if let Err(failure) = self.own_faults.poll(is_healthy) {
             self.failure.get_or_insert(*failure);
         }
     }

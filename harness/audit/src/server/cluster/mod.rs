@@ -37,7 +37,7 @@ use super::plugins;
 use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::process::clock::ClockBackend;
-use super::process::failure::{failed, failed_with_log};
+use super::process::failure::{Crash, failed, failed_with_log};
 use super::process::node::{HealthCheck, ServerNode, accepts};
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::program::ProgramStart;
@@ -55,8 +55,8 @@ pub(super) struct Cluster {
     pub(super) nodes: Vec<ServerNode>,
     /// True once the workload has started. A node that exits after that fails the run.
     has_begun: bool,
-    /// The verdict on the first node that exited during the workload. `crashed` has all such nodes.
-    pub(super) ended: Option<Verdict>,
+    /// The first node that exited during the workload. `crashed` has all such nodes.
+    pub(super) first_crash: Option<Crash>,
     crashed: BTreeSet<NodeId>,
     /// True if a node has crashed. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
@@ -164,7 +164,7 @@ impl Cluster {
             clock_backend,
             nodes: Vec::new(),
             has_begun: false,
-            ended: None,
+            first_crash: None,
             crashed: BTreeSet::new(),
             is_over: Arc::default(),
             clients: (0..plan.options.concurrency)
@@ -264,7 +264,7 @@ impl Cluster {
         vars.fill(text.get_ref())
     }
 
-    /// Describes how to start a program for a node, for a client beside one, or for the cluster as a whole. `log` is
+    /// Describes how to start a program for a node, for one of its clients, or for the cluster as a whole. `log` is
     /// the name of its log.
     pub(super) fn program<'t>(
         &self,

@@ -52,7 +52,7 @@ impl Cluster {
             &client_name(process),
         );
         let (began, sender) = (Some(Instant::now()), self.sender.clone());
-        // After the run is over, nobody listens.
+        // After the run is over, the receiver is gone.
         let listener = Box::new(move |line| drop(sender.send((thread, began, line))));
         let started = start.and_then(|start| start.spawn(Some(listener)));
         let program = self.needed(started);
@@ -76,7 +76,7 @@ impl Cluster {
     /// Handles a line from a client. Returns the operation that it ended, if any.
     fn take(&mut self, (thread, began, line): ClientLine) -> Option<Completion> {
         let client = &mut self.clients[thread];
-        // Lines are ignored if the client was given up, or if the run cannot continue.
+        // Lines are ignored if the client timed out, or if the run cannot continue.
         if client.began != began || self.failure.is_some() {
             return None;
         }

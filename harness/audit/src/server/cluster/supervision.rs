@@ -9,7 +9,7 @@ use tribunal_histories::NodeId;
 
 use super::Cluster;
 use crate::server::process::failure::{
-    ended, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
+    Crash, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
 };
 use crate::server::process::node::{NodeExit, ServerNode};
 use crate::server::process::program::TICK;
@@ -92,7 +92,7 @@ impl Cluster {
             self.failure.get_or_insert(failure);
         }
 
-        // A node that lost its disk and serves again has relearned what it needs.
+        // A node that lost its disk and is healthy again has recovered.
         let nodes = &self.nodes;
         let recovering = &mut self.damages.recovering;
         recovering.retain(|node| !nodes[node.index()].is_healthy());
@@ -125,7 +125,8 @@ impl Cluster {
             let failure = exited_early(what, status, hint, log);
             self.failure.get_or_insert(failure);
         } else {
-            self.ended.get_or_insert_with(|| ended(node, status, log));
+            self.first_crash
+                .get_or_insert_with(|| Crash::new(node, status, log));
             self.is_over.store(true, Ordering::Relaxed);
             // The node was started again once, and has now ended again.
             if !self.crashed.insert(node) {

@@ -112,16 +112,16 @@ impl Judge<'_> {
         // What clients saw comes first. A node that has ended may have lost acknowledged operations before that.
         let is_wrong = !judged.violated.is_empty();
         if let Some(crashed) = crashed {
-            judged.parts.push(crashed.clone());
+            judged.parts.push(crashed.verdict());
             if !is_wrong {
                 judged.violated = PROCESSES.to_owned();
             }
         }
 
         if ending.answer() == Answer::Valid {
-            let success = succeeded(history);
+            let (success, warnings) = succeeded(history);
             if success.answer() == Answer::Valid {
-                remarks.extend_from_slice(&success.sentences[1..]);
+                remarks.extend(warnings);
                 judged.parts.push(self.check_recovery(history));
             }
             // The first part is the example of what went wrong.
@@ -153,9 +153,7 @@ impl Judge<'_> {
     /// Adds the end of a node and any power failures to a verdict about something else.
     fn add_context(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
         if let Some(crashed) = self.run.crashed.as_ref().filter(|_| is_wrong) {
-            let (what, log) = (&crashed.sentences[0], &crashed.sentences[2..]);
-            verdict.sentences.push(format!("In addition, {what}."));
-            verdict.sentences.extend_from_slice(log);
+            verdict.sentences.extend(crashed.aside());
         }
 
         // A server that does not start again may have lost more than can be seen.

@@ -22,9 +22,8 @@ fn reason(event: &EventRecord) -> String {
     }
 }
 
-/// Returns whether any operation succeeded. The first sentence says so. More sentences follow if few operations
-/// succeeded, or if none did for a long time.
-pub(crate) fn succeeded(history: &History) -> Verdict {
+/// Judges whether any operation succeeded. Also returns warnings if few did, or if none did for a long time.
+pub(crate) fn succeeded(history: &History) -> (Verdict, Vec<String>) {
     let (mut all, mut ok) = (0, 0);
     // The operations that did not succeed, by their errors.
     let mut others: SortedMap<String, u64> = SortedMap::new();
@@ -55,22 +54,26 @@ pub(crate) fn succeeded(history: &History) -> Verdict {
             0 => "no operation completed".to_owned(),
             _ => format!("no operation succeeded: {failures}"),
         };
-        return Verdict::unknown(SUCCESS, why, vec!["the behaviour of the system".to_owned()]);
+        let unknown = vec!["the behaviour of the system".to_owned()];
+        return (Verdict::unknown(SUCCESS, why, unknown), Vec::new());
     }
 
     let text = format!("{} of {} succeeded", grouped(ok), counted(all, "operation"));
     let mut verdict = holds(SUCCESS, &text, ok);
+    let mut warnings = Vec::new();
     if 2 * ok < all {
         let text = format!("most operations failed: {failures}");
-        verdict.sentences.push(text);
+        warnings.push(text);
     }
 
     if without_success_ns >= WITHOUT_SUCCESS_NS.max(whole_ns / WITHOUT_SUCCESS_PART) {
         let [gap_s, whole_s] = [without_success_ns, whole_ns].map(|time_ns| time_ns as f64 / 1e9);
         let text = format!("no operation succeeded for {gap_s:.1} of {whole_s:.1} s");
-        verdict.sentences.push(text);
+        warnings.push(text);
     }
-    verdict
+
+    verdict.sentences.extend_from_slice(&warnings);
+    (verdict, warnings)
 }
 
 /// Returns how many operations did not succeed, and the most frequent error: `259 of 259 failed with 'connection
@@ -106,7 +109,7 @@ mod tests {
                 event
             })
         });
-        let verdict = succeeded(&history_of(events.collect()));
+        let (verdict, _) = succeeded(&history_of(events.collect()));
         let (answer, sentences) = (verdict.answer().name(), verdict.sentences.join("; "));
         format!("{answer}: {sentences}")
     }

@@ -239,7 +239,7 @@ mod tests {
     const N2: NodeId = NodeId(1);
 
     /// Returns a relay between two nodes, and both ends of a connection to the second node. This process counts as the
-    /// first node, or as a client beside it.
+    /// first node, or as one of its clients.
     fn connected(owner: ProcessOwner, is_client_cut: bool) -> (Relay, Stream, Stream) {
         let processes = Processes::new(is_client_cut);
         processes.began(std::process::id(), owner);

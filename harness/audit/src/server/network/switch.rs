@@ -33,7 +33,7 @@ const POLL_TIMEOUT: Timespec = Timespec {
     tv_nsec: 100_000_000,
 };
 
-/// The hosts of the nodes, the hosts of the clients beside them, and a host without an owner that is never cut off.
+/// The hosts of the nodes, the hosts of their clients, and a host without an owner that is never cut off.
 pub(crate) type Hosts = Vec<(Option<ProcessOwner>, Arc<NetworkHost>)>;
 
 struct Switch {
@@ -44,7 +44,7 @@ struct Switch {
     capture: Option<Mutex<BufWriter<File>>>,
 }
 
-/// Returns the addresses of the nodes, of the clients beside them, and of the host that is never cut off.
+/// Returns the addresses of the nodes, of their clients, and of the host that is never cut off.
 pub(crate) fn addresses(
     nodes: usize,
 ) -> impl Iterator<Item = (Option<ProcessOwner>, Ipv4Addr)> + Clone {
@@ -56,7 +56,7 @@ pub(crate) fn addresses(
     all.map(|(owner, last)| (owner, Ipv4Addr::new(10, 0, 0, last)))
 }
 
-/// Starts a host for each node and one for the clients beside it, and carries their packets as long as the relay
+/// Starts a host for each node and one for its clients, and carries their packets as long as the relay
 /// exists. If a file is given, packets that arrive are also written to it.
 pub(crate) fn start(
     relay: &Relay,
@@ -110,7 +110,7 @@ impl Switch {
         let number = self.packets.fetch_add(1, Ordering::Relaxed);
         let place = |owner: Option<ProcessOwner>| self.processes.cut_with(owner?);
         let conditions = self.carrier.conditions.borrow();
-        // A node and the client beside it count as one place, so they are never cut off from each other.
+        // A node and its clients count as one place, so they are never cut off from each other.
         let is_cut = |(from, to): LinkEnds| from != to && !conditions.lets_pass((from, to));
         if place(sender).zip(place(receiver)).is_some_and(is_cut) {
             return self.carrier.count(|traffic| traffic.cut += 1);

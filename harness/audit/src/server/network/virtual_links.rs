@@ -1,6 +1,6 @@
 //! Links between nodes in virtual time. The world carries every packet, so no relay is needed.
 //!
-//! A node and the clients beside it are two hosts: n1 is host 1, its clients are host 2, and n2 is host 3. If n1 is cut
+//! A node and its clients are two hosts: n1 is host 1, its clients are host 2, and n2 is host 3. If n1 is cut
 //! off from n2, then both hosts of n1 are cut off from both hosts of n2, unless the file says that clients are not cut
 //! off.
 

@@ -10,7 +10,7 @@
 //! | 6.0 | `install.sh n1 1.9` starts | `install.sh n3 1.9` waits |
 //! | 6.4 | | `install.sh n3 2.0` ends, and the next one starts |
 //!
-//! A program finds a node that serves. If another fault has killed the node, the program waits until it serves again,
+//! A program runs only while its node is healthy. If another fault has killed the node, the program waits until it is healthy again,
 //! and one that failed because of that is repeated.
 
 use std::collections::BTreeSet;
@@ -48,15 +48,15 @@ pub(crate) struct Order {
 }
 
 impl OwnFaults {
-    /// Starts the programs whose turn it is, and forgets those that have ended. `serves` says whether a node does.
+    /// Starts the programs whose turn it is, and forgets those that have ended. `is_healthy` checks a node.
     ///
     /// # Errors
     /// If a program failed or timed out.
-    pub(crate) fn poll(&mut self, serves: impl Fn(NodeId) -> bool) -> Result<(), Box<Verdict>> {
+    pub(crate) fn poll(&mut self, is_healthy: impl Fn(NodeId) -> bool) -> Result<(), Box<Verdict>> {
         let mut busy = BTreeSet::new();
         let mut left = Vec::new();
         for mut order in std::mem::take(&mut self.orders) {
-            let is_over = busy.insert(order.node) && order.poll(serves(order.node))?;
+            let is_over = busy.insert(order.node) && order.poll(is_healthy(order.node))?;
             if !is_over {
                 left.push(order);
             }
@@ -68,12 +68,12 @@ impl OwnFaults {
 
 impl Order {
     /// Starts the program once its node is healthy. Returns whether it has finished successfully.
-    fn poll(&mut self, node_serves: bool) -> Result<bool, Box<Verdict>> {
+    fn poll(&mut self, node_is_healthy: bool) -> Result<bool, Box<Verdict>> {
         let may_wait = self.since.elapsed() < self.timeout;
-        if self.running.is_none() && !node_serves && may_wait {
+        if self.running.is_none() && !node_is_healthy && may_wait {
             return Ok(false);
         }
-        self.is_disturbed |= !node_serves;
+        self.is_disturbed |= !node_is_healthy;
 
         let (what, node) = (&self.what, self.node);
         let failed = |why: String| {

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_histories::NodeId;
 
@@ -50,11 +51,39 @@ pub(crate) fn health_check_failed(
     failed_with_log(sentences, log)
 }
 
-/// Returns the verdict on a node that exited although no fault killed it.
-pub(crate) fn ended(node: NodeId, status: ExitStatus, log: &Path) -> Verdict {
-    let ended = format!("{node} exited unexpectedly ({status})");
-    let because = "No fault killed it, so it should have kept running.".to_owned();
-    invalid(PROCESSES, vec![node], with_log(vec![ended, because], log))
+/// A node that exited during the workload although no fault killed it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Crash {
+    node: NodeId,
+    status: String,
+    /// The tail of its log at that moment, and where to find the rest.
+    log: Vec<String>,
+}
+
+impl Crash {
+    pub(crate) fn new(node: NodeId, status: ExitStatus, log: &Path) -> Self {
+        Self {
+            node,
+            status: status.to_string(),
+            log: with_log(Vec::new(), log),
+        }
+    }
+
+    fn summary(&self) -> String {
+        format!("{} exited unexpectedly ({})", self.node, self.status)
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        let reason = "No fault killed it, so it should have kept running.".to_owned();
+        let sentences = [self.summary(), reason].into_iter().chain(self.log.clone());
+        invalid(PROCESSES, vec![self.node], sentences.collect())
+    }
+
+    /// Describes the crash for a verdict that is about another failure.
+    pub(crate) fn aside(&self) -> impl Iterator<Item = String> {
+        let summary = format!("In addition, {}.", self.summary());
+        [summary].into_iter().chain(self.log.clone())
+    }
 }
 
 /// Returns the verdict on a node that ended before the audit began. It may have gone to the background unnoticed.

@@ -1,7 +1,7 @@
 //! Gives a node its own host: a network namespace with one device, whose packets we carry.
 //!
 //! This module contains `unsafe` code, because Linux creates namespaces and devices by calls that take numbers and raw
-//! structures. Nobody needs to be root: the whole audit runs in a user namespace ([`network`](crate::server::network)).
+//! structures. Root is not needed: the whole audit runs in a user namespace ([`namespaces`](crate::server::namespaces)).
 
 #![expect(
     unsafe_code,

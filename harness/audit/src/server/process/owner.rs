@@ -32,7 +32,7 @@ pub(crate) enum ProcessOwner {
 }
 
 impl ProcessOwner {
-    /// Returns the node itself, or the node that the client is beside.
+    /// Returns the node itself, or the client's node.
     pub(crate) fn place(self) -> NodeId {
         match self {
             Self::Node(node) | Self::Client(node) => node,
@@ -63,7 +63,7 @@ pub(crate) struct Processes {
     run: String,
     /// The processes that we started ourselves.
     known: Arc<Mutex<SortedMap<i32, ProcessOwner>>>,
-    /// True if clients are cut off together with the node that they are beside.
+    /// True if clients are cut off together with their node.
     is_client_cut: bool,
     /// True if the processes run in a world, where each must be placed on its owner's host.
     pub(super) in_world: bool,

@@ -94,7 +94,7 @@ pub(crate) fn tell(child: &mut Child, script: &str) -> io::Result<()> {
     stdin.write_all(format!("{{\n{script}\n}}\n").as_bytes())
 }
 
-/// Returns the script that runs a program in a folder, and ends it when nobody can write to the shell any more.
+/// Returns the script that runs a program in a folder, and ends it when the shell's input closes.
 pub(crate) fn script(
     command: &[String],
     environment: &SortedMap<String, String>,
