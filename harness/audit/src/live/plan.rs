@@ -15,7 +15,7 @@ use tribunal_simulator::runner::{PlanError, runner};
 
 use crate::live::{ClusterOptions, LiveCluster, capabilities};
 
-/// The name under which a report says that processes, or the run itself, ended too early.
+/// The property that the processes keep running until the run completes.
 const PROCESSES: &str = "processes";
 
 /// Real processes take tenths of a second to start and to elect a leader, so faults last that long or longer.
@@ -101,7 +101,7 @@ impl Subject for LivePlan {
             Ok(cluster) => cluster,
             Err(error) => {
                 let judged = Judged {
-                    parts: vec![not_kept_going(&error)],
+                    parts: vec![cluster_failed(&error)],
                     violated: String::new(),
                 };
                 return self.outcomes(seed, History::default(), judged);
@@ -115,7 +115,7 @@ impl Subject for LivePlan {
 
         // What happened to the processes explains what clients saw, so it comes first.
         judged.parts.insert(0, processes(&cluster, &driven));
-        judged.parts.push(answered_at_the_end(&history, &driven));
+        judged.parts.push(check_recovery(&history, &driven));
         let mut outcomes = self.outcomes(seed, history, judged);
         outcomes.tally = cluster.relay.traffic().into();
         outcomes.faults = driven.faults;
@@ -158,37 +158,34 @@ impl LivePlan {
     }
 }
 
-/// Judges the processes. The run is never valid if one ended by itself, or if the run was cut short.
+/// Judges the processes. The run is never valid if one exited unexpectedly, or if the run was cut short.
 fn processes(cluster: &LiveCluster, driven: &Driven) -> Verdict {
     let (why, unknown) = match (cluster.exited().first(), &cluster.error, &driven.end) {
         (Some((node, status)), ..) => (
-            format!("{node} exited unexpectedly ({status}): see its standard error"),
-            "what the cluster does with it",
+            format!("{node} exited unexpectedly ({status}); see its standard error"),
+            "the behaviour of the full cluster",
         ),
-        (None, Some(error), _) => return not_kept_going(error),
-        (None, None, End::Stopped) => (
-            "the run was stopped before its end".to_owned(),
-            "the final reads",
-        ),
-        (None, None, End::CannotInject(error)) => (error.to_string(), "what comes after it"),
+        (None, Some(error), _) => return cluster_failed(error),
+        (None, None, End::Stopped) => ("the run was stopped early".to_owned(), "the final reads"),
+        (None, None, End::CannotInject(error)) => (error.to_string(), "the rest of the run"),
         (None, None, _) => return holds(PROCESSES, "no process exited unexpectedly", 1),
     };
     Verdict::unknown(PROCESSES, why, vec![unknown.to_owned()])
 }
 
-fn not_kept_going(error: &anyhow::Error) -> Verdict {
+fn cluster_failed(error: &anyhow::Error) -> Verdict {
     let why = format!("cannot keep the cluster running: {error:#}");
-    Verdict::unknown(PROCESSES, why, vec!["what comes after it".to_owned()])
+    Verdict::unknown(PROCESSES, why, vec!["the rest of the run".to_owned()])
 }
 
 /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
-fn answered_at_the_end(history: &History, driven: &Driven) -> Verdict {
+fn check_recovery(history: &History, driven: &Driven) -> Verdict {
     let is_answered = driven.healed_after.is_some_and(|healed| {
         let mut operations = history.operations();
         operations.any(|operation| operation.invoked >= healed && operation.returned.is_some())
     });
     if is_answered {
-        let text = "clients were answered after all faults had ended";
+        let text = "operations succeeded after all faults were healed";
         return holds(LIVENESS, text, 1);
     }
     let unknown = vec!["whether the cluster recovers".to_owned()];

@@ -55,9 +55,10 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
         nemesis: plan.nemesis(seed).expect("the plan was checked"),
         timeout_us: plan.timeout_us(),
     };
-    let driven = drive(&mut cluster, as_scripted(options), stop);
+    let driven = drive(&mut cluster, as_scripted(plan.world.time, options), stop);
     let world = &cluster.world;
     keep_script(
+        plan.world.time,
         &world.setup.folder,
         &world.run_log,
         &driven,

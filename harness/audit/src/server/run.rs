@@ -79,10 +79,16 @@ pub(super) fn make(
         timeout_us: plan.settings.timeout_us(),
     };
 
-    let driven = drive(&mut cluster, as_scripted(options), stop);
+    let driven = drive(&mut cluster, as_scripted(plan.time, options), stop);
     let folder = plan.directory.join(seed.to_string());
     earlier_faults::keep(&folder, cluster.run_log.faults());
-    keep_script(&folder, &cluster.run_log, &driven, plan.options.concurrency);
+    keep_script(
+        plan.time,
+        &folder,
+        &cluster.run_log,
+        &driven,
+        plan.options.concurrency,
+    );
     cluster.stop();
     Ok(EndedRun::new(cluster, driven))
 }

@@ -1,13 +1,12 @@
 //! Audits in virtual time. Each run has its own world, in which this program audits as in real time.
 //!
-//! `tribunal audit maelstrom --virtual --seeds 0..3 … -- ./node.py` starts three worlds. In the second, the same
+//! `tribunal audit maelstrom --virtual-time --seeds 0..3 … -- ./node.py` starts three worlds. In the second, the same
 //! command runs again with `TRIBUNAL_WORLD=0:1`: the first plan under seed 1. It starts the nodes, calls them, injects
 //! faults, and writes what clients saw to a file. Another process judges that file outside the world. Such a run takes
 //! a few real seconds for 30 virtual ones. It can be repeated exactly: the world's [`Recipe`] is kept, and `tribunal
 //! replay` uses it.
 
 mod describe;
-mod heard;
 mod inner;
 mod inputs;
 mod outcomes;
@@ -16,6 +15,7 @@ mod processes;
 mod recipe;
 mod replay;
 mod script;
+mod story;
 mod trial;
 
 use std::fs;
@@ -30,7 +30,7 @@ use tribunal_engine::subject::{Artifacts, Description, Repeat, Subject};
 use tribunal_histories::NodeId;
 
 pub use inner::{JudgedApart, inner_run, is_in_world};
-pub use places::{host_of_clients, host_of_node, node_on};
+pub(crate) use places::{host_of_clients, host_of_node, node_on};
 use processes::live;
 pub use processes::{can_run_worlds, worlds_have_disks};
 use recipe::Recipe;
@@ -38,7 +38,7 @@ pub use recipe::{ARGUMENTS, probe_disks_here, probe_here, run_here};
 pub use replay::replay;
 use replay::{messages, replay_command};
 use script::take_script;
-pub use script::{as_scripted, keep_script};
+pub(crate) use script::{as_scripted, keep_script};
 pub use trial::FirstRun;
 
 /// A plan whose runs each have their own world.
@@ -50,13 +50,13 @@ pub struct InVirtualTime<E> {
     place: usize,
     /// The folder that contains a folder for each seed.
     folder: PathBuf,
-    /// The virtual time after which a run is given up.
+    /// The virtual time after which a run is aborted.
     limit: Duration,
     /// The run that showed whether virtual time works for the subject, until the run of its seed is asked for.
     tried: Arc<Mutex<Option<Outcomes>>>,
 }
 
-/// Returns the same plans, but with a world for each run. A run is given up after `limit` of virtual time. `folder`
+/// Returns the same plans, but with a world for each run. A run is aborted after `limit` of virtual time. `folder`
 /// will contain a folder for each seed.
 pub fn in_virtual_time<E: Subject>(
     plans: Vec<E>,
@@ -103,7 +103,7 @@ impl<E: Subject> InVirtualTime<E> {
 impl<E: Subject> Subject for InVirtualTime<E> {
     fn describe(&self) -> Description {
         Description {
-            determinism_advice: "the programs depend on something outside their world",
+            determinism_advice: "the programs depend on something that virtual time does not control",
             ..self.plan.describe()
         }
     }
@@ -180,6 +180,6 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         let names: Vec<_> = nodes
             .map(|node| self.describe_node(run.seed, node).0)
             .collect();
-        heard::story(&run.history, &run.verdict, &messages, &names)
+        story::story(&run.history, &run.verdict, &messages, &names)
     }
 }

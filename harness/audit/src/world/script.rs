@@ -11,7 +11,8 @@ use tribunal_engine::system::RunLog;
 use tribunal_engine::system::drive::{Driven, Options};
 use tribunal_histories::{EventRecord, Kind, Process};
 
-use super::inner::{inner_folder, is_in_world};
+use super::inner::inner_folder;
+use crate::Time;
 
 /// The file with the script, in the folder of a new world.
 pub(super) const GIVEN: &str = "script.json";
@@ -64,9 +65,12 @@ pub(super) fn take_script(folder: &Path) -> io::Result<Script> {
 
 /// Returns the clients and the nemesis of a run. They follow the script of this world, if it has one, and otherwise the
 /// plan.
-pub fn as_scripted(options: Options) -> Options {
-    let path = inner_folder().join(GIVEN);
-    let script = fs::read(path).ok().filter(|_| is_in_world());
+pub(crate) fn as_scripted(time: Time, options: Options) -> Options {
+    if time != Time::Virtual {
+        return options;
+    }
+
+    let script = fs::read(inner_folder().join(GIVEN)).ok();
     let script = script.and_then(|text| serde_json::from_slice::<Script>(&text).ok());
     let Some(script) = script else {
         return options;
@@ -87,8 +91,14 @@ pub fn as_scripted(options: Options) -> Options {
 }
 
 /// Writes the script of a run to its folder, if the run is in a world.
-pub fn keep_script(folder: &Path, log: &RunLog, driven: &Driven, concurrency: usize) {
-    if is_in_world() {
+pub(crate) fn keep_script(
+    time: Time,
+    folder: &Path,
+    log: &RunLog,
+    driven: &Driven,
+    concurrency: usize,
+) {
+    if time == Time::Virtual {
         let script = script_of(log, driven, concurrency);
         let text = serde_json::to_vec(&script).unwrap_or_default();
         // Without the file, the run cannot be reduced, but nothing else is wrong.

@@ -70,10 +70,12 @@ const HELP: Help = Help {
 
 /// Test a server: a built-in one, or any that a subject file describes
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("clients", |arg| arg.help("Number of clients; 2n means two per node [default: 2n]")))]
+#[command(mut_arg("ops", |arg| arg.help("Maximum number of operations per run, not counting final reads")))]
 #[command(with_help = HELP, next_help_heading = WORKLOAD)]
 pub(super) struct Args {
     /// A subject file, or a built-in server such as etcd; see `tribunal list servers`
-    #[arg(value_name = "SUBJECT")]
+    #[arg(value_name = "SUBJECT", help_heading = None::<&str>)]
     file: PathBuf,
 
     /// Workloads, separated by commas; see `tribunal list file-workloads` [default: the first in client.workloads]

@@ -67,6 +67,7 @@ const NODES_MAX: usize = 64;
 pub(super) struct Args {
     /// The node's program and its arguments
     #[arg(last = true, required_unless_present = "bin", value_name = "COMMAND")]
+    #[arg(help_heading = None::<&str>)]
     command: Vec<String>,
 
     /// Path of the node's program; its arguments go after `--`

@@ -132,9 +132,9 @@ mod tests {
             &mostly,
         ];
         insta::assert_snapshot!(runs.map(judged).join("\n"), @r"
-        unknown: no operation completed; nothing wrong was found, and nothing is proved
-        unknown: no operation succeeded: 3 of 3 failed with 'refused'; nothing wrong was found, and nothing is proved
-        unknown: no operation succeeded: 3 of 3 failed, 2 of them with 'refused'; nothing wrong was found, and nothing is proved
+        unknown: no operation completed; no violation was found, but the check is incomplete
+        unknown: no operation succeeded: 3 of 3 failed with 'refused'; no violation was found, but the check is incomplete
+        unknown: no operation succeeded: 3 of 3 failed, 2 of them with 'refused'; no violation was found, but the check is incomplete
         valid: 2 of 3 operations succeeded
         valid: 1 of 3 operations succeeded; most operations failed: 2 of 3 failed with 'busy'
         valid: 28 of 40 operations succeeded; no operation succeeded for 1.1 of 3.9 s

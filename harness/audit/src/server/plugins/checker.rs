@@ -240,7 +240,7 @@ mod tests {
         insta::assert_snapshot!(told.join("\n"), @r#"
         valid: mine holds
         invalid: a read of 3 / Line 3: {"process":0,"type":"ok","f":"read","value":3}
-        unknown: too long; nothing wrong was found, and nothing is proved
+        unknown: too long; no violation was found, but the check is incomplete
         error: refers to line 4, but the history's events are on lines 2 to 3
         error: set `valid` to 1; expected true, false or "unknown"
         error: wrote {"ok": true}; expected one JSON object such as {"valid": true} (unknown field `ok`, expected one of `valid`, `why`, `lines` at line 1 column 5)

@@ -44,11 +44,11 @@ pub(super) fn story(
             break;
         }
         while let Some(message) = messages.next_if(|message| message.at <= at) {
-            writer.hear(message);
+            writer.add_message(message);
         }
-        writer.see(&event);
+        writer.add_event(&event);
     }
-    messages.for_each(|message| writer.hear(message));
+    messages.for_each(|message| writer.add_message(message));
 
     // Anything at the same time as the answer, or later, did not contribute to it.
     let mut story = writer.story;
@@ -73,7 +73,7 @@ impl StoryWriter {
     }
 
     /// Adds an event of a client or of the nemesis.
-    fn see(&mut self, event: &EventRecord) {
+    fn add_event(&mut self, event: &EventRecord) {
         let bare = |value: &Value| match value {
             Value::Nil => String::new(),
             other => format!(" {other}"),
@@ -108,7 +108,7 @@ impl StoryWriter {
     }
 
     /// Adds a message between nodes, if it has a description.
-    fn hear(&mut self, message: &Message) {
+    fn add_message(&mut self, message: &Message) {
         let ends = (node_on(message.from), node_on(message.to));
         let (Some(from), Some(to)) = ends else {
             return;
