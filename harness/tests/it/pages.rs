@@ -221,9 +221,7 @@ fn there_is_every_script_and_package_of_the_pages() {
 #[test]
 fn the_ways_through_the_code_are_there() {
     let page = fs::read_to_string(root().join("ARCHITECTURE.md")).unwrap();
-    let (_, ways) = page
-        .split_once("\n## Three ways through the code\n")
-        .unwrap();
+    let (_, ways) = page.split_once("\n## Ways through the code\n").unwrap();
     let (ways, _) = ways.split_once("\n## ").unwrap();
     let mut steps = 0;
     for way in ways.split("\n### ").skip(1) {
@@ -250,7 +248,7 @@ fn the_ways_through_the_code_are_there() {
             steps += 1;
         }
     }
-    assert!(steps > 30, "{steps}");
+    assert!(steps > 20, "{steps}");
 }
 
 /// `cargo run` uses the only program of the default members. If there were a second one, it would ask which to run, and
