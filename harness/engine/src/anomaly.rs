@@ -77,7 +77,10 @@ pub enum Anomaly {
         last: Option<usize>,
     },
     /// The cluster stopped making progress.
-    Stuck,
+    Stuck {
+        /// The nodes that the checker blames. Empty if it only knows that a client got no response.
+        nodes: Vec<NodeId>,
+    },
     /// The nodes violate a property.
     Property {
         /// The code or name of the property.
@@ -102,7 +105,11 @@ impl Anomaly {
         let last = wrong_answer(history, counterexample);
 
         let specific = match counterexample {
-            Counterexample::Cluster { .. } if verdict.checker == LIVENESS => Some(Self::Stuck),
+            Counterexample::Cluster { nodes, .. } if verdict.checker == LIVENESS => {
+                Some(Self::Stuck {
+                    nodes: nodes.clone(),
+                })
+            }
             Counterexample::Cluster { nodes, .. } => Some(Self::Property {
                 property: verdict.checker.clone(),
                 nodes: nodes.clone(),
@@ -159,7 +166,7 @@ impl Anomaly {
             Self::TornRead { .. } => "torn-read",
             Self::Isolation { cycle, .. } if !cycle.is_empty() => "cycle",
             Self::Isolation { .. } => "isolation",
-            Self::Stuck => "stuck",
+            Self::Stuck { .. } => "stuck",
             Self::Property { .. } => "property",
             Self::Contradiction { .. } => "contradiction",
         }
@@ -176,7 +183,7 @@ impl Anomaly {
             | Self::Duplicate { read, .. }
             | Self::TornRead { read, .. } => Some(*read),
             Self::Isolation { last, .. } | Self::Contradiction { last } => *last,
-            Self::Stuck | Self::Property { .. } => None,
+            Self::Stuck { .. } | Self::Property { .. } => None,
         }
     }
 }

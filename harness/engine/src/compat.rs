@@ -1,5 +1,6 @@
 //! Interfaces of earlier releases, as adapters. The rest of the engine does not use them.
 
+pub(crate) mod aliases;
 pub mod experiment;
 pub mod finding;
 pub mod sweep;

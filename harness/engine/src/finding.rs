@@ -1,12 +1,13 @@
 //! A finding: a failure as data. Only `tribunal-report` turns it into sentences.
 
-use serde::Serialize;
 use tribunal_checkers::Verdict;
 use tribunal_histories::{Digest, History, NodeId, SortedMap, Trace};
 
 use crate::anomaly::Anomaly;
 use crate::fault_spans::{FaultSpan, fault_spans};
 use crate::judge::Outcomes;
+pub use crate::shrinking::{LesserRun, Shrinking, SmallerRun};
+pub use crate::steps::Replay;
 use crate::story::Story;
 use crate::subject::{Artifacts, Description};
 
@@ -56,7 +57,7 @@ impl Finding {
 
     /// Returns the nodes that the checker blames, or else the node at which the failure became visible.
     pub fn nodes(&self) -> Vec<NodeId> {
-        if let Anomaly::Property { nodes, .. } = &self.anomaly
+        if let Anomaly::Property { nodes, .. } | Anomaly::Stuck { nodes } = &self.anomaly
             && !nodes.is_empty()
         {
             return nodes.clone();
@@ -68,63 +69,6 @@ impl Finding {
         let node = story.and_then(|story| story.node_at_fault(answered));
         node.into_iter().collect()
     }
-}
-
-/// The result of replaying a failing run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Replay {
-    /// The replay was identical.
-    Identical,
-    /// The replay was different, first at this step if that is known.
-    Different(Option<String>),
-    /// The run was not replayed: it has no steps, or its failure only shows with a clock.
-    NotTried,
-    /// The run cannot be repeated.
-    Impossible,
-}
-
-/// How a run was shrunk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Shrinking {
-    /// The original number of steps or operations.
-    pub from: usize,
-    /// The number that is left.
-    pub to: usize,
-    /// How many candidates were tried.
-    pub tried: usize,
-    /// True if nothing more can be removed.
-    pub minimal: bool,
-    /// For a run that was shrunk by its script: the faults, and how to replay it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub run: Option<LesserRun>,
-}
-
-/// A run with fewer operations and faults.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct LesserRun {
-    /// The original number of faults, and the number that is left.
-    pub faults: (usize, usize),
-    /// The command that replays it. Empty if it was not recorded.
-    pub command: String,
-}
-
-/// A run of a smaller plan that fails for the same reason.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct SmallerRun {
-    /// The number of steps of the original run.
-    pub from: usize,
-    /// The number of steps of this run.
-    pub to: usize,
-    /// Its nodes, operations, clients and faults.
-    pub size: String,
-    /// Its seed.
-    pub seed: u64,
-    /// How many runs were tried.
-    pub tried: usize,
-    /// True if no smaller plan failed.
-    pub minimal: bool,
-    /// The command that repeats it.
-    pub command: String,
 }
 
 /// Returns the name of a kind of failure: the same for all runs of a subject that violate the same property.

@@ -9,74 +9,15 @@
 
 use anyhow::{Context, Result};
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_histories::{History, Process, SortedMap, Trace};
+use tribunal_histories::{History, Process, SortedMap};
 
 use crate::anomaly::Anomaly;
-use crate::finding::{Finding, Replay, Shrinking, SmallerRun};
+use crate::finding::Finding;
 use crate::judge::Outcomes;
 use crate::script::{self, Scripted, ShrinkProgress};
-use crate::story::Story;
+pub use crate::steps::Effort;
+use crate::steps::{Replay, Steps};
 use crate::subject::{Repeat, Subject};
-
-/// How hard to shrink a failure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
-pub enum Effort {
-    /// Do not shrink
-    Off,
-    /// Remove steps, operations and faults
-    On,
-    /// Also search near the shrunk trace for the shortest one
-    Search,
-}
-
-/// A subject whose traces can be replayed step by step.
-pub trait Steps {
-    /// Replays a trace and compares the result with it.
-    ///
-    /// # Errors
-    /// If a step is not possible.
-    fn replay(&self, trace: &Trace) -> Result<Replay>;
-
-    /// Removes steps from a failing trace. Returns `None` if its steps alone do not show the failure.
-    ///
-    /// # Errors
-    /// If a step is not possible.
-    fn shrink(
-        &self,
-        trace: &Trace,
-        effort: Effort,
-        stop: &dyn Fn() -> bool,
-    ) -> Result<Option<(Trace, Shrinking)>>;
-
-    /// Replays a trace and records the nodes after each step. Returns `None` if that would take too long.
-    ///
-    /// # Errors
-    /// If a step is not possible.
-    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>>;
-
-    /// Searches for a run of a smaller plan that fails the same way. The outcomes include its trace.
-    fn smaller_run(
-        &self,
-        _failing: &Outcomes,
-        _stop: &dyn Fn() -> bool,
-    ) -> Option<(SmallerRun, Outcomes)> {
-        None
-    }
-}
-
-/// A replayed trace.
-#[derive(Debug)]
-pub struct Narration {
-    /// The steps.
-    pub story: Story,
-    /// The history of the replay.
-    pub history: History,
-    /// The verdict on the replay.
-    pub verdict: Verdict,
-    /// True if the replay matched the trace.
-    pub is_identical: bool,
-}
 
 /// Investigates failing runs.
 #[derive(Clone, Copy)]
@@ -105,7 +46,7 @@ impl Investigator<'_> {
         let mut finding = Finding {
             subject: subject.describe(),
             seeds,
-            anomaly: Anomaly::Stuck,
+            anomaly: classify(&run.history, &run.verdict)?,
             history: run.history.clone(),
             verdict: run.verdict.clone(),
             trace: None,
@@ -126,8 +67,7 @@ impl Investigator<'_> {
             Repeat::Never => finding.replay = Replay::Impossible,
         }
 
-        finding.anomaly =
-            Anomaly::of(&finding.history, &finding.verdict).context("the run does not fail")?;
+        finding.anomaly = classify(&finding.history, &finding.verdict)?;
         finding.client_nodes = client_nodes(subject, &finding);
         Ok(finding)
     }
@@ -196,6 +136,10 @@ impl Investigator<'_> {
             finding.shrinking = Some(shrinking);
         }
     }
+}
+
+fn classify(history: &History, verdict: &Verdict) -> Result<Anomaly> {
+    Anomaly::of(history, verdict).context("the run does not fail")
 }
 
 fn client_nodes(subject: &dyn Subject, finding: &Finding) -> SortedMap<u32, String> {

@@ -207,32 +207,37 @@ impl Judged {
             "{node} took {steps} steps at the same instant. It may answer its own messages with more messages, or \
              keep setting a timer of zero length."
         );
-        self.violates_liveness(headline, because)
+        self.violates_liveness(headline, because, vec![node])
     }
 
     /// Adds the verdict that an `eventually` condition did not become true within `liveness_us`.
     #[doc(hidden)]
-    pub fn never_agreed(&mut self, why: &str, liveness_us: u64) -> Verdict {
+    pub fn never_agreed(&mut self, why: &str, liveness_us: u64, nodes: usize) -> Verdict {
         let headline = format!("no progress: after all faults had ended, {why}");
         let because = format!(
             "All nodes were up and connected for {} ms, but the condition never became true.",
             liveness_us / 1_000
         );
-        self.violates_liveness(headline, because)
+        self.violates_liveness(headline, because, NodeId::all(nodes).collect())
     }
 
     /// Adds the verdict that a healed cluster did not respond, with a sentence of details.
     #[doc(hidden)]
     pub fn unanswered(&mut self, details: String) -> Verdict {
         let headline = "no progress: the cluster did not respond after all faults had ended";
-        self.violates_liveness(headline.to_owned(), details)
+        self.violates_liveness(headline.to_owned(), details, Vec::new())
     }
 
-    fn violates_liveness(&mut self, headline: String, because: String) -> Verdict {
+    fn violates_liveness(
+        &mut self,
+        headline: String,
+        because: String,
+        nodes: Vec<NodeId>,
+    ) -> Verdict {
         if self.violated.is_empty() {
             self.violated = LIVENESS.to_owned();
         }
-        Verdict::new(LIVENESS, broken_at(0), vec![headline, because])
+        Verdict::new(LIVENESS, broken_at(0, nodes), vec![headline, because])
     }
 }
 
@@ -293,12 +298,15 @@ fn broken(violation: &Violation, observations: u64) -> Verdict {
         .into_iter()
         .chain(rule)
         .collect();
-    Verdict::new(violation.property, broken_at(observations), sentences)
-        .with_statistics(seen(observations))
+    Verdict::new(
+        violation.property,
+        broken_at(observations, Vec::new()),
+        sentences,
+    )
+    .with_statistics(seen(observations))
 }
 
-fn broken_at(step: u64) -> Judgement {
-    let nodes = Vec::new();
+fn broken_at(step: u64, nodes: Vec<NodeId>) -> Judgement {
     Judgement::Invalid {
         counterexample: Counterexample::Cluster { step, nodes },
     }

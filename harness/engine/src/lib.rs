@@ -39,7 +39,11 @@ pub mod quantity;
 #[doc(hidden)]
 pub mod script;
 #[doc(hidden)]
+pub mod shrinking;
+#[doc(hidden)]
 pub mod spelling;
+#[doc(hidden)]
+pub mod steps;
 #[doc(hidden)]
 pub mod story;
 #[doc(hidden)]

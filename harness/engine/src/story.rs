@@ -39,6 +39,8 @@ pub struct Story {
     pub no_return: Option<usize>,
     /// The terms of the protocol, if it is one of ours.
     pub words: Option<&'static FamilyWords>,
+    /// True if those terms were written for the protocol, and are not the default.
+    pub is_known_protocol: bool,
 }
 
 /// A step.
@@ -122,6 +124,7 @@ impl Story {
         let from = sent.map(|(from, step)| (self.line(&from.to_string()), step));
         let words = FamilyWords::of(report.protocol);
         self.words = Some(words);
+        self.is_known_protocol = words.is_for(report.protocol);
         let nodes = marks_and_states(words, report.after);
         let (marks, states) = nodes.into_iter().unzip();
         self.steps.push(StoryStep {

@@ -17,9 +17,9 @@ use tribunal_histories::NodeId;
 
 use crate::coverage::Demands;
 use crate::guide::Situations;
-use crate::investigate::Steps;
 use crate::judge::Outcomes;
 use crate::script::Scripted;
+use crate::steps::Steps;
 use crate::workload;
 
 /// A system under test with its workload and faults: everything that determines a run, except the seed.

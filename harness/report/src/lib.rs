@@ -5,6 +5,8 @@
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod brief;
+#[doc(hidden)]
+pub mod columns;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod directory;

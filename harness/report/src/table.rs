@@ -23,8 +23,8 @@ use tribunal_engine::quantity::counted;
 use tribunal_engine::story::{DOWN, NO_RETURN, Story, listed};
 use tribunal_histories::{History, Outcome, Process};
 
+use crate::columns::column_of;
 use crate::explain::{shortened, what, whole};
-use crate::pages::picture::columns::column_of;
 
 /// Where the name of a step is cut if its changes follow it. The trace has the whole name.
 const NAME_MAX: usize = 64;

@@ -1,5 +1,6 @@
 //! Paths and interfaces of earlier releases. The rest of the crate does not use them.
 
+pub(crate) mod aliases;
 pub(crate) mod conclusion;
 mod html;
 mod plan;

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::judge::LINEARIZABILITY;
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::counted;
 use tribunal_exploration::{
     Budget, Cut, Limits, Progress, QuestionError, Reductions, SearchConfig, Strategy, explore,
 };
@@ -17,9 +17,8 @@ use crate::replay::{ReplayError, record, replay};
 use crate::runner::NoSteps;
 use crate::shrink::shrink;
 
-/// The former name of [`ExploreRequest`].
-#[deprecated(note = "renamed to `ExploreRequest`")]
-pub type Inquiry = ExploreRequest;
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Inquiry;
 
 /// A search to run, for any protocol.
 #[derive(Clone, Debug)]
@@ -47,8 +46,7 @@ pub struct ExploreRequest {
 }
 
 /// A remark on counterexamples of clusters with leases.
-const NO_CLOCK: &str = "Leases hold while clocks go at nearly the same pace, and a search has no clock: this is a bug \
-                        only if simulation finds it too.";
+const NO_CLOCK: &str = "Leases rely on bounded clock drift, and a search has no clock: this is a bug only if a simulation finds it too.";
 
 /// The result of a search.
 #[derive(Debug, Serialize)]
@@ -92,7 +90,7 @@ pub struct Exploration {
 #[derive(Debug, thiserror::Error)]
 pub enum ExploreError {
     /// The configuration has no such field, or the field cannot have this value.
-    #[error("the configuration cannot be set so: {0}")]
+    #[error("invalid configuration: {0}")]
     Field(serde_json::Error),
     /// The protocol has no such property.
     #[error("{0} has no property `{1}`; see `tribunal list properties`")]
@@ -163,7 +161,7 @@ pub fn explore_protocol(
     if trace.end.violated.is_empty() {
         exploration.actions = None;
         exploration.cut = Some(Cut::Stopped(format!(
-            "it came by a violation of {} that its steps, taken again, do not show",
+            "it reached a violation of {} that a replay of its steps does not show",
             path.violated
         )));
         return Ok(exploration);
@@ -173,9 +171,10 @@ pub fn explore_protocol(
         because.push(NO_CLOCK.to_owned());
     }
     // The search only knows that the history is wrong. The trace also says by which model.
-    exploration.violated = Some(match path.violated == LINEARIZABILITY {
-        true => trace.end.violated.clone(),
-        false => path.violated,
+    exploration.violated = Some(if path.violated == LINEARIZABILITY {
+        trace.end.violated.clone()
+    } else {
+        path.violated
     });
     exploration.because = because;
     exploration.places = path.places;
@@ -187,36 +186,29 @@ pub fn explore_protocol(
 pub fn why_cut(cut: &Cut) -> String {
     match cut {
         Cut::Depth(beyond) => {
-            let beyond = grouped(*beyond);
-            format!("{beyond} states at the bound of depth had further steps")
+            let beyond = counted(*beyond, "state");
+            format!("the depth limit left {beyond} unexplored")
         }
         Cut::Endless(actions) => {
-            let actions = grouped(*actions);
-            format!("in {actions} actions nodes answered each other without end, and were stopped")
+            let actions = counted(*actions, "action");
+            format!("nodes exchanged messages endlessly in {actions}")
         }
-        Cut::States => "the bound of states was reached".to_owned(),
-        Cut::Stopped(reason) => format!("the search was ended: {reason}"),
-        Cut::RandomWalks => "random walks never see everything".to_owned(),
-        Cut::Misfit(why) => format!("what clients did cannot be judged: {why}"),
-        Cut::Unjudged => "nothing happened that any property speaks of".to_owned(),
+        Cut::States => "the state limit was reached".to_owned(),
+        Cut::Stopped(reason) => format!("the search was stopped: {reason}"),
+        Cut::RandomWalks => "random walks are not exhaustive".to_owned(),
+        Cut::Misfit(why) => format!("the clients' history cannot be checked: {why}"),
+        Cut::Unjudged => "no property was exercised".to_owned(),
         Cut::Unanswered(operations) => {
             format!(
-                "in no state was a client answered `{}`",
+                "no client ever got a response to `{}`",
                 operations.join("`, `")
             )
         }
     }
 }
 
-/// Runs a search: the former name of [`explore_protocol`].
-#[deprecated(note = "renamed to `explore_protocol`")]
-pub fn inquire(
-    protocol: &'static dyn Implementation,
-    request: &ExploreRequest,
-    watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<Exploration, ExploreError> {
-    explore_protocol(protocol, request, watch)
-}
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::inquire;
 
 /// Serves the states to a browser, each with a drawing of the steps that lead to it.
 #[cfg(feature = "stateright")]

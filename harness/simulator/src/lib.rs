@@ -9,13 +9,12 @@
 //!
 //! `use tribunal_simulator::prelude::*` has what an actor needs.
 //!
-//! The other modules are for programs that run many kinds of systems, as Tribunal's own command line does. There, a
-//! [`Plan`](plan::Plan) and a seed name a run: generators, workloads and nemeses are pure values, the
-//! [simulator](runtime::sim) drives the nodes with them, [`judge`](mod@judge) merges the verdicts, and
-//! [`investigate`](mod@investigate) replays, shrinks and explains what fails.
+//! The modules [`plan`], [`runner`], [`replay`], [`judge`](mod@judge) and [`nemesis`] are for programs that add their
+//! own protocols to the `tribunal` command line.
 
 mod compat;
 mod conditions;
+#[doc(hidden)]
 pub mod explore;
 #[doc(hidden)]
 pub mod nearest;
@@ -24,8 +23,11 @@ pub mod plan;
 pub mod replay;
 mod run;
 pub mod runner;
+#[doc(hidden)]
 pub mod runtime;
+#[doc(hidden)]
 pub mod scenario;
+#[doc(hidden)]
 pub mod shrink;
 mod smaller;
 #[doc(hidden)]

@@ -35,9 +35,8 @@ const PAIRS_MAX: usize = 64;
 /// A callback that gets the progress of a search, and ends the search by returning a reason.
 pub type Watch<'a> = &'a mut dyn FnMut(&Progress) -> Option<String>;
 
-/// The former result of a search of neighbourhoods.
-#[deprecated(note = "it is a `Shrunk` trace")]
-pub type Nearest = Shrunk;
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Nearest;
 
 /// Returns the widest scope in which there is certainly no shorter failure, or `None` if not even the narrowest was
 /// searched completely.
@@ -179,6 +178,6 @@ pub fn until(stop: &dyn Fn() -> bool) -> impl FnMut(&Progress) -> Option<String>
             reason = "the search has threads of its own; this one only waits for them"
         )]
         std::thread::sleep(TICK);
-        stop().then(|| "its time was over".to_owned())
+        stop().then(|| "the time limit was reached".to_owned())
     }
 }

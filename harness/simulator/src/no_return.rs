@@ -70,10 +70,13 @@ pub(crate) fn point_of_no_return(
         return None;
     }
 
-    let is_lost = |prefix: &Prefix| match is_liveness {
-        true => matches!(recovery(&prefix.cluster, &request), Recovery::Silent { .. }),
-        false => ending(&prefix.cluster, &request, &prefix.seen.0, model)
-            .is_ok_and(|verdict| verdict.answer() == Answer::Invalid),
+    let is_lost = |prefix: &Prefix| {
+        if is_liveness {
+            matches!(recovery(&prefix.cluster, &request), Recovery::Silent { .. })
+        } else {
+            ending(&prefix.cluster, &request, &prefix.seen.0, model)
+                .is_ok_and(|verdict| verdict.answer() == Answer::Invalid)
+        }
     };
     if is_lost(&right) || !is_lost(&end) {
         return None;
@@ -82,9 +85,10 @@ pub(crate) fn point_of_no_return(
     let mut lost = end.steps;
     while right.steps + 1 < lost {
         let middle = right.after(&steps[right.steps..right.steps.midpoint(lost)])?;
-        match is_lost(&middle) {
-            true => lost = middle.steps,
-            false => right = middle,
+        if is_lost(&middle) {
+            lost = middle.steps
+        } else {
+            right = middle
         }
     }
     // The answer itself is marked anyway.

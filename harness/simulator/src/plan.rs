@@ -73,7 +73,7 @@ impl FromStr for Schedule {
     fn from_str(text: &str) -> Result<Self, String> {
         let named = SCHEDULES.iter().find(|schedule| schedule.name == text);
         named.copied().ok_or_else(|| {
-            format!("there is no schedule `{text}`; there are swarm, latency, random, pct")
+            format!("unknown schedule `{text}`; expected swarm, latency, random or pct")
         })
     }
 }
@@ -227,9 +227,10 @@ impl Plan {
             _ => config,
         };
         let config = with_fields(config, &self.set)?;
-        match self.workload.changes_members {
-            true => with_fields(config.withstanding_removed_nodes(), &self.set),
-            false => Ok(config),
+        if self.workload.changes_members {
+            with_fields(config.withstanding_removed_nodes(), &self.set)
+        } else {
+            Ok(config)
         }
     }
 
@@ -304,9 +305,10 @@ impl Plan {
 
         // The swarm also draws how slow the network and the disks are. If packets take 40 ms instead of 2 ms, it
         // happens much more often that two candidates run at the same time. A slow disk leaves more for a strike to lose.
-        let disks: &[u64] = match self.is_guided {
-            true => &[1_000, SYNC_MAX_US, 3 * SYNC_MAX_US, 3 * SYNC_MAX_US],
-            false => &[100, 2_000, SYNC_MAX_US],
+        let disks: &[u64] = if self.is_guided {
+            &[1_000, SYNC_MAX_US, 3 * SYNC_MAX_US, 3 * SYNC_MAX_US]
+        } else {
+            &[100, 2_000, SYNC_MAX_US]
         };
         let (slowest_us, slowest_sync_us) = match self.nemesis {
             Selection::Swarm => (*draw.pick(&[2_000, 10_000, 40_000]), *draw.pick(disks)),

@@ -43,9 +43,8 @@ pub enum ReplayError {
     NotEnabled(usize, String),
 }
 
-/// The former name of [`StepReport`].
-#[deprecated(note = "renamed to `StepReport`")]
-pub type Moment<'a> = StepReport<'a>;
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Moment;
 
 /// The result of a replay.
 #[derive(Debug)]
@@ -101,9 +100,10 @@ impl ObservedCluster {
     pub fn take_named(&mut self, step: usize, name: &str) -> Result<Step, ReplayError> {
         let found = self.cluster.find(name);
         let found = found.map_err(|source| ReplayError::Step(step, source))?;
-        match self.take(&found) {
-            true => Ok(found),
-            false => Err(ReplayError::NotEnabled(step, name.to_owned())),
+        if self.take(&found) {
+            Ok(found)
+        } else {
+            Err(ReplayError::NotEnabled(step, name.to_owned()))
         }
     }
 
@@ -170,7 +170,7 @@ impl ObservedCluster {
                 judged.not_live(&format!("`{operation}`"), for_us, PATIENCES)
             }
             Err(Recovery::Endless) => {
-                unknown("the healed cluster did too much to see it to an end".to_owned())
+                unknown("the healed cluster did not settle within the step limit".to_owned())
             }
         };
         judged.parts.push(verdict);
@@ -327,7 +327,7 @@ pub fn replay(
     if let Some(operation) = &trace.header.finally {
         observed.judge_recovery(operation, (&history, model), &mut judged);
     } else if trace.end.violated == LIVENESS && judged.violated.is_empty() {
-        let why = "liveness is measured in time, which a trace of steps does not have; run the seed again to see it";
+        let why = "a trace has no clock, so it cannot show a liveness failure; run the seed again";
         let unknown = Verdict::unknown(LIVENESS, why, vec![LIVENESS.to_owned()]);
         judged.parts.push(unknown);
     }

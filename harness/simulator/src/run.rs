@@ -93,9 +93,10 @@ fn judge(
     let monitor = observer.monitor.as_ref();
     let history = history_of(observer.events);
     let model = promised_model(plan.workload, &setup.config);
-    let mut judged = match plan.conditions.replaces_history {
-        true => Judged::of_cluster(monitor),
-        false => Judged::of(monitor, &history, &model, plan.limits, stop),
+    let mut judged = if plan.conditions.replaces_history {
+        Judged::of_cluster(monitor)
+    } else {
+        Judged::of(monitor, &history, &model, plan.limits, stop)
     };
 
     // Properties of the final state do not apply if the cluster did not have enough time after the faults.
@@ -107,7 +108,7 @@ fn judge(
 
     let had_time = matches!(end, End::Complete | End::EventsMax);
     let liveness = match &observer.watched.lacking {
-        Some(why) if had_time => judged.never_agreed(why, settings.liveness_us),
+        Some(why) if had_time => judged.never_agreed(why, settings.liveness_us, plan.nodes),
         _ => judge_liveness(plan, &settings, end, cluster.unanswered, &mut judged),
     };
     judged.parts.push(liveness);
@@ -166,7 +167,7 @@ fn judge_liveness(
             None => judged.not_live(&operation, settings.liveness_us, plan.liveness_timeouts),
         },
         (End::EventsMax | End::Endless, None) => cut_short(format!(
-            "the run was cut short at its bound of {} events",
+            "the run reached its limit of {} events",
             plan.events_max
         )),
     }

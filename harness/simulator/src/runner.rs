@@ -49,7 +49,7 @@ pub trait SeededSystem: Sync + fmt::Debug {
 
 /// An operation needs steps, and this protocol has none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("runs of {0} are made again from their seeds, and have no steps that could be taken")]
+#[error("runs of {0} have no steps to replay; run the seed again instead")]
 pub struct NoSteps(pub &'static str);
 
 /// Some seeds draw quorums that need every node. A cluster that can do without one shows it within so many seeds.
@@ -59,7 +59,7 @@ const SEEDS_WITH_SPARE_NODES: u64 = 20;
 #[derive(Debug, thiserror::Error)]
 pub enum PlanError {
     /// The configuration has no such field, or the field cannot have this value.
-    #[error("the configuration of {protocol} cannot be set so: {source}")]
+    #[error("invalid configuration for {protocol}: {source}")]
     Field {
         /// The protocol.
         protocol: &'static str,
@@ -67,10 +67,10 @@ pub enum PlanError {
         source: serde_json::Error,
     },
     /// A cluster with this configuration cannot be correct.
-    #[error("a cluster of {0} so configured cannot be right: {1}")]
+    #[error("{0} is unsafe with this configuration: {1}")]
     Objection(&'static str, String),
     /// The protocol does not have the operations of the workload.
-    #[error("{protocol} does not serve the workload `{workload}`; it serves: {}", served.join(", "))]
+    #[error("{protocol} does not support the workload `{workload}`; it supports: {}", served.join(", "))]
     Workload {
         /// The protocol.
         protocol: &'static str,

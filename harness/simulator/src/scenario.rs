@@ -22,7 +22,7 @@ pub fn text_of(which: &str) -> io::Result<Cow<'static, str>> {
     }
     let text = fs::read_to_string(which).map_err(|error| {
         let why = format!(
-            "`{which}` is neither a scenario (see `tribunal list scenarios`) nor a file that can be read: {error}"
+            "`{which}` is neither a scenario (see `tribunal list scenarios`) nor a readable file: {error}"
         );
         io::Error::new(error.kind(), why)
     })?;
@@ -37,7 +37,7 @@ pub fn text_of(which: &str) -> io::Result<Cow<'static, str>> {
 pub fn trace_of(scenario: &Scenario<'_>, limits: Limits) -> anyhow::Result<Trace> {
     let name = scenario.protocol;
     let protocol = Protocol::named(name)
-        .with_context(|| format!("there is no protocol `{name}`; see `tribunal list protocols`"))?;
+        .with_context(|| format!("unknown protocol `{name}`; see `tribunal list protocols`"))?;
     let protocol = runner(protocol).stepped()?;
     let play = play(protocol, scenario)?;
     let (trace, _) = record(&play.setup, &play.steps, protocol.model(), None, limits);

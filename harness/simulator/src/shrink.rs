@@ -138,9 +138,10 @@ pub fn shrink(
     stop: &dyn Fn() -> bool,
 ) -> Result<Shrunk, ReplayError> {
     let (mut shrinker, steps) = Shrinker::of(protocol, trace, limits, stop)?;
-    let failing = match shrinker.needs_clock() {
-        true => None,
-        false => shrinker.fails(&steps),
+    let failing = if shrinker.needs_clock() {
+        None
+    } else {
+        shrinker.fails(&steps)
     };
     let Some(mut best) = failing else {
         return Ok(Shrunk::of(steps.len(), trace.clone(), 1, false));

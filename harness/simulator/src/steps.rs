@@ -6,8 +6,8 @@
 use anyhow::Result;
 use tribunal_checkers::Limits;
 use tribunal_engine::finding::{Replay, Shrinking, SmallerRun};
-use tribunal_engine::investigate::{Effort, Narration, Steps};
 use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
+use tribunal_engine::steps::{Effort, Narration, Steps};
 use tribunal_engine::story::{Story, changes};
 use tribunal_histories::{Kind, Trace, TraceLine};
 use tribunal_protocols::any::Implementation;
@@ -229,6 +229,6 @@ mod tests {
             (smaller.to, LIVENESS)
         );
         assert_eq!(finding.story.unwrap().steps.len(), smaller.to);
-        assert_eq!(finding.anomaly, Anomaly::Stuck);
+        assert_eq!(finding.anomaly, Anomaly::Stuck { nodes: Vec::new() });
     }
 }

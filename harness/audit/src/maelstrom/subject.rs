@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use anyhow::Result;
 use tribunal_checkers::Answer;
 use tribunal_engine::finding::{Replay, Shrinking};
-use tribunal_engine::investigate::{Effort, Narration, Steps};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
+use tribunal_engine::steps::{Effort, Narration, Steps};
 use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, Repeat, Subject};
 use tribunal_histories::{NodeId, Trace};
 

@@ -312,8 +312,8 @@ mod tests {
         assert_eq!(told(&demands, &[run(ended(0, 50, 0))]), "");
         assert_eq!(run(ended(0, 50, 0)).refused(&demands), ["cas"]);
         assert_eq!(told(&strict, &[run(ended(0, 8, 0))]), "", "by chance");
-        insta::assert_snapshot!(told(&strict, &[run(ended(0, 15, 0)), run(ended(0, 15, 0))]), @"operations: no cas of kv succeeded, and without one it shows nothing: 30 of 30 failed");
-        insta::assert_snapshot!(told(&demands, &[run(ended(0, 20, 4))]), @"operations: no cas of kv succeeded, and without one it shows nothing: of 24, 20 failed and 4 were not answered");
+        insta::assert_snapshot!(told(&strict, &[run(ended(0, 15, 0)), run(ended(0, 15, 0))]), @"operations: no cas succeeded, so workload kv proves nothing: 30 of 30 failed");
+        insta::assert_snapshot!(told(&demands, &[run(ended(0, 20, 4))]), @"operations: no cas succeeded, so workload kv proves nothing: of 24, 20 failed and 4 timed out");
     }
 
     #[test]
@@ -334,8 +334,8 @@ mod tests {
             ..demands("kv")
         };
         assert_eq!(told(&demands, &[run(2, 1, 1)]), "");
-        insta::assert_snapshot!(told(&demands, &[run(0, 0, 0)]), @"faults: no fault of `partition` struck: run longer");
-        insta::assert_snapshot!(told(&demands, &[run(2, 0, 2)]), @"faults: 2 faults `partition` ended before the other nodes had gone on: run longer");
+        insta::assert_snapshot!(told(&demands, &[run(0, 0, 0)]), @"faults: no `partition` fault was injected: run longer");
+        insta::assert_snapshot!(told(&demands, &[run(2, 0, 2)]), @"faults: 2 `partition` faults ended before the other nodes made progress: run longer");
     }
 
     #[test]

@@ -27,9 +27,8 @@ pub(crate) use watch::CoverageWatch;
 
 pub use crate::workload::transactions::WRITING_TRANSACTION;
 
-/// The former name of [`DescribeNode`].
-#[deprecated(note = "renamed to `DescribeNode`")]
-pub type Whereabouts<'a> = DescribeNode<'a>;
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Whereabouts;
 
 /// What one run, or several, covered.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

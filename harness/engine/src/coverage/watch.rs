@@ -57,7 +57,10 @@ impl CoverageWatch {
 
     /// Returns how clients are doing in spite of the faults.
     pub(crate) fn progress(&self) -> Progress {
-        let lasting = { self.absences.iter() }.filter(|absence| absence.leaves_majority);
+        let lasting = self
+            .absences
+            .iter()
+            .filter(|absence| absence.leaves_majority);
         let is_recovered = |node| self.recovered.contains(node);
         Progress {
             outlasted_us: lasting

@@ -18,8 +18,8 @@ use tribunal_checkers::transactions::level::Isolation;
 use super::{Attempt, Part, Script, Scripted};
 use crate::anomaly::involved;
 use crate::delta::DeltaDebugging;
-use crate::finding::{LesserRun, Shrinking};
 use crate::judge::{Outcomes, broken_isolation};
+use crate::shrinking::{LesserRun, Shrinking};
 
 /// How often the calling thread checks whether to stop.
 const TICK: Duration = Duration::from_millis(50);

@@ -75,13 +75,13 @@ fn event_text(event: &EventRecord) -> Option<String> {
     };
     let (function, what) = (&event.function, objects(event));
     Some(match event.kind {
-        Kind::Invoke => format!("client {client} asks: {function}{what}"),
+        Kind::Invoke => format!("client {client} invokes {function}{what}"),
         Kind::Ok if &**function == "read" && event.value.is_nil() => {
-            format!("client {client} gets ok: read{what} found nothing")
+            format!("client {client} gets ok: read{what} → nil")
         }
         Kind::Ok => format!("client {client} gets ok: {function}{what}"),
-        Kind::Fail => format!("client {client} is told that it failed: {function}{what}"),
-        Kind::Info => format!("client {client} never learns the outcome of {function}{what}"),
+        Kind::Fail => format!("client {client} gets an error: {function}{what}"),
+        Kind::Info => format!("client {client} gets no response to {function}{what}"),
     })
 }
 

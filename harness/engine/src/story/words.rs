@@ -17,8 +17,8 @@ pub struct FamilyWords {
     protocols: &'static [&'static str],
     /// The letters for a node that asks for pre-votes, a candidate, and a leader.
     letters: [char; 3],
-    pub sounds_out: &'static str,
-    pub seeks_lead: &'static str,
+    pub requests_pre_votes: &'static str,
+    pub campaigns: &'static str,
     pub leads: &'static str,
     /// What a leader is called in a drawing.
     leader: &'static str,
@@ -38,14 +38,14 @@ pub struct FamilyWords {
 const RAFT: FamilyWords = FamilyWords {
     protocols: &["raft"],
     letters: ['P', 'C', 'L'],
-    sounds_out: "asks whether it could win term {next}",
-    seeks_lead: "asks for votes in term {}",
+    requests_pre_votes: "requests pre-votes for term {next}",
+    campaigns: "requests votes in term {}",
     leads: "becomes leader in term {}",
     leader: "leader, term {}",
     steps_down: "steps down in term {}",
     follows: "follows in term {}",
     moves: Some("moves to term {}"),
-    starts: "is up again in term {}",
+    starts: "restarts in term {}",
     entries: Some(["entry", "entries"]),
     advances: "commits up to {}",
     reached: |node| node.commit_index,
@@ -55,7 +55,7 @@ const RAFT: FamilyWords = FamilyWords {
 const PLAIN: FamilyWords = FamilyWords {
     protocols: &["gossip", "membership"],
     moves: None,
-    starts: "is up again",
+    starts: "restarts",
     ..RAFT
 };
 
@@ -74,53 +74,53 @@ const FAMILIES: &[FamilyWords] = &[
     FamilyWords {
         protocols: &["paxos"],
         letters: ['?', 'P', 'A'],
-        seeks_lead: "prepares a ballot",
-        leads: "asks to accept a value",
+        campaigns: "prepares a ballot",
+        leads: "proposes a value",
         leader: "proposes, ballot {}",
         steps_down: "ends its ballot",
         follows: "gives up its ballot",
         moves: Some("promises ballot {}"),
-        starts: "is up again, bound to ballot {}",
+        starts: "restarts with promised ballot {}",
         ..RAFT
     },
     FamilyWords {
         protocols: &["multi_paxos"],
         letters: ['?', 'P', 'L'],
-        seeks_lead: "prepares ballot {}",
+        campaigns: "prepares ballot {}",
         leads: "leads with ballot {}",
         leader: "leader, ballot {}",
-        steps_down: "gives way to ballot {}",
+        steps_down: "yields to ballot {}",
         follows: "follows ballot {}",
         moves: Some("promises ballot {}"),
-        starts: "is up again, bound to ballot {}",
+        starts: "restarts with promised ballot {}",
         entries: None,
-        advances: "knows what is chosen up to slot {}",
+        advances: "learns the values up to slot {}",
         ..RAFT
     },
     FamilyWords {
         protocols: &["primary_backup"],
         letters: ['?', 'C', 'P'],
-        seeks_lead: "wants to be the primary of view {}",
+        campaigns: "proposes itself as primary of view {}",
         leads: "becomes the primary of view {}",
         leader: "primary, view {}",
         steps_down: "is a backup again, in view {}",
         follows: "is a backup in view {}",
         moves: Some("moves to view {}"),
-        starts: "is up again in view {}",
+        starts: "restarts in view {}",
         entries: Some(["operation", "operations"]),
         ..RAFT
     },
     FamilyWords {
         protocols: &["zab"],
         letters: ['E', 'C', 'L'],
-        sounds_out: "looks for a leader",
-        seeks_lead: "is elected",
+        requests_pre_votes: "looks for a leader",
+        campaigns: "is elected",
         leads: "is established as leader",
         leader: "leader, epoch {}",
         steps_down: "follows",
         follows: "follows",
         moves: Some("promises epoch {}"),
-        starts: "is up again, bound to epoch {}",
+        starts: "restarts with promised epoch {}",
         entries: Some(["transaction", "transactions"]),
         advances: "delivers up to {}",
         reached: |node| node.applied_index,
@@ -132,6 +132,11 @@ impl FamilyWords {
     pub fn of(protocol: &str) -> &'static Self {
         let speaks = |words: &&Self| words.protocols.contains(&protocol);
         FAMILIES.iter().find(speaks).unwrap_or(&RAFT)
+    }
+
+    /// Returns whether a protocol belongs to this family.
+    pub fn is_for(&self, protocol: &str) -> bool {
+        self.protocols.contains(&protocol)
     }
 
     /// Returns whether a number counts the leaders.
@@ -146,12 +151,12 @@ impl FamilyWords {
 
     /// Returns the mark of a node: `L3` leads in term 3, `·` is a follower, `x` is down.
     pub fn mark(&self, node: &NodeSnapshot) -> String {
-        let [sounds_out, seeks_lead, leads] = self.letters;
+        let [requests_pre_votes, campaigns, leads] = self.letters;
         let letter = match node.role {
             _ if !node.up => return "x".to_owned(),
             Role::Follower => return "·".to_owned(),
-            Role::PreCandidate => sounds_out,
-            Role::Candidate => seeks_lead,
+            Role::PreCandidate => requests_pre_votes,
+            Role::Candidate => campaigns,
             Role::Leader => leads,
             Role::Recovering => 'R',
         };
@@ -170,7 +175,7 @@ impl FamilyWords {
     ) -> Vec<String> {
         let mut changes = Vec::new();
         match (before.up, after.up) {
-            (true, false) => changes.push("goes down".to_owned()),
+            (true, false) => changes.push("crashes".to_owned()),
             (false, true) => changes.push(numbered(self.starts, after.term)),
             _ => {}
         }
@@ -214,8 +219,8 @@ impl FamilyWords {
     fn role(&self, before: &NodeSnapshot, after: &NodeSnapshot) -> &'static str {
         match after.role {
             Role::Leader => self.leads,
-            Role::Candidate => self.seeks_lead,
-            Role::PreCandidate => self.sounds_out,
+            Role::Candidate => self.campaigns,
+            Role::PreCandidate => self.requests_pre_votes,
             Role::Follower if before.role == Role::Leader => self.steps_down,
             Role::Follower => self.follows,
             Role::Recovering => "recovers from the loss of its disk",
@@ -234,11 +239,11 @@ fn log([one, many]: [&str; 2], before: &NodeSnapshot, after: &NodeSnapshot) -> O
     let last = after.last_index;
     let count = format!("{last} {}", if last == 1 { one } else { many });
     if last < before.last_index {
-        Some(format!("has its log cut back to {count}"))
+        Some(format!("truncates its log to {count}"))
     } else if last > before.last_index {
         Some(format!("has {count}"))
     } else if after.last != before.last {
-        Some(format!("has another {one} {last}"))
+        Some(format!("replaces {one} {last}"))
     } else {
         None
     }
@@ -266,15 +271,15 @@ pub fn fact_text(node: NodeId, fact: &Fact) -> (String, Option<String>) {
         Fact::Record(entry) => record(node, entry),
         Fact::Member(member, _, status) => {
             let words = match status {
-                MemberStatus::Alive => ["takes {} for alive", "{} alive"],
+                MemberStatus::Alive => ["considers {} alive", "{} alive"],
                 MemberStatus::Suspect => ["suspects {}", "{} suspected"],
-                MemberStatus::Dead => ["takes {} for dead", "{} dead"],
+                MemberStatus::Dead => ["considers {} dead", "{} dead"],
                 MemberStatus::Removed => ["knows that {} is removed", "{} removed"],
             };
             both(words, member)
         }
         Fact::Replicas(members) => both(["has the members {} in its view", "members {}"], members),
-        Fact::Owner(slot, owner) => (format!("takes {owner} for the owner of slot {slot}"), None),
+        Fact::Owner(slot, owner) => (format!("assigns slot {slot} to {owner}"), None),
         Fact::Phase(phase, epoch) => {
             let phase = format!("{phase:?}").to_lowercase();
             let news = match epoch {
@@ -292,9 +297,9 @@ fn record(node: NodeId, entry: &TableEntry) -> (String, Option<String>) {
     let share = entry.owner.map(|owner| format!("{owner}'s share of "));
     let object = format!("{}{}", share.unwrap_or_default(), Key(entry.key));
     let news = match entry.value {
-        Some(_) if author == node => format!("has {object} as it wrote it at {time}"),
-        Some(_) => format!("learns {object} as {author} wrote it at {time}"),
-        None if author == node => format!("has {object} deleted since {time}"),
+        Some(_) if author == node => format!("writes {object} at {time}"),
+        Some(_) => format!("learns that {author} wrote {object} at {time}"),
+        None if author == node => format!("deletes {object} at {time}"),
         None => format!("learns that {author} deleted {object} at {time}"),
     };
     let deleted = entry.value.map_or(" deleted", |_| "");

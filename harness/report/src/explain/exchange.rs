@@ -169,9 +169,10 @@ impl Exchange {
         let answered = self.asked.iter().filter_map(|asked| asked.answer.as_ref());
         let first = answered.map(|(step, _)| *step).min();
         let is_late = first.is_some_and(|first| first > self.ends);
-        match is_late {
-            true => format!("{told}, when it has asked anew"),
-            false => told,
+        if is_late {
+            format!("{told}, but only after its next request")
+        } else {
+            told
         }
     }
 
@@ -220,12 +221,12 @@ fn asked(
     let mut all: Vec<Asked> = Vec::new();
     for (number, to, at, text) in &sent {
         let kind = kind(text);
-        let to_others = { sent.iter() }.any(|(other_number, other, _, other_text)| {
+        let to_others = sent.iter().any(|(other_number, other, _, other_text)| {
             number == other_number && to != other && kind == self::kind(other_text)
         });
         // A message that goes to a single node, and not because of a timer, is itself an answer.
         let is_question = to_others || is_by_timer(story, node, *number);
-        let is_new = || !{ all.iter() }.any(|one| (one.node, &*one.kind) == (*to, kind));
+        let is_new = || !all.iter().any(|one| (one.node, &*one.kind) == (*to, kind));
         if is_question && others.contains(to) && is_new() {
             let asked = Asked {
                 node: *to,

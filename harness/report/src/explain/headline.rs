@@ -59,7 +59,7 @@ impl Headline {
                     labelled(property(id).map_or(id, |info| info.name), id)
                 )
             }
-            Some(Anomaly::Stuck) => "violates liveness".to_owned(),
+            Some(Anomaly::Stuck { .. }) => "violates liveness".to_owned(),
             Some(Anomaly::Isolation { level, .. }) if own.is_some() => {
                 let name = counterexample.and_then(Counterexample::anomaly_name);
                 format!(
@@ -144,7 +144,9 @@ fn sentence(history: &History, anomaly: &Anomaly, checker: &str) -> Option<Strin
             format!("{checker}: it saw only one side of {}", request(transfer)?)
         }
         Anomaly::Isolation { cycle, .. } => of_cycle(cycle)?,
-        Anomaly::Stuck | Anomaly::Property { .. } | Anomaly::Contradiction { .. } => return None,
+        Anomaly::Stuck { .. } | Anomaly::Property { .. } | Anomaly::Contradiction { .. } => {
+            return None;
+        }
     })
 }
 

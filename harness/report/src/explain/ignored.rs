@@ -3,6 +3,7 @@
 //! For example, every node answers reads, but the leader drops each `transfer`. The explanation says which nodes got
 //! the request, and what they answered.
 
+use tribunal_engine::quantity::counted;
 use tribunal_engine::story::Story;
 use tribunal_histories::{History, Kind, Operation, Role, SortedSet};
 
@@ -62,17 +63,22 @@ impl Ignored {
             .collect();
         let names = listed(nodes.iter().map(|node| story.lines[*node].as_str()));
 
-        let get = if nodes.len() == 1 { "gets" } else { "get" };
+        let get = if nodes.len() == 1 {
+            "receives"
+        } else {
+            "receive"
+        };
         let (request, times) = (asked(history, &operation), requests.len());
+        let how_often = counted(times as u64, "time");
         let answer = (first..end)
             .rfind(is_answer)
             .and_then(|step| story.steps[step].message());
         let answer = answer.map_or_else(
-            || "no answer comes".to_owned(),
-            |last| format!("the last answer is `{last}`"),
+            || "there is no response".to_owned(),
+            |last| format!("the last response is `{last}`"),
         );
         let others = if others_are_answered {
-            ", though other operations succeed"
+            ", although other operations succeed"
         } else {
             ""
         };
@@ -83,7 +89,7 @@ impl Ignored {
         steps.drain(..steps.len().saturating_sub(STEPS_MAX));
         (times > 0).then(|| Self {
             operation,
-            what: format!("{names} {get} `{request}` {times} times, and {answer}{others}"),
+            what: format!("{names} {get} `{request}` {how_often}, and {answer}{others}"),
             steps,
         })
     }

@@ -43,6 +43,12 @@ impl Standstill {
             return Some(Self { what, steps, waits });
         }
 
+        // The other explanations are about leaders, which a user's protocol may not have.
+        let mut standings = story.steps.iter().flat_map(|step| &step.standings);
+        if !story.is_known_protocol && standings.all(|node| node.role == Role::Follower) {
+            return None;
+        }
+
         let late = answered_late(history);
         let (steps, since) = silence(story, history, late.as_ref());
         // If an operation was answered late, the answer came at the end of these steps.
@@ -97,8 +103,8 @@ fn silence(story: &Story, history: &History, late: Option<&Operation>) -> (Range
         let last = (0..history.len()).rev().find(is_ok);
         let since = last.map_or(0, number).min(all - 1);
         let words = match since {
-            0 => "no operation ever succeeds".to_owned(),
-            _ => format!("no operation succeeds after step {since}"),
+            0 => "no operation succeeded".to_owned(),
+            _ => format!("no operation succeeded after step {since}"),
         };
         return (since..all, words);
     };
@@ -112,7 +118,7 @@ fn silence(story: &Story, history: &History, late: Option<&Operation>) -> (Range
     let gap = gaps.max_by_key(ExactSizeIterator::len);
     let gap = gap.filter(|gap| !gap.is_empty()).unwrap_or(all - 1..all);
     let words = format!(
-        "no operation succeeds from step {} to step {}",
+        "no operation succeeded from step {} to {}",
         gap.start, gap.end
     );
     (gap, words)
@@ -128,9 +134,8 @@ struct UnansweredSteps<'a> {
 impl UnansweredSteps<'_> {
     fn explain(&self) -> (String, Vec<usize>) {
         let leading = self.leading();
-        let leads = self.story.words.map_or("", |words| words.leads);
         if leading.len() > LEADERS_MAX && self.story.words.is_some_and(|words| words.has_terms()) {
-            return self.explain_leader_chain(&leading, leads);
+            return self.explain_leader_chain(&leading);
         }
         let leaders = (0..self.nodes.len()).filter(|node| self.nodes[*node].role == Role::Leader);
         match leaders.max_by_key(|node| self.nodes[*node].term) {
@@ -155,11 +160,7 @@ impl UnansweredSteps<'_> {
     }
 
     /// Explains a run in which one leader follows another, and none gets anything done.
-    fn explain_leader_chain(
-        &self,
-        leading: &[(usize, usize)],
-        leads: &str,
-    ) -> (String, Vec<usize>) {
+    fn explain_leader_chain(&self, leading: &[(usize, usize)]) -> (String, Vec<usize>) {
         // The last leader may not have had enough time.
         let of = |(step, node): &(usize, usize)| {
             let mut steps = *step..self.steps.end;
@@ -170,17 +171,12 @@ impl UnansweredSteps<'_> {
         };
         let exchange = leading.iter().rev().find_map(of);
         let count = leading.len();
-        let leads = match leads.strip_suffix(" {}") {
-            // `becomes leader in term {}`
-            Some(text) => text.rsplitn(3, ' ').last().unwrap_or(text),
-            None => leads,
-        };
         let answers = exchange.as_ref().map(|exchange| {
             let who = self.name(exchange.node);
-            format!("; when {who} does, {}", exchange.answers(self.story))
+            format!("; when {who} leads, {}", exchange.answers(self.story))
         });
         let what = format!(
-            "{count} times a node {leads}, and nothing comes of it{}",
+            "the leader changes {count} times without progress{}",
             answers.unwrap_or_default()
         );
         (what, steps_of(exchange.as_ref()))
@@ -208,15 +204,14 @@ impl UnansweredSteps<'_> {
         let exchange = self.asks(leader, if behind.is_empty() { &level } else { &behind });
 
         let what = match &behind[..] {
-            [] => format!("{who} never commits entry {next}, though everybody has it"),
+            [] => format!("{who} never commits entry {next}, although all nodes have it"),
             _ if behind.len() * 2 < self.nodes.len() => {
-                format!("{who} never commits entry {next}, though a majority has it")
+                format!("{who} never commits entry {next}, although a majority has it")
             }
             _ => {
                 let names = listed(behind.iter().map(|node| self.name(*node)));
-                let never = if behind.len() == 1 { "gets" } else { "get" };
                 let answers = self.answers(exchange.as_ref());
-                format!("{who} waits for {names}, which never {never} its entry {last}{answers}")
+                format!("{who} cannot replicate entry {last} to {names}{answers}")
             }
         };
         (what, steps_of(exchange.as_ref()))
@@ -252,13 +247,13 @@ impl UnansweredSteps<'_> {
         let turned = self.turns_away().filter(|node| *node != leader);
         if let Some((node, exchange)) = turned.map(|node| (node, self.asks(node, &[leader]))) {
             let what = format!(
-                "{} never gets done with following {who}, and turns clients away{}",
+                "{} never finishes synchronising with {who}, and rejects clients{}",
                 self.name(node),
                 self.answers(exchange.as_ref())
             );
             return (what, steps_of(exchange.as_ref()));
         }
-        let what = format!("{who} has done all that it knows of, and answers nobody");
+        let what = format!("{who} has committed its whole log, but responds to no client");
         (what, steps_of(self.asks(leader, &everybody).as_ref()))
     }
 
@@ -285,18 +280,19 @@ impl UnansweredSteps<'_> {
         if let Some(told) = self.undecided(&exchanges) {
             return told;
         }
-        let Some(exchange) = { exchanges.into_iter() }
+        let Some(exchange) = exchanges
+            .into_iter()
             .max_by_key(|exchange| (self.seeks(exchange).is_some(), exchange.times))
         else {
             return (
-                "nobody leads, and nobody asks for votes".to_owned(),
+                "there is no leader, and no node starts an election".to_owned(),
                 Vec::new(),
             );
         };
         let who = self.name(exchange.node);
         let seeks = self
             .seeks(&exchange)
-            .unwrap_or("asks the others".to_owned());
+            .unwrap_or("polls the other nodes".to_owned());
         let longer = (0..self.nodes.len())
             .filter(|node| self.nodes[*node].last_index > self.nodes[exchange.node].last_index);
         let longer = listed(longer.map(|node| self.name(node)));
@@ -309,7 +305,7 @@ impl UnansweredSteps<'_> {
             times => format!(", {times} times"),
         };
         let answers = exchange.answers(self.story);
-        let what = format!("nobody leads: {who} {seeks}{times}; {answers}{why}");
+        let what = format!("there is no leader: {who} {seeks}{times}; {answers}{why}");
         (what, exchange.steps())
     }
 
@@ -321,10 +317,10 @@ impl UnansweredSteps<'_> {
         let told = exchanges
             .iter()
             .zip(news)
-            .map(|(one, text)| format!("{} says `{text}`", self.name(one.node)));
+            .map(|(one, text)| format!("{} sends `{text}`", self.name(one.node)));
         let told: Vec<_> = told.collect();
         let what = format!(
-            "nobody leads, and the nodes do not agree on whom they want: {}",
+            "there is no leader, and the votes do not converge: {}",
             told.join(", ")
         );
         let mut steps: Vec<_> = exchanges.iter().map(Exchange::arrives).collect();
@@ -338,8 +334,8 @@ impl UnansweredSteps<'_> {
         let at = |step: usize| self.story.steps[step].standings[exchange.node];
         let asks = at(exchange.begins);
         let text = match asks.role {
-            Role::Candidate => words.seeks_lead,
-            Role::PreCandidate => words.sounds_out,
+            Role::Candidate => words.campaigns,
+            Role::PreCandidate => words.requests_pre_votes,
             _ => return None,
         };
         let mut same = self
@@ -350,13 +346,15 @@ impl UnansweredSteps<'_> {
         let first = same.next().map_or(asks.term, |then| then.term);
         let last = same.next_back().map_or(asks.term, |then| then.term);
         let from = numbered(text, first);
-        Some(match text.ends_with('}') && first < last {
-            true => {
-                let to = numbered(text, last);
-                let to = to.rsplit(' ').next().unwrap_or_default();
-                format!("{from} … {to}")
-            }
-            false => from,
+        Some(if text.ends_with('}') && first < last {
+            let number = if text.ends_with("{next}") {
+                last + 1
+            } else {
+                last
+            };
+            format!("{from} … {number}")
+        } else {
+            from
         })
     }
 

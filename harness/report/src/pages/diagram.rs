@@ -51,14 +51,14 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Markup {
             h3 { "Step by step" }
             @if cycle.is_some() {
                 p.whole {
-                    "These steps are taken again and again. All "
+                    "These steps repeat. All "
                     (grouped((all + story.more) as u64)) " are in the trace."
                 }
             } @else if places.first() > Some(&0) {
-                p.whole { (grouped(places[0] as u64)) " steps before these are in the trace." }
+                p.whole { (grouped(places[0] as u64)) " earlier steps are in the trace." }
             }
             div.with-details {
-                div.steps tabindex="0" role="group" aria-label="steps: arrow keys lead from one to the next" {
+                div.steps tabindex="0" role="group" aria-label="steps: use the arrow keys to move between them" {
                     (svg(story, &shown))
                     ol {
                         @for one in &shown {

@@ -114,8 +114,8 @@ pub fn charts(history: &History) -> Markup {
     html! {
         section.load {
             h2 { "Rate and latency" }
-            (chart("operations a second", &load, &rates))
-            (chart("milliseconds until ok", &load, &times))
+            (chart("operations per second", &load, &rates))
+            (chart("latency (ms)", &load, &times))
         }
     }
 }

@@ -66,7 +66,7 @@ function drawHistory(root, chosenEvents) {
 
   // Shows the operations around one that the page has packed.
   function show(number) {
-    sentence.textContent = `Operations ${(number + 1).toLocaleString("en")} and around of ${all.length.toLocaleString("en")} are drawn.`;
+    sentence.textContent = `Showing the operations around number ${(number + 1).toLocaleString("en")} of ${all.length.toLocaleString("en")}.`;
     detail.hidden = true;
     take(windowAt(all, number, around));
     drawNames();
@@ -193,11 +193,11 @@ function drawHistory(root, chosenEvents) {
     detail.replaceChildren();
     put(detail, "h2", operation.what);
     const list = put(detail, "dl", "");
-    const rows = [["process", data.processes[operation.lane]], ["ended", OUTCOMES[operation.outcome]], ...operation.facts];
+    const rows = [["client", data.processes[operation.lane]], ["ended", OUTCOMES[operation.outcome]], ...operation.facts];
     const place = placeInOrder.get(number);
     if (place !== undefined) rows.push(["in the order", `${(points[place].place + 1).toLocaleString("en")} of ${data.orderLength.toLocaleString("en")}`]);
     for (const [name, text] of rows) { put(list, "dt", name); put(list, "dd", text); }
-    if (operation.impossible) put(detail, "p", "It cannot be placed: when it returned, no order was left.", "cannot");
+    if (operation.impossible) put(detail, "p", "No linearization includes this operation.", "cannot");
     detail.hidden = false;
   }
 

@@ -134,7 +134,7 @@ impl RunPicture {
         let names: Vec<_> = names.into_iter().collect();
         let all = counted(self.operations.len() as u64, "operation");
         let label = format!(
-            "{which}: {all}, {} ok, {} failed, {} without an answer",
+            "{which}: {all}, {} ok, {} failed, {} indeterminate",
             self.count(Outcome::Ok),
             self.count(Outcome::Fail),
             self.count(Outcome::Info)

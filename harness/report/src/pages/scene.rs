@@ -315,9 +315,10 @@ impl Drawing<'_> {
         let (x, y) = (self.x(mark.column), self.y(mark.lane));
         let needed = self.width_of(&mark.text);
         let is_left = x + needed + 2.0 * MARGIN > self.layout.width;
-        let (at, anchor) = match is_left {
-            true => ((x + MARGIN).min(self.layout.width - MARGIN), "end"),
-            false => (x - MARGIN, "start"),
+        let (at, anchor) = if is_left {
+            ((x + MARGIN).min(self.layout.width - MARGIN), "end")
+        } else {
+            (x - MARGIN, "start")
         };
         html! {
             circle.wrong-step cx=(round(x)) cy=(y) r="7" { title { (mark.text) } }
@@ -372,9 +373,10 @@ impl Drawing<'_> {
         } else {
             0.0
         };
-        match lane < other {
-            true => self.y(lane) + half,
-            false => self.y(lane) - half,
+        if lane < other {
+            self.y(lane) + half
+        } else {
+            self.y(lane) - half
         }
     }
 

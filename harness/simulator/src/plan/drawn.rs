@@ -63,12 +63,11 @@ impl Plan {
                 set: self.set.clone(),
                 ..plan.clone()
             };
-            match plan.set.len() == self.set.len() {
-                true => {
-                    let differs = |plan: &Self| (plan.workload.name, plan.nodes, plan.stay_down);
-                    differs(plan) != differs(self)
-                }
-                false => promises(plan) != promises(&usual),
+            if plan.set.len() == self.set.len() {
+                let differs = |plan: &Self| (plan.workload.name, plan.nodes, plan.stay_down);
+                differs(plan) != differs(self)
+            } else {
+                promises(plan) != promises(&usual)
             }
         };
         plans.retain(|plan| runner.check(plan).is_ok() && is_new(plan));

@@ -59,9 +59,10 @@ fn clusters_show_the_probes_of_their_workloads_and_bugs_are_found() {
             let hits = under_faults.iter().filter(seen).count();
             assert!(hits >= SEEDS / 2, "{}: {probe:?} {hits}", workload.name);
             let hits = in_fair_weather.iter().filter(seen).count();
-            let is_usual = match probe.needs_faults {
-                true => hits == 0,
-                false => hits >= SEEDS / 2,
+            let is_usual = if probe.needs_faults {
+                hits == 0
+            } else {
+                hits >= SEEDS / 2
             };
             assert!(is_usual, "{}: {probe:?} {hits}", workload.name);
         }

@@ -28,15 +28,15 @@ fn every_protocol_is_told_in_its_own_words() {
         ("multi_paxos", ["leads with ballot ", "up to slot "]),
         ("primary_backup", ["the primary of view ", "operation"]),
         ("two_phase_commit", ["is prepared for c", "decides to "]),
-        ("gossip", ["learns ", " wrote it at "]),
-        ("membership", ["suspects n", "takes n"]),
+        ("gossip", ["learns ", " wrote "]),
+        ("membership", ["suspects n", "considers n"]),
         ("zab", ["the broadcast phase of epoch ", " transactions"]),
     ];
     assert_eq!(expected.len(), PROTOCOLS.len());
 
     for (name, phrases) in expected {
         let all = [0, 1, 2, 3].map(|seed| narrative_of(name, seed)).join("\n");
-        let of_all = ["  x  ", " goes down", " is up again", " gets ok: "];
+        let of_all = ["  x  ", " crashes", " restarts", " gets ok: "];
         for phrase in phrases.into_iter().chain(of_all) {
             assert!(all.contains(phrase), "{name}: {phrase}:\n{all}");
         }

@@ -47,9 +47,10 @@ impl<const REPEATS: bool> Actor for Rumour<REPEATS> {
 
 fn agree<const REPEATS: bool>(nodes: &Running<'_, Rumour<REPEATS>>) -> Result<(), String> {
     let versions: Vec<_> = nodes.iter().map(|(_, node)| node.0).collect();
-    match versions.iter().all(|version| *version == versions[0]) {
-        true => Ok(()),
-        false => Err(format!("the nodes know versions {versions:?}")),
+    if versions.iter().all(|version| *version == versions[0]) {
+        Ok(())
+    } else {
+        Err(format!("the nodes know versions {versions:?}"))
     }
 }
 

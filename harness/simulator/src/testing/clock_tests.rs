@@ -77,9 +77,10 @@ impl Actor for LatestWins {
 
     fn invariant(nodes: &Running<'_, Self>) -> Result<(), String> {
         let numbers: BTreeSet<u64> = nodes.iter().map(|(_, node)| node.number).collect();
-        match numbers.len() == nodes.iter().count() {
-            true => Ok(()),
-            false => Err("two nodes drew the same number".to_owned()),
+        if numbers.len() == nodes.iter().count() {
+            Ok(())
+        } else {
+            Err("two nodes drew the same number".to_owned())
         }
     }
 }

@@ -127,9 +127,10 @@ impl<A: Actor> Explore<A> {
         // Simulations and explorations of one actor have one name and the same properties.
         let name = type_name::<A>();
         let known = protocol_of::<Recalled<A>>(name, const { &properties::of::<A>() });
-        let protocol = match known.name == N::NAME {
-            true => implementation::<N>(),
-            false => renamed::<N>(known.name.to_owned()),
+        let protocol = if known.name == N::NAME {
+            implementation::<N>()
+        } else {
+            renamed::<N>(known.name.to_owned())
         };
 
         let request = ExploreRequest {
@@ -306,14 +307,13 @@ impl<A: Actor> Explore<A> {
     fn check(&self) -> Result<(), String> {
         let nodes = self.request.nodes;
         if !(1..=NODES_MAX).contains(&nodes) {
-            return Err(format!(
-                "a cluster has 1 to {NODES_MAX} nodes, and not {nodes}"
-            ));
+            return Err(format!("a cluster has 1 to {NODES_MAX} nodes, not {nodes}"));
         }
         let Timeouts { named, .. } = &self.request.budget.timeouts;
-        match named.len() > KINDS_MAX {
-            true => Err(format!("at most {KINDS_MAX} kinds of timers can be named")),
-            false => Ok(()),
+        if named.len() > KINDS_MAX {
+            Err(format!("at most {KINDS_MAX} kinds of timers can be named"))
+        } else {
+            Ok(())
         }
     }
 }

@@ -108,7 +108,7 @@ fn a_failure_is_told_by_its_shortest_steps() {
     );
     assert!(text.contains("after 7 steps"), "{text}");
     assert!(
-        text.contains("n1 goes down") && text.contains("restart n1"),
+        text.contains("n1 crashes") && text.contains("restart n1"),
         "{text}"
     );
 
@@ -122,7 +122,7 @@ fn a_failure_is_told_by_its_shortest_steps() {
 #[test]
 fn a_limit_is_unknown_and_not_valid() {
     let text = unknown(small::<RIGHT>().states(5));
-    assert!(text.contains("the bound of states was reached"), "{text}");
+    assert!(text.contains("the state limit was reached"), "{text}");
 
     let many = || {
         let clients = ["append x 1", "append x 2", "append x 3", "append x 4"];
@@ -130,9 +130,9 @@ fn a_limit_is_unknown_and_not_valid() {
         clients.into_iter().fold(search, Explore::client)
     };
     let text = unknown(many().time(Duration::ZERO));
-    assert!(text.contains("have passed"), "{text}");
+    assert!(text.contains("time limit"), "{text}");
     let text = unknown(many().memory(0));
-    assert!(text.contains("of memory are held"), "{text}");
+    assert!(text.contains("memory limit"), "{text}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Looks on while a search goes on, and ends it at its limits of time and memory.
+//! Stops a search at its time and memory limits.
 
 use std::thread;
 use std::time::Duration;
@@ -37,14 +37,16 @@ impl Watch {
     fn reached_limit(&self) -> Option<String> {
         if self.deadline.is_some_and(|deadline| deadline.is_over()) {
             let time = self.limits.time.unwrap_or_default();
-            return Some(format!("{time:?} have passed; `.time(…)` gives it more"));
+            return Some(format!(
+                "the time limit of {time:?} was reached; raise it with `.time(…)`"
+            ));
         }
 
         // Where the operating system does not tell, memory has no bound.
         let (held, most) = (resident_bytes()?, self.limits.memory_bytes?);
         (held > most).then(|| {
             let held = size(held as u64);
-            format!("{held} of memory are held; `.memory(…)` gives it more")
+            format!("the memory limit was reached at {held}; raise it with `.memory(…)`")
         })
     }
 }

@@ -198,9 +198,12 @@ impl Simulate {
         name: &str,
         holds: impl Fn(&Running<'_, A>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        let condition = move |logs: &dyn Logs| match holds(&Running::of(logs)) {
-            true => Ok(()),
-            false => Err(String::new()),
+        let condition = move |logs: &dyn Logs| {
+            if holds(&Running::of(logs)) {
+                Ok(())
+            } else {
+                Err(String::new())
+            }
         };
         // Probes are known by names that live as long as the program. A test has few of them.
         let name = String::leak(name.to_owned());

@@ -99,9 +99,10 @@ impl<'a> FailureSteps<'a> {
 
         let overlaps = |fault: &&FaultSpan| fault.ended.is_none_or(|ended| ended > since);
         let during: Vec<_> = before.clone().filter(overlaps).take(FAULTS_MAX).collect();
-        match during.is_empty() {
-            true => before.next_back().into_iter().collect(),
-            false => during,
+        if during.is_empty() {
+            before.next_back().into_iter().collect()
+        } else {
+            during
         }
     }
 

@@ -89,7 +89,7 @@ impl Glance {
         };
 
         // If a cluster does not answer, no single step is wrong. So the steps that it repeats are shown.
-        let is_stuck = anomaly == Some(&Anomaly::Stuck);
+        let is_stuck = matches!(anomaly, Some(Anomaly::Stuck { nodes }) if nodes.is_empty());
         let standstill = is_stuck.then(|| Standstill::of(story, history)).flatten();
         if let Some(standstill) = &standstill {
             headline.what = format!("no progress: {}", standstill.what);

@@ -206,7 +206,7 @@ fn of_turns(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
             Part::Down => {
                 let is_back = |next: &&_| is_back(turn.node, next);
                 let text = match turns.next_if(is_back) {
-                    Some(_) => "crashes, and restarts",
+                    Some(_) => "crashes and restarts",
                     None => "crashes",
                 };
                 (Importance::Fault, text.to_owned())

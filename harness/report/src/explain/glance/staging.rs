@@ -68,9 +68,10 @@ fn drawn(failure: &FailureSteps<'_>) -> Vec<usize> {
 fn operations(failure: &FailureSteps<'_>) -> Vec<Operation> {
     let all = failure.history.operations().take(OPERATIONS_MAX + 1);
     let all: Vec<_> = all.collect();
-    match failure.standstill.is_none() && all.len() <= OPERATIONS_MAX {
-        true => all,
-        false => failure.operations(),
+    if failure.standstill.is_none() && all.len() <= OPERATIONS_MAX {
+        all
+    } else {
+        failure.operations()
     }
 }
 

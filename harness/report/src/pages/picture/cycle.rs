@@ -80,7 +80,7 @@ impl<'a> Cycles<'a> {
         }
         html! {
             svg.cycle xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (top) } width=(width) height=(top)
-                role="img" aria-label="transactions that each came before the next" {
+                role="img" aria-label="a cycle of dependencies between transactions" {
                 (PreEscaped(STYLE))
                 @for part in &drawn { (part) }
             }

@@ -5,7 +5,6 @@
 //! is marked. For a long history, only the part around the violation is drawn at first, so that the page opens at once.
 //! The rest is drawn when the reader clicks there.
 
-pub mod columns;
 pub mod cycle;
 mod order;
 mod packed;
@@ -23,6 +22,7 @@ use tribunal_histories::{
 };
 
 use super::{Glance, culprits, load, page as pages, scene, shortened};
+pub use crate::columns;
 use cycle::Cycles;
 use window::Window;
 
@@ -179,7 +179,7 @@ fn others(subject: &JudgedHistory<'_>, others: &[DrawnObject]) -> Markup {
         }
         @if drawn < others.len() {
             p.whole {
-                (counted((others.len() - drawn) as u64, "further key")) " with fewer operations are not in this page."
+                (counted((others.len() - drawn) as u64, "more key")) " with fewer operations, not shown."
             }
         }
     }
@@ -209,28 +209,28 @@ fn drawing(
                 }
                 div.legend {
                     button.ok aria-pressed="true" { "ok: it happened" } " "
-                    button.fail aria-pressed="true" { "fail: it did not" } " "
-                    button.info aria-pressed="true" { "info: nobody knows, it stays open" } " "
-                    @if is_wrong { span.wrong { "what cannot be placed" } " " }
+                    button.fail aria-pressed="true" { "fail: no effect" } " "
+                    button.info aria-pressed="true" { "info: indeterminate" } " "
+                    @if is_wrong { span.wrong { "not linearizable" } " " }
                     @if !order.is_empty() {
-                        span.order { @if is_wrong { "the longest order there is" } @else { "an order that explains all" } }
+                        span.order { @if is_wrong { "longest linearization" } @else { "linearization" } }
                     }
                 }
             }
             svg.overview preserveAspectRatio="none" {}
             p.whole { (window.sentence(object.operations.len())) }
             div.with-details {
-                div.stage tabindex="0" role="group" aria-label="operations by process, in the order of their events" {
+                div.stage tabindex="0" role="group" aria-label="operations by client, in the order of their events" {
                     svg.names {}
                     svg.lanes {}
                 }
                 aside.detail aria-live="polite" hidden {}
             }
-            noscript { p.whole { "The picture is drawn by a script, which this browser does not run." } }
+            noscript { p.whole { "This picture needs JavaScript." } }
             p.keys {
                 "Time runs to the right, a column for each event; a bar is an operation from its invocation to its completion. "
-                kbd { "←" } " " kbd { "→" } " the operation before and after, in the order drawn through them · "
-                kbd { "↑" } " " kbd { "↓" } " the process above and below · "
+                kbd { "←" } " " kbd { "→" } " previous and next operation · "
+                kbd { "↑" } " " kbd { "↓" } " previous and next client · "
                 kbd { "+" } " " kbd { "−" } ", wheel with " kbd { "Ctrl" } ": closer, farther · "
                 kbd { "v" } " the violation · " kbd { "Home" } " " kbd { "End" } " · " kbd { "Esc" }
             }
@@ -348,7 +348,7 @@ fn facts(subject: &JudgedHistory<'_>, object: &DrawnObject) -> String {
     };
     let (keys, here) = (grouped(counts.keys as u64), object.operations.len() as u64);
     let here = counted(here, "operation");
-    format!("{text}; drawn is key {key} of {keys}, {here}")
+    format!("{text}; showing key {key} of {keys}, {here}")
 }
 
 /// Returns everything that is shown about an operation when the reader points at its bar.

@@ -20,7 +20,7 @@ const BUCKETS: usize = 200;
 /// The operations that are drawn, sorted by invocation.
 pub(super) struct Window {
     operations: Vec<Operation>,
-    /// The range in which all operations are drawn.
+    /// The range in which all operations are shown.
     from: usize,
     to: usize,
 }
@@ -59,11 +59,12 @@ impl Window {
 
     pub(super) fn sentence(&self, all: usize) -> String {
         let [from, to, number] = [self.from + 1, self.to, all].map(|count| grouped(count as u64));
-        match self.operations.len() == all {
-            true => format!("All {number} operations are drawn."),
-            false => format!(
-                "Operations {from} to {to} of {number} are drawn, and what is wrong before them or had not ended."
-            ),
+        if self.operations.len() == all {
+            format!("All {number} operations are shown.")
+        } else {
+            format!(
+                "Operations {from} to {to} of {number} are shown, with earlier ones that are wrong or still open."
+            )
         }
     }
 
@@ -85,7 +86,7 @@ impl Window {
         let bar = |operation: &Operation| {
             let mut facts = facts_of(subject, operation);
             let state = states.get(&operation.invoked);
-            facts.extend(state.map(|state| ("the object then", shortened(state, VALUE_MAX))));
+            facts.extend(state.map(|state| ("state", shortened(state, VALUE_MAX))));
             Drawn {
                 lane: lane_of[&operation.process],
                 from: column_of(&columns, operation.invoked),
@@ -171,7 +172,7 @@ impl Window {
     }
 }
 
-/// Returns the faults that were active while operations are drawn.
+/// Returns the faults that were active while operations are shown.
 fn faults(history: &History, columns: &[usize]) -> Vec<(usize, i64, String)> {
     let spans = fault_spans(history).into_iter().map(|span| {
         let from = column_of(columns, span.began);

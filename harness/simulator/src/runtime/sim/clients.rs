@@ -169,9 +169,10 @@ impl Simulation {
         });
 
         // A client that gives up after the faults shows that the cluster is not live. So clients wait much longer then.
-        let timeout_us = match is_final {
-            false => self.settings.operation_timeout_us,
-            true => self.settings.liveness_us,
+        let timeout_us = if is_final {
+            self.settings.liveness_us
+        } else {
+            self.settings.operation_timeout_us
         };
         self.queue
             .push(timeout_us * 1_000, SimEvent::GiveUp { token });

@@ -82,9 +82,10 @@ impl Echoes {
         }
 
         self.kept.push((now_us, packet.clone()));
-        Some(match self.draw.chance(self.withhold_ppm) {
-            true => Kept::Withheld,
-            false => Kept::Copied,
+        Some(if self.draw.chance(self.withhold_ppm) {
+            Kept::Withheld
+        } else {
+            Kept::Copied
         })
     }
 }

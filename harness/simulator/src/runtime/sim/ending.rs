@@ -27,7 +27,7 @@ pub enum End {
 /// An operation that a healed cluster should have answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unanswered {
-    /// The operation and its process: `read x of process 7`.
+    /// The operation and its client: `read x of client 7`.
     pub operation: String,
     /// How many events the cluster had to answer it, if the run ended before the client gave up.
     pub events: Option<u64>,
@@ -35,7 +35,7 @@ pub struct Unanswered {
 
 impl Unanswered {
     pub(super) fn of(request: &impl fmt::Display, client: ClientId, events: Option<u64>) -> Self {
-        let operation = format!("{request} of process {client}");
+        let operation = format!("{request} of client {client}");
         Self { operation, events }
     }
 }

@@ -75,6 +75,5 @@ pub fn run(mut cluster: Simulation, driver: Driver, stop: &dyn Fn() -> bool) -> 
     }
 }
 
-/// The former name of [`RunStats`].
-#[deprecated(note = "renamed to `RunStats`")]
-pub type Tally = RunStats;
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Tally;

@@ -18,7 +18,7 @@ use crate::runtime::env::HostTurn;
 
 /// A step of the script is not possible, because the nodes behaved differently from those for which it was written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` cannot be taken here: the cluster is not where the script was written")]
+#[error("`{0}` is not possible here: the cluster has diverged from the script")]
 pub struct OffScript(pub String);
 
 /// Takes the steps of a script with nodes under madsim. Shows everything to an observer, and returns it.

@@ -238,9 +238,10 @@ impl Simulation {
     /// have to wait for a timer that is longer than its patience, such as the end of a lease.
     pub(super) fn long_timers_ns(&self) -> u64 {
         let timers_us = self.longest_timer_us.saturating_mul(3);
-        match timers_us <= self.settings.liveness_us {
-            true => 0,
-            false => timers_us.saturating_mul(1_000),
+        if timers_us <= self.settings.liveness_us {
+            0
+        } else {
+            timers_us.saturating_mul(1_000)
         }
     }
 

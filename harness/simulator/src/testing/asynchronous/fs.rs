@@ -70,12 +70,13 @@ fn not_found(path: &Path) -> Error {
 
 /// Fails if the disk is full.
 fn with_space(disk: &Disk) -> Result<()> {
-    match disk.is_full {
-        true => Err(Error::new(
+    if disk.is_full {
+        Err(Error::new(
             ErrorKind::StorageFull,
             "no space left on device",
-        )),
-        false => Ok(()),
+        ))
+    } else {
+        Ok(())
     }
 }
 
@@ -189,9 +190,9 @@ impl OpenOptions {
     }
 
     options! {
-        read: "Allows to read."
-        write: "Allows to write."
-        append: "Allows to write, always at the end."
+        read: "Allows reading."
+        write: "Allows writing."
+        append: "Appends every write to the end."
         truncate: "Empties the file."
         create: "Creates the file if there is none."
         create_new: "Creates the file, and fails if there is one."

@@ -78,9 +78,12 @@ async fn call(client: Client, op: u64) -> std::result::Result<u64, Failed> {
 }
 
 fn simulate<const WAY: u8>() -> SimulateAsync<Register> {
-    let write_or_read = |random: &mut Random| match random.chance(500_000) {
-        true => random.unique(),
-        false => 0,
+    let write_or_read = |random: &mut Random| {
+        if random.chance(500_000) {
+            random.unique()
+        } else {
+            0
+        }
     };
     simulate_async()
         .nodes(3, serve::<WAY>)
