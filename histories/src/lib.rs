@@ -24,6 +24,7 @@ pub mod node_set;
 mod number;
 #[doc(hidden)]
 pub mod order;
+mod outcome_flags;
 #[doc(hidden)]
 pub mod packed;
 #[doc(hidden)]

@@ -36,11 +36,13 @@ pub(crate) enum FieldRole {
     Type,
     /// The time of an event.
     Time,
+    /// How long the operation took.
+    Duration,
 }
 
 /// The names of each role, in lower case and without separators between words. If several fields have the same role,
 /// the one whose name comes first here is used.
-const NAMES: [(FieldRole, &str); 14] = [
+const NAMES: [(FieldRole, &str); 15] = [
     (
         FieldRole::Process,
         "process proc client clientid processid thread threadid worker workerid goroutine session \
@@ -67,16 +69,20 @@ const NAMES: [(FieldRole, &str); 14] = [
     (FieldRole::New, "new newvalue to swap set desired"),
     (
         FieldRole::Start,
-        "start started call called begin began invoke invoked invocation",
+        "start started call called begin began invoke invoked invocation t0 tstart tcall",
     ),
     (
         FieldRole::End,
-        "end ended return returned ret finish finished complete completed completion stop done",
+        "end ended return returned ret finish finished complete completed completion stop done t1 tend treturn",
     ),
     (FieldRole::Outcome, "outcome status ok success"),
-    (FieldRole::Error, "error err"),
+    (
+        FieldRole::Error,
+        "error err errormessage errormsg errmsg exception",
+    ),
     (FieldRole::Type, "type event phase stage"),
     (FieldRole::Time, "time timestamp ts"),
+    (FieldRole::Duration, "duration latency elapsed took dur"),
 ];
 
 /// For each name, its role and its rank, where 0 is the best.
@@ -88,37 +94,72 @@ static ROLES: LazyLock<FxHashMap<&str, (FieldRole, usize)>> = LazyLock::new(|| {
     NAMES.into_iter().flat_map(of_role).collect()
 });
 
-/// Endings of the name of a time: its unit, or that it is a time.
-const UNITS: &str =
-    "nanoseconds nanos ns microseconds micros us milliseconds millis ms seconds secs sec s";
+/// The units with which the name of a time may end, each with its nanoseconds.
+const UNITS: [(&str, u64); 4] = [
+    ("nanoseconds nanos ns", 1),
+    ("microseconds micros us", 1_000),
+    ("milliseconds millis ms", 1_000_000),
+    ("seconds secs sec s", 1_000_000_000),
+];
+
+/// Endings that only say that a field is a time.
 const TIMES: &str = "timestamp time ts at";
+
+/// Returns a name in lower case, without separators between its words.
+pub(crate) fn normalized(name: &str) -> String {
+    let letters = name.chars().filter(|letter| letter.is_alphanumeric());
+    letters.flat_map(char::to_lowercase).collect()
+}
+
+/// Removes the first of these endings that a name has.
+fn without<'a>(name: &'a str, endings: &str) -> Option<&'a str> {
+    endings.split(' ').find_map(|end| name.strip_suffix(end))
+}
 
 impl FieldRole {
     /// Guesses the role of a field with this name. Also returns the name's rank, where 0 is the best.
     pub(crate) fn of(name: &str) -> Option<(Self, usize)> {
-        let name: String = name
-            .chars()
-            .filter(|character| character.is_alphanumeric())
-            .flat_map(char::to_lowercase)
-            .collect();
+        Self::with_unit(name).map(|(role, _)| role)
+    }
+
+    /// Returns the nanoseconds of the unit in the name of a time: 1,000 for `start_us`.
+    pub(crate) fn unit(name: &str) -> Option<u64> {
+        Self::with_unit(name)?.1
+    }
+
+    /// Returns whether fields with these names are times in different units.
+    pub(crate) fn units_differ<'a>(names: impl Iterator<Item = &'a str>) -> bool {
+        let mut units = names.filter_map(Self::unit);
+        units
+            .next()
+            .is_some_and(|first| units.any(|unit| unit != first))
+    }
+
+    fn with_unit(name: &str) -> Option<((Self, usize), Option<u64>)> {
+        let name = normalized(name);
         if let Some(role) = ROLES.get(&*name) {
-            return Some(*role);
+            return Some((*role, None));
         }
 
         // `start_time_ns` means the start, once the unit and `time` are removed.
-        let without = |name: &str, ends: &str| {
-            let mut ends = ends.split(' ').filter_map(|end| name.strip_suffix(end));
-            ends.next().map(str::to_owned)
+        let of_time = |name: &str| {
+            let names = [Some(name), without(name, TIMES)].into_iter().flatten();
+            let mut roles = names.filter_map(|name| ROLES.get(name).copied());
+            roles.find(|(role, _)| {
+                matches!(role, Self::Start | Self::End | Self::Time | Self::Duration)
+            })
         };
-        let unitless = without(&name, UNITS).unwrap_or_else(|| name.clone());
-        let names = [
-            Some(unitless.clone()),
-            without(&unitless, TIMES),
-            without(&name, TIMES),
-        ];
-        let names = names.iter().flatten();
-        let mut roles = names.filter_map(|name| ROLES.get(&**name).copied());
-        roles.find(|(role, _)| matches!(role, Self::Start | Self::End | Self::Time))
+        let with_unit = UNITS.iter().find_map(|(endings, nanoseconds)| {
+            Some((of_time(without(&name, endings)?)?, Some(*nanoseconds)))
+        });
+        with_unit.or_else(|| Some((of_time(&name)?, None)))
+    }
+
+    /// Returns the name that wins over all others with this role.
+    pub(crate) fn best_name(self) -> &'static str {
+        let names = NAMES.iter().filter(|(role, _)| *role == self);
+        let mut names = names.flat_map(|(_, names)| names.split(' '));
+        names.next().expect("every role has names")
     }
 }
 

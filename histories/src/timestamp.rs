@@ -49,6 +49,40 @@ pub(crate) fn read(value: &Value) -> Result<Option<u64>, ()> {
     }
 }
 
+/// Reads a number in a unit of so many nanoseconds.
+///
+/// # Errors
+///
+/// If the field holds anything else.
+pub(crate) fn read_in(value: &Value, unit: u64) -> Result<Option<u64>, ()> {
+    let digits = match value {
+        Value::Nil | Value::Int(-1) => return Ok(None),
+        Value::Int(number) => &number.to_string(),
+        Value::Number(digits) | Value::Text(digits) => &**digits,
+        _ => return Err(()),
+    };
+    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, "0"));
+    let whole = whole
+        .parse::<u64>()
+        .ok()
+        .and_then(|whole| whole.checked_mul(unit));
+    let rest = billionths(fraction).ok_or(())? * unit / 1_000_000_000;
+    let moment = whole.and_then(|whole| whole.checked_add(rest));
+    moment
+        .filter(|moment| *moment < FRACTION)
+        .map(Some)
+        .ok_or(())
+}
+
+/// Returns the time so many nanoseconds after another.
+pub(crate) fn after(moment: u64, nanoseconds: u64) -> u64 {
+    moment.saturating_add(nanoseconds).min(FRACTION - 1)
+}
+
+pub(crate) fn is_date(value: &Value) -> bool {
+    value.as_name().and_then(date).is_some()
+}
+
 /// Describes what a time should look like, for a value that [`read`] rejects.
 pub(crate) fn expected(value: &Value) -> &'static str {
     match value {
@@ -86,16 +120,16 @@ fn in_unit(whole: u64) -> Option<u64> {
     moment.filter(|moment| *moment < FRACTION)
 }
 
-/// Reads a date and a time, such as `2026-05-02T15:00:19.037Z` or `2026-05-02 15:00:19,037`. If there is no time zone,
+/// Reads a date and a time, such as `2026-05-02T15:00:19.037Z` or `2026/05/02 15:00:19,037`. If there is no time zone,
 /// all lines of the file are assumed to have the same one.
 fn date(text: &str) -> Option<u64> {
     let (text, offset) = zone(text)?;
     let (date, time) = text.split_once(['T', 't', ' '])?;
-    let [year, month, day] = numbers(date, '-')?;
+    let [year, month, day] = numbers(date, '-').or_else(|| numbers(date, '/'))?;
     let (time, fraction) = time.split_once(['.', ',']).unwrap_or((time, "0"));
     let [hours, minutes, seconds] = numbers(time, ':')?;
     let fits = (1..=12).contains(&month)
-        && (1..=31).contains(&day)
+        && (1..=days_in(year, month)).contains(&day)
         && hours < 24
         && minutes < 60
         && seconds <= 60;
@@ -108,30 +142,51 @@ fn date(text: &str) -> Option<u64> {
 
     let days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 1;
     const DAYS_TO_1970: i64 = 719_468;
-    let minutes = ((days - DAYS_TO_1970) * 24 + hours) * 60 + minutes - offset;
-    let moment = u64::try_from(minutes * 60 + seconds)
+    let minutes = ((days - DAYS_TO_1970) * 24 + hours) * 60 + minutes;
+    let moment = u64::try_from(minutes * 60 + seconds - offset)
         .ok()?
         .checked_mul(1_000_000_000)?;
     let moment = moment.checked_add(billionths(fraction)?)?;
     (fits && moment < FRACTION).then_some(moment)
 }
 
-/// Splits a time from its zone. Returns the time, and how many minutes the zone is ahead.
-fn zone(text: &str) -> Option<(&str, i64)> {
-    if let Some(text) = text.strip_suffix(['Z', 'z']) {
-        return Some((text, 0));
+fn days_in(year: i64, month: i64) -> i64 {
+    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    match month {
+        2 => 28 + i64::from(is_leap),
+        4 | 6 | 9 | 11 => 30,
+        _ => 31,
     }
-    let sign = text
-        .rfind(['+', '-'])
-        .filter(|sign| text[..*sign].contains(':'));
-    let Some(sign) = sign else {
-        return Some((text, 0));
+}
+
+/// Splits a time from its zone: `Z`, `UTC`, `+05:30`, PostgreSQL's `+02`, or Go's `+0200 CEST m=+0.5`. Returns the time,
+/// and how many seconds the zone is ahead.
+fn zone(text: &str) -> Option<(&str, i64)> {
+    let text = text.split_once(" m=").map_or(text, |(text, _)| text);
+    let clock = text.find(':')?;
+    let Some(sign) = text[clock..].find(['+', '-']) else {
+        let names = ["Z", "z", " UTC", " GMT"];
+        return Some((
+            names
+                .iter()
+                .find_map(|name| text.strip_suffix(name))
+                .unwrap_or(text),
+            0,
+        ));
     };
-    let (text, zone) = text.split_at(sign);
-    let digits: String = zone.chars().filter(char::is_ascii_digit).collect();
-    let digits: i64 = digits.parse().ok().filter(|_| digits.len() == 4)?;
-    let ahead = digits / 100 * 60 + digits % 100;
-    Some((text, if zone.starts_with('-') { -ahead } else { ahead }))
+
+    let (text, zone) = text.split_at(clock + sign);
+    // Go repeats the zone by its name.
+    let digits = zone[1..].split(' ').next()?.replace(':', "");
+    if ![2, 4, 6].contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
+        return None;
+    }
+    let digits: i64 = format!("{digits:0<6}").parse().ok()?;
+    let ahead = digits / 10_000 * 3_600 + digits / 100 % 100 * 60 + digits % 100;
+    Some((
+        text.trim_end(),
+        if zone.starts_with('-') { -ahead } else { ahead },
+    ))
 }
 
 /// Reads exactly three numbers.
@@ -202,7 +257,21 @@ mod tests {
         assert_eq!(moment("\"2024-02-29T12:00:00Z\""), leap);
         assert_eq!(moment("\"2024-02-29T06:30:00-05:30\""), leap);
 
+        for spelling in [
+            "2024-02-29 12:00:00 +0000 UTC",
+            "2024-02-29 13:00:00 +0100 CET m=+0.000012",
+            "2024-02-29 09:00:00 -0300 -03",
+            "2024-02-29 14:00:00.000+02",
+            "2024-02-29 17:30:15+05:30:15",
+            "2024-02-29 12:00:00 UTC",
+            "2024/02/29 12:00:00.000000",
+        ] {
+            assert_eq!(moment(&format!("\"{spelling}\"")), leap, "{spelling}");
+        }
+
         for wrong in [
+            "2023-02-29T12:00:00Z",
+            "2024-02-29 12:00:00 CET",
             "2024-02-29",
             "12:00:00",
             "2024-13-01T00:00:00Z",

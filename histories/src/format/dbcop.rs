@@ -6,8 +6,8 @@
 //!
 //! That is one session with one transaction. The sessions may also be in a field `data`, after fields that describe the
 //! run, and an event may be written `["w", 0, 1]`. dbcop has a text format, too: `[x:=1]` is a transaction with a
-//! write, `x==1` a read, `x==?` a read that found nothing. An aborted transaction ends in `!`, and a line of hyphens
-//! separates sessions. A variable that nobody wrote has the version 0.
+//! write, `x==1` a read, `x==?` a read of the state before all writes. An aborted transaction ends in `!`, and a line of
+//! hyphens separates sessions. A read of version 0 saw that state too, unless a transaction wrote version 0.
 
 use std::io::BufRead;
 
@@ -140,13 +140,7 @@ fn step_of_json(event: &Value) -> Option<Value> {
         _ => return None,
     };
 
-    // A read that found nothing saw the initial version, 0.
-    let version = Some(version).filter(|version| !version.is_nil());
-    Some(Value::list([
-        function.into(),
-        variable,
-        version.unwrap_or(Value::Int(0)),
-    ]))
+    Some(Value::list([function.into(), variable, version]))
 }
 
 fn of_text(text: &str) -> Result<Vec<SessionTransaction>, ReadError> {
@@ -190,14 +184,10 @@ fn step_of_text(step: &str) -> Option<Value> {
         None => ("r", step.split_once("==")?),
     };
     let version = match version {
-        "?" if function == "r" => 0,
-        number => number.parse::<i64>().ok()?,
+        "?" if function == "r" => Value::Nil,
+        number => Value::Int(number.parse().ok()?),
     };
-    Some(Value::list([
-        function.into(),
-        variable.into(),
-        version.into(),
-    ]))
+    Some(Value::list([function.into(), variable.into(), version]))
 }
 
 #[cfg(test)]
@@ -243,8 +233,8 @@ mod tests {
                 [
                     "1: 0 invoke [[\"w\" \"x\" 1]]".to_owned(),
                     "1: 0 ok [[\"w\" \"x\" 1]]".to_owned(),
-                    format!("{second}: 1 invoke [[\"r\" \"x\" 1] [\"r\" \"y\" 0]]"),
-                    format!("{second}: 1 fail [[\"r\" \"x\" 1] [\"r\" \"y\" 0]]"),
+                    format!("{second}: 1 invoke [[\"r\" \"x\" 1] [\"r\" \"y\" nil]]"),
+                    format!("{second}: 1 fail [[\"r\" \"x\" 1] [\"r\" \"y\" nil]]"),
                 ],
                 "{text}"
             );

@@ -42,10 +42,7 @@ pub enum ReadError {
         problem: String,
     },
     /// A record of a whole operation lacks a field, or has a wrong one.
-    #[error(
-        "line {line}: {problem}; an operation looks like \
-         {{\"client\":0,\"op\":\"write\",\"value\":1,\"start\":100,\"end\":200}}"
-    )]
+    #[error("line {line}: {problem}")]
     NotAnOperation {
         /// The place where the operation begins.
         line: u64,

@@ -18,6 +18,7 @@
 //! [`load`] reads a file into a validated [`History`]; a new format is a file beside these, a variant of [`Format`]
 //! and a line in its table.
 
+mod columns;
 #[doc(hidden)]
 pub mod dbcop;
 #[doc(hidden)]
@@ -51,6 +52,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
+#[doc(hidden)]
+pub use columns::{Column, with_columns};
 use decode::Utf8;
 use decorated::{Decoration, Undecorated};
 pub use error::{LoadError, NotGuessed, ReadError, Truncation};
@@ -62,7 +65,7 @@ use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::EventRecord;
 use crate::history::History;
 use crate::order::{Disorder, LineKind, disorder, settle};
-use crate::timestamp;
+use crate::{outcome_flags, timestamp};
 
 impl Format {
     /// Reads the events of a history in this format, as a stream: in the order of the file.
@@ -253,6 +256,10 @@ fn read_text(
     let (history, lines, disorder) = settle(builder, lines, options, form)?;
     if history.is_empty() {
         return Err(LoadError::NoEvents);
+    }
+    if let Some((position, problem)) = outcome_flags::contradiction(&history, form) {
+        let line = lines[position].into();
+        return Err(ReadError::NotAnOperation { line, problem }.into());
     }
 
     Ok(Loaded {

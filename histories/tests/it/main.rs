@@ -2,6 +2,7 @@
 
 mod corpus;
 mod errors;
+mod guessing;
 mod hostile;
 mod other_tools;
 mod records;

@@ -12,7 +12,7 @@
 
 use super::record::OneOrTwo;
 use super::record::OperationFields;
-use crate::event::{EventRecord, Kind};
+use crate::event::{EventRecord, Kind, Process};
 use crate::role::FieldRole;
 use crate::value::Value;
 
@@ -21,6 +21,9 @@ const REQUEST: &str = "request";
 
 /// The field of a completion with the full response.
 const RESPONSE: &str = "response";
+
+/// The field of the event that stands for a watch, with its request and all responses.
+const WATCH: &str = "watch";
 
 /// The kinds of requests, and the field in which each has its arguments.
 const REQUESTS: [(&str, &str); 6] = [
@@ -52,11 +55,37 @@ fn is_zero(value: &Value) -> bool {
     }
 }
 
-/// Reads the events of an operation. Returns `None` if its input is not a request of etcd.
+/// Returns whether an object is from `watch.json`.
+pub(super) fn is_watch(object: &Value) -> bool {
+    let request = field(object, "Request");
+    !field(request, "Key").is_nil()
+        && field(object, "Call").is_nil()
+        && (!field(request, "WithPrefix").is_nil() || !field(object, "Responses").is_nil())
+}
+
+/// Makes an event of a watch. It belongs to no client, because only the model of etcd can judge it.
+fn watch(object: &Value, line: u64) -> EventRecord {
+    let responses = field(object, "Responses").as_items().unwrap_or_default();
+    let time = responses
+        .last()
+        .and_then(|response| field(response, "Time").as_int());
+    let key = field(field(object, "Request"), "Key").clone();
+    EventRecord {
+        line,
+        time_ns: Some(time.and_then(|time| u64::try_from(time).ok()).unwrap_or(0)),
+        extra: Value::map([(WATCH.into(), object.clone())]),
+        ..EventRecord::new(Process::Nemesis, Kind::Info, WATCH, Value::Nil, key)
+    }
+}
+
+/// Reads the events of an operation or a watch. Returns `None` if its input is not a request of etcd.
 ///
 /// # Errors
 /// What is missing or wrong.
 pub(super) fn events(object: &Value, line: u64) -> Result<Option<OneOrTwo>, String> {
+    if is_watch(object) {
+        return Ok(Some((watch(object, line), None)));
+    }
     let (request, response) = (field(object, "Input"), field(object, "Output"));
     let kind = field(request, "Type").as_name().unwrap_or_default();
     let known = REQUESTS.iter().find(|(name, _)| *name == kind);
@@ -156,7 +185,8 @@ impl<'a> Words<'a> {
     /// Converts the range request of one key.
     fn get(range: &Value, found: &Value) -> Option<Self> {
         let entry = field(found, "KVs").as_items().and_then(<[_]>::first);
-        is_zero(field(range, "End")).then(|| Self {
+        let has_value = is_zero(field(range, "End")) && is_zero(field(range, "KeysOnly"));
+        has_value.then(|| Self {
             function: "get",
             key: field(range, "Start").clone(),
             input: Value::Nil,

@@ -9,6 +9,7 @@
 //! Porcupine, operations that touch at one moment overlap, and a client may have several operations in flight.
 
 mod etcd;
+mod porcupine;
 pub(super) mod record;
 pub mod table;
 
@@ -19,6 +20,7 @@ use super::jepsen_json::{Items, JsonPosition};
 use super::jsonl::json_error;
 use crate::event::EventRecord;
 use crate::value::Value;
+use porcupine::{OpenCalls, PorcupineEvent};
 use record::{OneOrTwo, OperationFields, one_by_one};
 
 /// Reads the events of operations in JSON: the invocation of each, followed at once by its completion.
@@ -36,26 +38,50 @@ pub(super) fn read_from(
     place: JsonPosition,
 ) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
     let mut items = Items::from_place(input, line, place);
-    one_by_one(move || match items.next()? {
-        Some((line, text)) => events_of(text, line).map(Some),
-        None => Ok(None),
+    let mut open = OpenCalls::default();
+    let mut is_read = false;
+    one_by_one(move || {
+        while !is_read && let Some((line, text)) = items.next()? {
+            let object = Value::from_json(text).map_err(|error| json_error(line, &error))?;
+            let events = match PorcupineEvent::of(&object) {
+                Some(event) => open.add(event, line),
+                None => of_object(&object, line).map(Some),
+            };
+            if let Some(events) =
+                events.map_err(|problem| ReadError::NotAnOperation { line, problem })?
+            {
+                return Ok(Some(events));
+            }
+        }
+
+        is_read = true;
+        let unreturned = open.unreturned();
+        unreturned
+            .map(|(line, events)| {
+                events.map_err(|problem| ReadError::NotAnOperation { line, problem })
+            })
+            .transpose()
     })
 }
 
 /// Reads the events of an operation in JSON, which begins on this line.
 pub(super) fn events_of(text: &[u8], line: u64) -> Result<OneOrTwo, ReadError> {
-    let fields = Value::from_json(text).map_err(|error| json_error(line, &error))?;
-    let events = match etcd::events(&fields, line) {
-        Ok(Some(events)) => Ok(events),
-        Ok(None) => OperationFields::of_object(&fields).and_then(|record| record.events(line)),
-        Err(problem) => Err(problem),
-    };
-    events.map_err(|problem| ReadError::NotAnOperation { line, problem })
+    let object = Value::from_json(text).map_err(|error| json_error(line, &error))?;
+    of_object(&object, line).map_err(|problem| ReadError::NotAnOperation { line, problem })
 }
 
-/// Returns whether an object is a record of a whole operation.
+fn of_object(object: &Value, line: u64) -> Result<OneOrTwo, String> {
+    match etcd::events(object, line)? {
+        Some(events) => Ok(events),
+        None => OperationFields::of_object(object)?.events(line),
+    }
+}
+
+/// Returns whether a file that begins with this object is for this reader.
 pub(super) fn is_operation(object: &Value) -> bool {
     OperationFields::of_object(object).is_ok_and(|record| record.has_span())
+        || PorcupineEvent::of(object).is_some()
+        || etcd::is_watch(object)
 }
 
 #[cfg(test)]
@@ -169,7 +195,7 @@ mod tests {
                 r#"{"op":"write","start":3,"end":4,"status":"so-so"}"#,
                 "the outcome is \"so-so\"",
             ),
-            ("[[1]]", "[1] is not an object"),
+            ("[[1]]", "expected an object"),
         ] {
             let error = shown(text).unwrap_err();
             assert!(error.contains(part), "{text}: {error}");

@@ -5,9 +5,14 @@ use super::super::source::until_error;
 use crate::event::{EventRecord, Kind, Process};
 use crate::fields::{function_of, process_of, transfer};
 use crate::function_names::READS;
-use crate::role::FieldRole;
+use crate::outcome_flags::{Flag, flag};
+use crate::role::{FieldRole, normalized};
 use crate::timestamp;
 use crate::value::Value;
+
+/// An example of an operation, for messages about something that is not one.
+const EXAMPLE: &str =
+    r#"an operation looks like {"client":0,"op":"write","value":1,"start":100,"end":200}"#;
 
 /// A field whose meaning is known.
 #[derive(Clone, Debug)]
@@ -17,6 +22,65 @@ struct OperationField {
     rank: usize,
     name: Value,
     value: Value,
+}
+
+impl OperationField {
+    fn unit(&self) -> Option<u64> {
+        FieldRole::unit(self.name.as_name()?)
+    }
+
+    fn unreadable(&self) -> String {
+        let time = &self.value;
+        format!(
+            "cannot read the time {time}; expected {}",
+            timestamp::expected(time)
+        )
+    }
+
+    /// Reads a time whose unit is that of the whole file.
+    fn time(&self) -> Result<Option<u64>, String> {
+        timestamp::read(&self.value).map_err(|()| self.unreadable())
+    }
+
+    /// Reads a number in a known unit.
+    fn nanoseconds(&self, unit: u64) -> Result<Option<u64>, String> {
+        timestamp::read_in(&self.value, unit).map_err(|()| self.unreadable())
+    }
+
+    /// Returns how many nanoseconds may have been cut off when the number was written.
+    fn uncertainty(&self, unit: u64) -> u64 {
+        if self.value.as_int().is_some() {
+            unit - 1
+        } else {
+            0
+        }
+    }
+
+    /// Returns the start and the latest possible end of an operation, given its duration.
+    fn with_duration(&self, duration: &Self) -> Result<(Option<u64>, Option<u64>), String> {
+        let is_date = timestamp::is_date(&self.value);
+        let start_unit = if is_date { Some(1) } else { self.unit() };
+        let (Some(start_unit), Some(unit)) = (start_unit, duration.unit()) else {
+            let unknown = if start_unit.is_none() { self } else { duration };
+            let (name, role) = (
+                unknown.name.as_name().unwrap_or_default(),
+                unknown.role.best_name(),
+            );
+            return Err(format!(
+                "the unit of `{name}` is unknown; name it (s, ms, us or ns), as in `--column {name}={role}_ms`"
+            ));
+        };
+
+        let began = if is_date {
+            self.time()?
+        } else {
+            self.nanoseconds(start_unit)?
+        };
+        let slack = self.uncertainty(start_unit) + duration.uncertainty(unit);
+        let ended = began.zip(duration.nanoseconds(unit)?);
+        let ended = ended.map(|(began, took)| timestamp::after(began, took + slack));
+        Ok((began, ended))
+    }
 }
 
 /// The fields of a record, sorted by meaning.
@@ -34,7 +98,7 @@ impl OperationFields {
     /// When it is no object.
     pub(super) fn of_object(object: &Value) -> Result<Self, String> {
         let Value::Map(fields) = object else {
-            return Err(format!("{object} is not an object"));
+            return Err(format!("expected an object; {EXAMPLE}"));
         };
         let mut record = Self::default();
         for (name, value) in fields.iter() {
@@ -106,8 +170,13 @@ impl OperationFields {
     /// Adds the fields of an output that is a structure. Without a field for the value, the whole structure is the
     /// value.
     fn add_output(&mut self, inside: &[(Value, Value)]) {
+        let is_flag =
+            |(name, value): &(Value, Value)| matches!(flag(name, value), Some(Flag::Says(_)));
+        let (flags, inside): (Vec<_>, Vec<_>) = inside.iter().cloned().partition(is_flag);
+        self.extra.extend(flags);
+
         let (mut value, mut others) = (None, Vec::new());
-        for (name, field) in inside {
+        for (name, field) in &inside {
             match FieldRole::of(name.as_name().unwrap_or_default()) {
                 Some((FieldRole::Value | FieldRole::Output, _)) if value.is_none() => {
                     value = Some(field.clone());
@@ -119,7 +188,7 @@ impl OperationFields {
             }
         }
 
-        let value = match (value, inside) {
+        let value = match (value, &inside[..]) {
             (Some(value), _) => {
                 self.extra.extend(others);
                 value
@@ -131,12 +200,16 @@ impl OperationFields {
         self.add(FieldRole::Output, 0, "output".into(), value);
     }
 
-    /// Takes the field that fits a meaning best.
+    /// Takes the value of the field that fits a meaning best.
     fn take(&mut self, role: FieldRole) -> Option<Value> {
+        self.take_field(role).map(|field| field.value)
+    }
+
+    fn take_field(&mut self, role: FieldRole) -> Option<OperationField> {
         let fields = self.fields.iter().enumerate();
         let of_role = fields.filter(|(_, field)| field.role == role);
         let (index, _) = of_role.min_by_key(|(_, field)| field.rank)?;
-        Some(self.fields.swap_remove(index).value)
+        Some(self.fields.swap_remove(index))
     }
 
     /// Returns the fields without a known meaning as a map, or nil if there are none.
@@ -154,7 +227,75 @@ impl OperationFields {
     /// Returns whether the record has a start and an end, so that it is not a single event.
     pub(super) fn has_span(&self) -> bool {
         let has = |role| self.fields.iter().any(|field| field.role == role);
-        has(FieldRole::Start) && has(FieldRole::End)
+        has(FieldRole::Start)
+            && (has(FieldRole::End) || has(FieldRole::Duration) && !self.is_event())
+    }
+
+    /// Returns whether the record has the type of an event, such as `invoke`.
+    fn is_event(&self) -> bool {
+        let mut types = self
+            .fields
+            .iter()
+            .filter(|field| field.role == FieldRole::Type);
+        types.any(|field| field.value.as_name() == Some(Kind::Invoke.name()))
+    }
+
+    /// Takes the start and the end of the operation.
+    fn span(&mut self) -> Result<(u64, Option<u64>), String> {
+        let start = self
+            .take_field(FieldRole::Start)
+            .filter(|start| !start.value.is_nil());
+        let start = start.ok_or_else(|| format!("the operation has no start time; {EXAMPLE}"))?;
+        let end = self.take_field(FieldRole::End);
+        let Some(end) = end.or_else(|| self.take_field(FieldRole::Duration)) else {
+            return Ok((start.time()?.unwrap_or_default(), None));
+        };
+
+        let (began, ended) = if end.role == FieldRole::Duration {
+            start.with_duration(&end)?
+        } else if let (Some(first), Some(second)) = (start.unit(), end.unit())
+            && first != second
+        {
+            let ended = end.nanoseconds(second)?;
+            let ended = ended.map(|ended| timestamp::after(ended, end.uncertainty(second)));
+            (start.nanoseconds(first)?, ended)
+        } else {
+            (start.time()?, end.time()?)
+        };
+        let began = began.ok_or("the operation has no start time")?;
+        if ended.is_some_and(|ended| timestamp::is_earlier(ended, began)) {
+            return Err(format!(
+                "the operation ends at {}, before it starts at {}",
+                end.value, start.value
+            ));
+        }
+        Ok((began, ended))
+    }
+
+    /// Takes the flags that say how the operation ended, and returns the outcome if it is not a success.
+    fn flagged(&mut self) -> Option<Kind> {
+        let mut outcome = None;
+        self.extra.retain(|(name, value)| {
+            let Some(Flag::Says(kind)) = flag(name, value) else {
+                return true;
+            };
+            if kind != Kind::Ok && outcome != Some(Kind::Info) {
+                outcome = Some(kind);
+            }
+            false
+        });
+        outcome
+    }
+
+    /// Takes the field of a structured output that says whether a compare-and-set succeeded.
+    fn swapped(&mut self) -> Option<Value> {
+        let is_it = |(name, value): &(Value, Value)| {
+            let name = normalized(name.as_name().unwrap_or_default());
+            matches!(value, Value::Bool(_))
+                && ["ok", "success", "succeeded", "swapped"].contains(&&*name)
+        };
+        let place = self.extra.iter().position(is_it)?;
+        Some(self.extra.remove(place).1)
     }
 
     /// Makes the invocation and the completion of the operation.
@@ -168,7 +309,7 @@ impl OperationFields {
             .and_then(|kind| Kind::from_name(kind.as_name()?));
         let named = kind.filter(|_| outcome.is_none());
         let function = self.take(FieldRole::Function).or(named);
-        let function = function.ok_or("the operation has no name (`op` or `f`)")?;
+        let function = function.ok_or_else(|| format!("the operation has no name; {EXAMPLE}"))?;
         let name = function_of(&function).map_err(|_| match function {
             Value::Nil => {
                 "the row has no operation; remove rows such as units or totals".to_owned()
@@ -182,22 +323,7 @@ impl OperationFields {
             None => Process::Client(0),
             Some(value) => process_of(&value).map_err(|bad| bad.to_string())?,
         };
-        let start = self.take(FieldRole::Start).unwrap_or_default();
-        let end = self.take(FieldRole::End).unwrap_or_default();
-        let [began, ended] = [&start, &end].map(|time| {
-            timestamp::read(time).map_err(|()| {
-                format!(
-                    "cannot read the time {time}; expected {}",
-                    timestamp::expected(time)
-                )
-            })
-        });
-        let (began, ended) = (began?.ok_or("the operation has no start time")?, ended?);
-        if ended.is_some_and(|ended| timestamp::is_earlier(ended, began)) {
-            return Err(format!(
-                "the operation ends at {end}, before it starts at {start}"
-            ));
-        }
+        let (began, ended) = self.span()?;
 
         let error = self
             .take(FieldRole::Error)
@@ -210,10 +336,13 @@ impl OperationFields {
                 .filter(|kind| *kind != Kind::Invoke)
                 .unwrap_or(Kind::Ok),
         };
-        let kind = match outcome {
+        let kind = match (outcome, self.flagged()) {
+            // A timeout may be recorded as a failure as well, but it may still take effect.
+            (_, Some(Kind::Info)) => Kind::Info,
             // Nobody saw it succeed, so it may or may not have taken effect.
-            Kind::Ok if ended.is_none() || !error.is_nil() => Kind::Info,
-            outcome => outcome,
+            (Kind::Ok, _) if ended.is_none() || !error.is_nil() => Kind::Info,
+            (Kind::Ok, Some(flagged)) => flagged,
+            (outcome, _) => outcome,
         };
         let key = self.take(FieldRole::Key).unwrap_or_default();
         let (input, output) = self.values(&name);
@@ -240,6 +369,7 @@ impl OperationFields {
         let single = self.take(FieldRole::Value);
         let input = self.take(FieldRole::Input);
         let output = self.take(FieldRole::Output);
+        let output = is_cas.then(|| self.swapped()).flatten().or(output);
         let input = input.or_else(|| (name == "transfer").then(|| self.transfer()).flatten());
 
         let input = match (

@@ -19,6 +19,7 @@ use super::super::source::LineSource;
 use super::record::{OneOrTwo, OperationFields, one_by_one};
 use crate::event::EventRecord;
 use crate::order::LineKind;
+use crate::outcome_flags::{Flag, IGNORED, flag};
 use crate::role::FieldRole;
 use crate::value::Value;
 
@@ -85,7 +86,7 @@ pub(in super::super) fn read_from(
 /// Reads the columns of the table that a text begins with. Returns them with the number of lines and of bytes before
 /// the first row. Returns `None` if it does not have all of these lines.
 pub(in super::super) fn opening(text: &[u8]) -> Option<(TableColumns, u64, usize)> {
-    let mut begin = 0;
+    let (mut begin, mut above) = (0, "");
     for number in 1..=TITLES_MAX as u64 {
         let end = begin + memchr(b'\n', &text[begin..])? + 1;
         let line = str::from_utf8(&text[begin..end]).ok()?.trim_ascii_end();
@@ -93,9 +94,15 @@ pub(in super::super) fn opening(text: &[u8]) -> Option<(TableColumns, u64, usize
             return Some((columns, number, end));
         }
         if let Some((columns, _)) = TableColumns::without_names(line) {
-            return Some((columns, number - 1, begin));
+            return columns
+                .unread_header(above)
+                .is_none()
+                .then_some((columns, number - 1, begin));
         }
         begin = end;
+        if !line.is_empty() {
+            above = line;
+        }
     }
     None
 }
@@ -105,6 +112,7 @@ type Row = (u64, Vec<String>);
 
 /// Reads up to the header, or to the first line if there is no header.
 fn open(lines: &mut LineSource<impl BufRead>) -> Result<(TableColumns, Option<Row>), ReadError> {
+    let (mut above, mut partial) = ((0, String::new()), None);
     for _ in 0..TITLES_MAX {
         let Some(line) = lines.next()? else {
             break;
@@ -114,16 +122,66 @@ fn open(lines: &mut LineSource<impl BufRead>) -> Result<(TableColumns, Option<Ro
             return Ok((columns, None));
         }
         if let Some((columns, cells)) = TableColumns::without_names(text) {
-            return Ok((columns, Some((line.number, cells))));
+            return match columns.unread_header(&above.1) {
+                Some(problem) => Err(ReadError::NotAnOperation {
+                    line: above.0,
+                    problem,
+                }),
+                None => Ok((columns, Some((line.number, cells)))),
+            };
+        }
+        if let Some(problem) = partial_header(text) {
+            partial.get_or_insert(ReadError::NotAnOperation {
+                line: line.number,
+                problem,
+            });
+        }
+        if !text.trim().is_empty() {
+            above = (line.number, text.to_owned());
         }
     }
-    Err(ReadError::NoColumns)
+    Err(partial.unwrap_or(ReadError::NoColumns))
+}
+
+/// Explains what a line lacks to be a header, if most of it looks like one.
+fn partial_header(line: &str) -> Option<String> {
+    SEPARATORS.into_iter().flatten().find_map(|separator| {
+        let names = cells(line, Some(separator));
+        let known = names.iter().filter(|name| FieldRole::of(name).is_some());
+        (known.count() >= 2 && names.len() >= 4).then(|| header_problem(&names))
+    })
+}
+
+/// Names the columns of a header that are not understood, and those that it needs.
+fn header_problem(names: &[String]) -> String {
+    let unknown = names.iter().filter(|name| !is_understood(name));
+    let unknown: Vec<_> = unknown.map(|name| format!("`{name}`")).collect();
+    let needed =
+        "a table needs the columns op, start, and end or duration (or process, type and f)";
+    match unknown.len() {
+        0 => format!("{needed}; assign them with `--column NAME=ROLE`"),
+        1 => format!(
+            "unknown column {}; {needed}; assign it with `--column NAME=ROLE`",
+            unknown[0]
+        ),
+        _ => format!(
+            "unknown columns {}; {needed}; assign them with `--column NAME=ROLE`",
+            unknown.join(", ")
+        ),
+    }
+}
+
+fn is_understood(name: &str) -> bool {
+    let is_flag = || matches!(flag(&name.into(), &Value::Bool(true)), Some(Flag::Says(_)));
+    FieldRole::of(name).is_some() || name.starts_with(IGNORED) || is_flag()
 }
 
 /// Returns whether a text begins like a table.
 pub(in super::super) fn is_table(text: &str) -> bool {
     text.lines().take(TITLES_MAX).any(|line| {
-        TableColumns::named_by(line).is_some() || TableColumns::without_names(line).is_some()
+        TableColumns::named_by(line).is_some()
+            || TableColumns::without_names(line).is_some()
+            || partial_header(line).is_some()
     })
 }
 
@@ -155,7 +213,12 @@ impl TableColumns {
         let separator = self.separator.filter(char::is_ascii)?;
         let roles = self.columns.iter().map(|column| Some(column.role?.0));
         let roles = roles.collect::<Option<Vec<_>>>()?;
-        (self.form == LineKind::Operations).then_some((u8::try_from(separator).ok()?, roles))
+        let names = self
+            .columns
+            .iter()
+            .filter_map(|column| column.name.as_name());
+        (self.form == LineKind::Operations && !FieldRole::units_differ(names))
+            .then_some((u8::try_from(separator).ok()?, roles))
     }
 
     /// Parses a header.
@@ -175,15 +238,22 @@ impl TableColumns {
                     .any(|column| column.role.is_some_and(|(other, _)| other == role))
             };
             // If blanks separate the columns, prose would pass as a header. So every name must be known.
-            if separator.is_none() && columns.iter().any(|column| column.role.is_none()) {
+            if separator.is_none()
+                && !columns
+                    .iter()
+                    .filter_map(|column| column.name.as_name())
+                    .all(is_understood)
+            {
                 return None;
             }
+            let has_events =
+                has(FieldRole::Process) && has(FieldRole::Type) && has(FieldRole::Function);
             let form = if has(FieldRole::Start)
-                && has(FieldRole::End)
+                && (has(FieldRole::End) || has(FieldRole::Duration) && !has_events)
                 && (has(FieldRole::Function) || has(FieldRole::Type))
             {
                 LineKind::Operations
-            } else if has(FieldRole::Process) && has(FieldRole::Type) && has(FieldRole::Function) {
+            } else if has_events {
                 LineKind::Events
             } else {
                 return None;
@@ -198,6 +268,18 @@ impl TableColumns {
                 form,
             })
         })
+    }
+
+    /// Explains why the line above the first row is not understood, if it is a header. To read such a table by position
+    /// would take a duration for an end, for example.
+    fn unread_header(&self, above: &str) -> Option<String> {
+        let names = cells(above.trim_start_matches(['#', ' ']), self.separator);
+        let is_full =
+            names.len() == self.columns.len() && names.iter().all(|name| !name.is_empty());
+        // A title may have as many words as the table has columns.
+        let has_names = self.separator.is_some()
+            || names.iter().filter(|name| is_understood(name)).count() >= 2;
+        (is_full && has_names).then(|| header_problem(&names))
     }
 
     /// Guesses the columns of a table without a header from its first line, and returns that line's cells.
@@ -339,10 +421,14 @@ fn cells(line: &str, separator: Separator) -> Vec<String> {
     }
 }
 
-/// Reads a cell. It is a number only in the usual spelling: `007` and `1e5` may be names.
+/// Reads a cell. It is a number only in the usual spelling: `007`, `1e5` and `1.10` may be names. `20.0` is 20, because
+/// data frames write integers so.
 pub(in super::super) fn value(cell: &str) -> Value {
     let digits = cell.strip_prefix('-').unwrap_or(cell);
     let is_plain = !digits.starts_with("0") || digits == "0" || digits.starts_with("0.");
+    let fraction = digits.split_once('.').map_or("", |(_, fraction)| fraction);
+    let is_plain =
+        is_plain && (!fraction.ends_with('0') || fraction.bytes().all(|digit| digit == b'0'));
     let is_number = digits.starts_with(|first: char| first.is_ascii_digit())
         && digits
             .bytes()

@@ -76,7 +76,13 @@ fn role_of<'a>(name: &'a [u8], index: usize, fields: &mut Fields<'a>) -> Option<
         return *role;
     }
     const FIELDS_MAX: usize = 32;
-    let role = FieldRole::of(str::from_utf8(name).ok()?).map(|(role, _)| role);
+    let text = str::from_utf8(name).ok()?;
+    // The reader converts times in different units.
+    let known = fields
+        .iter()
+        .filter_map(|(other, _)| str::from_utf8(other).ok());
+    let role = FieldRole::of(text).filter(|_| !FieldRole::units_differ(known.chain([text])));
+    let role = role.map(|(role, _)| role);
     if fields.len() < FIELDS_MAX {
         fields.push((name, role));
     }

@@ -113,7 +113,8 @@ impl ScannedOperation {
             | FieldRole::New
             | FieldRole::Outcome
             | FieldRole::Type
-            | FieldRole::Time => return None,
+            | FieldRole::Time
+            | FieldRole::Duration => return None,
         };
         let value = match field {
             Scanned::Number(number) => builder.int(i64::try_from(number).ok()?),
