@@ -64,15 +64,12 @@ fn inconsistent_offsets(logs: &LogHistory) -> Option<LogAnomaly> {
             .map(move |(offset, messages)| (key, offset, messages))
     });
     let (key, offset, messages) = offsets.find(|(_, _, messages)| messages.len() > 1)?;
-    let (one, other) = (messages.first()?, messages.last()?);
+    let ((one, first), (other, second)) = (messages.first_key_value()?, messages.last_key_value()?);
     Some(LogAnomaly {
         headline: format!("log {key} has both {one} and {other} at offset {offset}"),
         because: "Each offset must hold exactly one message".to_owned(),
         key: key.clone(),
-        operations: [one, other]
-            .into_iter()
-            .filter_map(|message| logs.witness(key, message))
-            .collect(),
+        operations: logs.invocations([*first, *second]),
     })
 }
 
@@ -81,15 +78,15 @@ fn duplicate(logs: &LogHistory) -> Option<LogAnomaly> {
     for (key, log) in &logs.placed {
         let mut first = FxHashMap::default();
         for (offset, messages) in log {
-            for message in messages {
-                let Some(before) = first.insert(message, offset) else {
+            for (message, witness) in messages {
+                let Some((before, earlier)) = first.insert(message, (offset, *witness)) else {
                     continue;
                 };
                 return Some(LogAnomaly {
                     headline: format!("log {key} has {message} at offsets {before} and {offset}"),
                     because: format!("Message {message} was sent once, so it must appear once"),
                     key: key.clone(),
-                    operations: logs.witness(key, message).into_iter().collect(),
+                    operations: logs.invocations([earlier, *witness]),
                 });
             }
         }
@@ -146,7 +143,12 @@ fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
     // For each operation, the ones that received its messages, and how many others it waits for.
     let mut readers: Vec<Vec<usize>> = vec![Vec::new(); logs.ops.len()];
     let mut waits = vec![0_usize; logs.ops.len()];
-    for (place, op) in logs.ops.iter().enumerate() {
+    for (place, op) in logs
+        .ops
+        .iter()
+        .enumerate()
+        .filter(|(_, op)| op.is_committed)
+    {
         let found = op
             .exchange()
             .into_iter()
@@ -203,10 +205,10 @@ fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
     })
 }
 
-/// Finds an acknowledged message that nobody has ever received, although later ones were polled.
+/// Finds a committed message that nobody has ever received, although later ones were polled.
 fn lost_write(logs: &LogHistory) -> Option<LogAnomaly> {
     let mut furthest: FxHashMap<&Value, (i64, &KafkaOp)> = FxHashMap::default();
-    for op in &logs.ops {
+    for op in logs.ops.iter().filter(|op| op.outcome == Outcome::Ok) {
         let Some(exchange) = op.exchange() else {
             continue;
         };
@@ -220,7 +222,7 @@ fn lost_write(logs: &LogHistory) -> Option<LogAnomaly> {
         }
     }
 
-    logs.acknowledged().find_map(|(op, key, message, offset)| {
+    logs.committed().find_map(|(op, key, message, offset)| {
         let (offset, (last, reader)) = (offset?, furthest.get(key)?);
         // A message after the last polled one may still be polled.
         let is_lost = offset < *last && !logs.is_polled(key, message);
@@ -268,7 +270,13 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
                     else {
                         continue;
                     };
-                    if let Some((before, earlier)) = last.insert(key, (*end, op)) {
+                    // After a transaction that did not succeed, the consumer goes back to where it was.
+                    let earlier = if op.outcome == Outcome::Ok {
+                        last.insert(key, (*end, op))
+                    } else {
+                        last.get(key).copied()
+                    };
+                    if let Some((before, earlier)) = earlier {
                         let wrong = logs.misstep(key, (before, *first), [earlier, op], skips);
                         if wrong.is_some() {
                             return wrong;
@@ -291,7 +299,7 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
 /// Finds messages that a log has in another order than a process sent them, within one operation or in two.
 fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
     let mut last: FxHashMap<(Process, &Value), (i64, &Value, &KafkaOp)> = FxHashMap::default();
-    for op in logs.ops.iter().filter(|op| op.outcome == Outcome::Ok) {
+    for op in logs.ops.iter().filter(|op| op.outcome != Outcome::Fail) {
         if let KafkaOpKind::Assigned { keys, .. } = &op.what {
             // A process that loses a log and gets it again starts anew.
             last.retain(|(process, key), _| *process != op.process || keys.contains(key));
@@ -305,14 +313,17 @@ fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
             .into_iter()
             .flat_map(|exchange| &exchange.sent)
         {
-            let Some(offset) = offset else {
+            let Some(offset) = offset.as_ref().filter(|_| op.is_committed) else {
                 continue;
             };
             let before = last.insert((op.process, key), (*offset, message, op));
             let Some((before, earlier, first)) = before else {
                 continue;
             };
-            if *offset > before || (first.invoked == op.invoked) != inside {
+            // A send that crashed may take effect after later ones.
+            let is_inside = first.invoked == op.invoked;
+            if *offset > before || is_inside != inside || !is_inside && first.outcome != Outcome::Ok
+            {
                 continue;
             }
             let mut operations = vec![first.invoked, op.invoked];
@@ -355,7 +366,7 @@ fn unseen(logs: &LogHistory) -> Option<LogAnomaly> {
         }
     }
 
-    logs.acknowledged().find_map(|(op, key, message, _)| {
+    logs.committed().find_map(|(op, key, message, _)| {
         let reader = ends.get(key)?;
         let is_later = op.returned.is_some_and(|returned| returned < reader.invoked);
         let is_unseen = is_later && !logs.is_polled(key, message);
@@ -379,12 +390,12 @@ impl LogHistory {
         self.polled.contains_key(&(key.clone(), message.clone()))
     }
 
-    /// Lists the acknowledged messages: the operation, the log, and the offset if it is known.
-    pub(super) fn acknowledged(
+    /// Lists the committed messages: the operation, the log, and the offset if it is known.
+    pub(super) fn committed(
         &self,
     ) -> impl Iterator<Item = (&KafkaOp, &Value, &Value, Option<i64>)> {
-        let oks = self.ops.iter().filter(|op| op.outcome == Outcome::Ok);
-        oks.flat_map(|op| {
+        let committed = self.ops.iter().filter(|op| op.is_committed);
+        committed.flat_map(|op| {
             let sent = op
                 .exchange()
                 .into_iter()
@@ -393,14 +404,12 @@ impl LogHistory {
         })
     }
 
-    /// Returns an operation that sent or received a message.
-    fn witness(&self, key: &Value, message: &Value) -> Option<usize> {
-        let message = (key.clone(), message.clone());
-        let place = self
-            .polled
-            .get(&message)
-            .or_else(|| self.sent.get(&message))?;
-        Some(self.ops[*place].invoked)
+    /// Returns the positions of two operations, or of one if they are the same.
+    fn invocations(&self, indices: [usize; 2]) -> Vec<usize> {
+        let mut positions = indices.map(|index| self.ops[index].invoked).to_vec();
+        positions.sort_unstable();
+        positions.dedup();
+        positions
     }
 
     /// Describes what is wrong with a step from one offset to the next: it skips a message, or does not go forward.

@@ -8,9 +8,9 @@
 mod anomalies;
 mod reading;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use tribunal_histories::{History, Value};
+use tribunal_histories::{History, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::Shape;
@@ -53,11 +53,11 @@ const OPERATIONS: &[Shape] = &[
 struct LogHistory {
     /// All operations, sorted by invocation.
     ops: Vec<KafkaOp>,
-    /// For each log and offset, the messages that somebody said to be there.
-    placed: BTreeMap<Value, BTreeMap<i64, BTreeSet<Value>>>,
+    /// For each log and offset, the messages that are there, each with the index of the first operation that says so.
+    placed: BTreeMap<Value, BTreeMap<i64, BTreeMap<Value, usize>>>,
     /// For each log and message, the index of the operation that sent it.
     sent: BTreeMap<(Value, Value), usize>,
-    /// For each log and message, the index of the first operation that received it.
+    /// For each log and message, the index of the first successful operation that received it.
     polled: BTreeMap<(Value, Value), usize>,
     /// True if some client subscribes. Its next poll may then begin anywhere.
     are_shared: bool,
@@ -80,37 +80,79 @@ impl LogHistory {
             .iter()
             .any(|op| matches!(op.what, KafkaOpKind::Assigned { is_shared, .. } if is_shared));
         for (index, op) in logs.ops.iter().enumerate() {
-            let mut put = |key: &Value, offset: i64, message: &Value| {
-                // A correct log has one message at each offset. Up to two are stored, so that an error is found.
-                let log = logs.placed.entry(key.clone()).or_default();
-                log.entry(offset).or_default().insert(message.clone());
-            };
             let Some(exchange) = op.exchange() else {
                 continue;
             };
             for sent in &exchange.sent {
                 logs.sent
                     .insert((sent.key.clone(), sent.message.clone()), index);
-                if let Some(offset) = sent.offset {
-                    put(&sent.key, offset, &sent.message);
-                }
             }
-            for (key, messages) in &exchange.found {
-                for (offset, message) in messages {
-                    put(key, *offset, message);
-                    let polled = logs.polled.entry((key.clone(), message.clone()));
-                    polled.or_insert(index);
+            for (key, messages) in exchange.found.iter().filter(|_| op.outcome == Outcome::Ok) {
+                for (_, message) in messages {
+                    logs.polled
+                        .entry((key.clone(), message.clone()))
+                        .or_insert(index);
                 }
             }
         }
+        for message in logs.polled.keys() {
+            if let Some(sender) = logs.sent.get(message).map(|sender| &mut logs.ops[*sender]) {
+                sender.is_committed |= sender.outcome == Outcome::Info;
+            }
+        }
+        logs.place_messages();
         Ok(logs)
+    }
+
+    /// Collects the offsets of committed sends and of all polls, and completes the sends that do not know theirs. A poll
+    /// has seen the log even if its transaction aborted.
+    fn place_messages(&mut self) {
+        let mut offsets: BTreeMap<(Value, Value), i64> = BTreeMap::new();
+        for (index, op) in self.ops.iter().enumerate() {
+            let Some(exchange) = op.exchange() else {
+                continue;
+            };
+            let sent = exchange.sent.iter().filter(|_| op.is_committed);
+            let sent = sent.filter_map(|sent| Some((&sent.key, sent.offset?, &sent.message)));
+            let found = exchange.found.iter().flat_map(|(key, messages)| {
+                messages
+                    .iter()
+                    .map(move |(offset, message)| (key, *offset, message))
+            });
+            for (key, offset, message) in sent.chain(found) {
+                let messages = self
+                    .placed
+                    .entry(key.clone())
+                    .or_default()
+                    .entry(offset)
+                    .or_default();
+                messages.entry(message.clone()).or_insert(index);
+                offsets
+                    .entry((key.clone(), message.clone()))
+                    .or_insert(offset);
+            }
+        }
+
+        for op in &mut self.ops {
+            if let KafkaOpKind::Exchanged(exchange) = &mut op.what {
+                for sent in exchange
+                    .sent
+                    .iter_mut()
+                    .filter(|sent| sent.offset.is_none())
+                {
+                    sent.offset = offsets
+                        .get(&(sent.key.clone(), sent.message.clone()))
+                        .copied();
+                }
+            }
+        }
     }
 
     /// Returns a known message between two offsets.
     fn between(&self, key: &Value, after: i64, before: i64) -> Option<(i64, &Value)> {
         let log = self.placed.get(key).filter(|_| after < before)?;
         let (offset, messages) = log.range(after.saturating_add(1)..before).next()?;
-        Some((*offset, messages.first()?))
+        Some((*offset, messages.keys().next()?))
     }
 }
 
@@ -135,7 +177,7 @@ fn check(
     let verdict = if let Some(((name, first), others)) = found.split_first() {
         refuted(name, first, others)
     } else {
-        let (sent, polled) = (logs.acknowledged().count(), logs.polled.len());
+        let (sent, polled) = (logs.committed().count(), logs.polled.len());
         match polled {
             0 => {
                 let why = "no poll returned a message, so there is no order to check";
@@ -143,7 +185,7 @@ fn check(
             }
             count => {
                 let sentence = format!(
-                    "{} acknowledged and {polled} polled, each at one offset, in order and without gaps",
+                    "{} committed and {polled} polled, each at one offset, in order and without gaps",
                     wording::count(sent, "message")
                 );
                 Verdict::observed(NAME, count, vec![sentence])

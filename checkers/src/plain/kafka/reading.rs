@@ -26,6 +26,8 @@ pub(super) const SEEK_TO_BEGINNING: &str = "seek-to-beginning?";
 pub(super) struct KafkaOp {
     pub(super) process: Process,
     pub(super) outcome: Outcome,
+    /// True if it succeeded, or if it crashed and a successful poll returned one of its messages.
+    pub(super) is_committed: bool,
     /// The positions of its invocation and of its completion.
     pub(super) invoked: usize,
     pub(super) returned: Option<usize>,
@@ -110,6 +112,15 @@ pub(super) fn read(history: &History, operation: &Operation) -> Result<KafkaOp, 
                 exchange
                     .answer(output)
                     .ok_or_else(|| misfit(Misfit::Output))?;
+            } else if let Some(completion) = history.pair(operation.invoked) {
+                // An operation that failed or crashed may report how far it got, or only an error.
+                let mut partial = exchange.clone();
+                if partial
+                    .answer(&history.value(history.events()[completion].value))
+                    .is_some()
+                {
+                    exchange = partial;
+                }
             }
             KafkaOpKind::Exchanged(exchange)
         }
@@ -133,6 +144,7 @@ pub(super) fn read(history: &History, operation: &Operation) -> Result<KafkaOp, 
     Ok(KafkaOp {
         process: operation.process,
         outcome: operation.outcome,
+        is_committed: is_ok,
         invoked: operation.invoked,
         returned: operation.returned,
         what,
@@ -188,11 +200,11 @@ impl Exchange {
             match step.as_items()? {
                 [name, _, placed] if name.as_name() == Some("send") => {
                     // The offset is nil if the client does not know it.
-                    let offset = match placed.as_items() {
-                        Some([offset, _]) => offset.as_int(),
+                    let sent = sent.next()?;
+                    sent.offset = match placed.as_items() {
+                        Some([offset, _]) if *placed != sent.message => offset.as_int(),
                         _ => None,
                     };
-                    sent.next()?.offset = offset;
                 }
                 [name] if name.as_name() == Some("poll") => {}
                 [name, found] if name.as_name() == Some("poll") => {
