@@ -214,7 +214,7 @@ impl fmt::Display for Isolation {
 }
 
 /// Elle's levels that are not checked here, each with the next weaker and the next stronger level that are.
-const BETWEEN: [(&[&str], Level, Level); 6] = [
+const BETWEEN: [(&[&str], Level, Level); 9] = [
     (
         &["cursor-stability", "pl-cs"],
         ReadCommitted,
@@ -230,7 +230,28 @@ const BETWEEN: [(&[&str], Level, Level); 6] = [
         ReadCommitted,
         SnapshotIsolation,
     ),
-    (&["rola"], ReadAtomic, ParallelSnapshotIsolation),
+    (
+        &["rola", "update-atomic"],
+        ReadAtomic,
+        ParallelSnapshotIsolation,
+    ),
+    (&["view-serializable"], ReadAtomic, Serializable),
+    (
+        &["item-cut-isolation", "predicate-cut-isolation"],
+        ReadUncommitted,
+        ReadAtomic,
+    ),
+    (
+        &[
+            "pram",
+            "monotonic-reads",
+            "monotonic-writes",
+            "read-your-writes",
+            "writes-follow-reads",
+        ],
+        ReadUncommitted,
+        Causal,
+    ),
     (
         &["forward-consistent-view", "pl-fcv"],
         ParallelSnapshotIsolation,
@@ -253,7 +274,9 @@ impl FromStr for Isolation {
         // Some names include an order without having a prefix.
         match &*name {
             "pl-ss" | "linearizable" => return Ok(Self::serializable(Precedence::RealTime)),
-            "sequential" => return Ok(Self::serializable(Precedence::Session)),
+            "sequential" | "session-serializable" => {
+                return Ok(Self::serializable(Precedence::Session));
+            }
             _ => {}
         }
 

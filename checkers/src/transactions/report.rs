@@ -33,7 +33,16 @@ pub(super) fn check(
         Objects::Lists => (LISTS, LIST_OPERATIONS),
         Objects::Registers => (REGISTERS, REGISTER_OPERATIONS),
     };
-    match store::read(history, objects, &request.initial(), stop) {
+    let initial = request.initial();
+    let store = store::read(history, objects, &initial, stop).or_else(|why| match why {
+        NotJudged::NotUnique { .. } => {
+            let mut store = store::read_unambiguous(history, objects, &initial, stop)?;
+            store.incomplete = Some(reason(&why));
+            Ok(store)
+        }
+        other => Err(other),
+    });
+    match store {
         Ok(store) => Ok(judge((name, objects), (history, store), request, stop)),
         Err(NotJudged::Misfit(operation, misfit)) => {
             let checker = (name, shapes);
@@ -45,7 +54,11 @@ pub(super) fn check(
 
 /// Returns the verdict for a history whose transactions could not be parsed.
 pub(super) fn not_judged(name: &str, why: &NotJudged) -> Verdict {
-    let why = match why {
+    Verdict::unknown(name, reason(why), vec!["every isolation level".to_owned()])
+}
+
+fn reason(why: &NotJudged) -> String {
+    match why {
         NotJudged::NotUnique { key, value } => {
             format!("{value} is written to key {key} twice, so reads of it are ambiguous")
         }
@@ -53,8 +66,7 @@ pub(super) fn not_judged(name: &str, why: &NotJudged) -> Verdict {
             "an operation is neither a read nor a write".to_owned()
         }
         NotJudged::Stopped => "the check was stopped".to_owned(),
-    };
-    Verdict::unknown(name, why, vec!["every isolation level".to_owned()])
+    }
 }
 
 /// Judges the transactions of a history at every level, and answers for the requested ones.
@@ -375,6 +387,9 @@ impl<'a> Levels<'a> {
             return self.broken(name, *asked);
         }
 
+        if let Some(why) = &self.whole.incomplete {
+            return Verdict::unknown(name, why, asked.iter().map(ToString::to_string).collect());
+        }
         let open = states
             .iter()
             .filter(|(_, state)| *state != LevelState::Holds);
@@ -452,11 +467,14 @@ impl<'a> Levels<'a> {
             cycles,
         } = explained;
         sentences.insert(0, format!("not {asked}: {headline} ({kind})"));
-        let summary = capitalized(self.summary());
-        if weakest != asked {
-            sentences.push(format!("Weakest violated level: {weakest}."));
+        if let Some(why) = &self.whole.incomplete {
+            sentences.push(format!("Weaker levels were not decided: {why}."));
+        } else {
+            if weakest != asked {
+                sentences.push(format!("Weakest violated level: {weakest}."));
+            }
+            sentences.push(format!("{}.", capitalized(self.summary())));
         }
-        sentences.push(format!("{summary}."));
         if self.is_untimed() {
             let why = capitalized(NO_REAL_TIME.to_owned());
             sentences.push(format!(

@@ -93,6 +93,8 @@ pub(super) struct CommittedStore {
     pub(super) names: Vec<Value>,
     /// Anomalies that show without an order of transactions.
     pub(super) anomalies: Vec<Anomaly>,
+    /// Why some reads were left out, if any were. Such a store can violate a level, but cannot prove one.
+    pub(super) incomplete: Option<String>,
 }
 
 impl CommittedStore {
@@ -214,6 +216,19 @@ pub(super) fn read(
         true => TransactionReader::of_halves(history, stop)?,
         false => TransactionReader::of_part(history, objects, 0..history.len(), stop)?,
     };
+    reader.index(None)?;
+    Ok(reader.store(initial))
+}
+
+/// Collects the transactions of a history without the reads that repeated values make ambiguous.
+pub(super) fn read_unambiguous(
+    history: &History,
+    objects: Objects,
+    initial: &Value,
+    stop: &dyn Fn() -> bool,
+) -> Result<CommittedStore, NotJudged> {
+    let mut reader = TransactionReader::of_part(history, objects, 0..history.len(), stop)?;
+    reader.forget_repeated();
     reader.index(None)?;
     Ok(reader.store(initial))
 }

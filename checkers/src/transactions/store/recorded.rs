@@ -3,7 +3,7 @@
 //! For example, the longest list that somebody read for `x` is `[1 2 3]`. Another read returned `[1 2]`. It is compared
 //! with the beginning of the longest list, and then stored as the number 2.
 
-use rustc_hash::{FxBuildHasher, FxHashMap};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use tribunal_histories::{
     History, Operation, Outcome, Packed, PackedItems, Process, Value, ValueId, Values,
 };
@@ -354,6 +354,42 @@ impl<'a> TransactionReader<'a> {
             .partition_point(|end| *end as usize <= bytes.len());
         TxnStep::Read {
             found: u32::try_from(found).expect("a list of fewer than 2^32 elements"),
+        }
+    }
+
+    /// Forgets what is ambiguous because a value is written twice: for a register the reads of that value, and for a list
+    /// the whole key. That can only allow more orders.
+    pub(super) fn forget_repeated(&mut self) {
+        let (mut written, mut repeated) = (FxHashSet::default(), FxHashSet::default());
+        let is_list = self.objects == Objects::Lists;
+        let name = |key: u32, value: u32| (key, if is_list { NIL } else { value });
+        for (key, step) in &self.raws.steps {
+            if let TxnStep::Write { value } = step
+                && !written.insert((*key, *value))
+            {
+                repeated.insert(name(*key, *value));
+            }
+        }
+
+        for (place, (key, step)) in (0..).zip(&mut self.raws.steps) {
+            let (TxnStep::Write { value } | TxnStep::Read { found: value }) = *step else {
+                continue;
+            };
+            if !repeated.contains(&name(*key, value)) {
+                continue;
+            }
+            if is_list {
+                self.longest[*key as usize] = Longest::default();
+            }
+            *step = if is_list || matches!(step, TxnStep::Read { .. }) {
+                TxnStep::Unread
+            } else {
+                // The write still overwrites others, with a value that no other step has.
+                let unique = Value::list([Value::keyword("repeated write"), Value::Int(place)]);
+                TxnStep::Write {
+                    value: self.values.intern(unique).number(),
+                }
+            };
         }
     }
 
