@@ -9,6 +9,7 @@
 //! default and is distributed over the accounts. If only the total is known, the check is that of Jepsen: the total
 //! must be right, and no account may be overdrawn.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use tribunal_histories::{History, Operation, Outcome, Value};
@@ -65,7 +66,29 @@ fn check(history: &History, request: &CheckRequest, stop: Stop<'_>) -> Result<Ve
         let blamed = linearizability::blamed::<Bank>(history, request, read, stop)?;
         verdict.sentences.extend(blamed);
     }
-    Ok(verdict)
+    Ok(with_assumption(verdict, history, request))
+}
+
+/// Says which initial balances were assumed, if the request has none.
+fn with_assumption(mut verdict: Verdict, history: &History, request: &CheckRequest) -> Verdict {
+    if request.initial.is_none() {
+        let assumed = match Opening::of(&with_total(history, request).initial()) {
+            Ok(Opening::Total(total)) => format!("a total of {total}"),
+            _ => format!("{OPENING_BALANCE} in each account"),
+        };
+        // The remark on the minimality of a core stays last.
+        let has_core = matches!(
+            verdict.judgement,
+            Judgement::Invalid {
+                counterexample: Counterexample::Core(_)
+            }
+        );
+        let place = verdict.sentences.len() - usize::from(has_core);
+        let sentence =
+            format!("No initial value was given, so this assumes {assumed} at the start.");
+        verdict.sentences.insert(place, sentence);
+    }
+    verdict
 }
 
 /// Judges every read. The first wrong one is the counterexample.
@@ -122,11 +145,13 @@ pub(crate) fn check_linearizable(
     if plain.answer() == Answer::Invalid {
         return Ok(plain);
     }
-    linearizability::check::<Bank>(history, &with_total(history, request), stop)
+    let verdict = linearizability::check::<Bank>(history, &with_total(history, request), stop)?;
+    Ok(with_assumption(verdict, history, request))
 }
 
 /// Adds Jepsen's default total to a request without an initial value, if the first read of the initial balances has
-/// that total.
+/// that total. If no read fits a default and the reads disagree, some are wrong whatever the total is. Then the most
+/// common total is assumed, so that the exception is blamed.
 fn with_total(history: &History, request: &CheckRequest) -> CheckRequest {
     let request = request.clone();
     if request.initial.is_some() {
@@ -142,8 +167,32 @@ fn with_total(history: &History, request: &CheckRequest) -> CheckRequest {
     });
     match is_of_jepsen {
         Some(true) => request.with_initial(Opening::of_total(OPENING_BALANCE)),
-        Some(false) | None => request,
+        Some(false) => request,
+        None => match most_common_total(history) {
+            Some(total) => request.with_initial(Opening::of_total(total)),
+            None => request,
+        },
     }
+}
+
+/// Returns the total of most reads, or of the earliest among equally many. Returns `None` if all reads agree.
+fn most_common_total(history: &History) -> Option<i64> {
+    let mut reads: BTreeMap<i128, (usize, Reverse<usize>)> = BTreeMap::new();
+    let mut operations = history.operations().peekable();
+    let key = operations.peek()?.key;
+    for operation in operations.filter(|operation| operation.key == key) {
+        if let Some(balances) = shown(history, &operation) {
+            reads
+                .entry(sum(&balances))
+                .or_insert((0, Reverse(operation.invoked)))
+                .0 += 1;
+        }
+    }
+    let (total, _) = reads
+        .iter()
+        .max_by_key(|(_, count)| **count)
+        .filter(|_| reads.len() > 1)?;
+    i64::try_from(*total).ok()
 }
 
 /// Returns the balances that a read of all accounts showed.
