@@ -3,24 +3,30 @@
 //! The reader of these reports translates requests for one key to operations of a key-value store, but keeps the full
 //! requests and responses. This checker judges the latter. All keys are one object, because they share their revisions.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::sync::Arc;
 
-use rustc_hash::FxHashSet;
-use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value};
+use tribunal_histories::{
+    BuildOptions, EventRecord, History, Kind, Operation, Order, Outcome, Process, ProcessReuse,
+    Value,
+};
 
-use crate::linearizability;
+use crate::linearizability::{self, model_of};
+use crate::model::any::AnyModel;
 use crate::model::{
-    Etcd, MADE, Misfit, Model, PastRead, Recorded, changed, puts, revision_told, seen,
+    Etcd, EtcdOp, EtcdState, InformedEtcd, Misfit, Model, Recorded, Watch, Witnesses,
 };
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Answer, Counterexample, Evidence, Judgement, Verdict};
-use crate::wording::counted;
+use crate::wording::{counted, short};
 
 /// The fields with the full request and the full response.
 pub(crate) const FIELDS: &[&str] = &["request", "response"];
 
-/// Judges the requests in a report.
+/// The field with a watch and its responses, in an event that belongs to no client.
+const WATCH: &str = "watch";
+
+/// Judges the requests and watches in a report.
 pub(crate) fn check(
     history: &History,
     request: &CheckRequest,
@@ -40,173 +46,212 @@ pub(crate) fn check(
         ));
     }
 
-    let whole = with_revisions_made(&whole);
-    let mut verdict = linearizability::check::<Etcd>(&whole, request, stop)?;
+    let model = model_of::<InformedEtcd>(request)?;
+    let describe = |operation: &Operation| describe(history, &whole, operation);
+    let verdict = linearizability::judge_described(&model, &whole, request, stop, &describe)?;
+    let mut verdict = match verdict.answer() {
+        Answer::Invalid => verdict,
+        Answer::Valid | Answer::Unknown => with_witnesses(history, &whole, verdict, request, stop)?,
+    };
+
     // For example, revision 5 was seen, but the reported requests can only have made three revisions. So reports of
-    // other clients are missing, and the store is not to blame.
+    // other clients may be missing, and the store may not be to blame.
     let missing = changes_of_others(&whole);
-    if verdict.answer() == Answer::Invalid
-        && missing > 0
-        && let Some(headline) = verdict.sentences.first_mut()
-    {
-        *headline += &format!(
-            "; at least {} missing from the history (are the reports of all clients included?)",
-            counted(missing, "revision is", "revisions are")
+    if verdict.answer() == Answer::Invalid && missing > 0 {
+        let missing = counted(missing, "revision was", "revisions were");
+        verdict.sentences[0] += &format!(
+            "; at least {missing} made by no request (are the reports of all clients included?)"
         );
     }
-    Ok(past_reads(&whole, &verdict).unwrap_or(verdict))
+    Ok(verdict)
 }
 
-/// Adds the revisions that requests without an answer have made, as far as others show them.
-///
-/// Every change makes one revision. For example, the answers to some changes have the revisions 2, 3 and 5, and a read
-/// finds the value of a lost put at revision 4. Then that put made revision 4, and no other lost request had any
-/// effect.
-fn with_revisions_made(history: &History) -> History {
-    let (mut answered, mut values) = (BTreeSet::new(), BTreeMap::new());
-    let (mut last, mut lost) = (1, Vec::new());
-    for operation in history.operations() {
-        let request = history.value(operation.input);
-        if operation.outcome == Outcome::Info {
-            lost.push((operation.invoked, request));
-            continue;
-        }
-        let response = history.value(operation.output);
-        let (revision, _) = revision_told(&request, &response);
-        last = last.max(revision);
-        if changed(&request, &response) {
-            answered.insert(revision);
-        }
-        for (revision, value) in seen(&response) {
-            values
-                .entry(value)
-                .or_insert_with(BTreeSet::new)
-                .insert(revision);
-        }
+/// Writes an operation as one of a key-value store, with the revision in its response: `get "a" → "7" (revision 3)`.
+fn describe(history: &History, whole: &History, operation: &Operation) -> String {
+    let plain = history.operation(operation.invoked).unwrap_or(*operation);
+    let mut text = linearizability::describe(history, &plain);
+    if !plain.key.is_nil() {
+        text += &format!(" on {}", short(&history.value(plain.key)));
     }
-
-    // A revision is explained if its change was answered, or if somebody read its value.
-    let shown: FxHashSet<i64> = values.values().flatten().copied().collect();
-    let are_all_explained =
-        (2..=last).all(|revision| answered.contains(&revision) || shown.contains(&revision));
-    let mut made: SortedMap<usize, i64> = SortedMap::new();
-    for (position, request) in &lost {
-        let values = puts(request)
-            .into_iter()
-            .filter_map(|value| values.get(&value));
-        let mut revisions = values
-            .flatten()
-            .filter(|revision| !answered.contains(revision));
-        match (revisions.next(), revisions.next()) {
-            // Only one revision has a value that this request put, so the request made it.
-            (Some(revision), None) => _ = made.insert(*position, *revision),
-            // Nobody saw what it put, and every revision is explained by other requests. So it changed nothing.
-            (None, _) if are_all_explained && revision_told(request, &Value::Nil).1 => {
-                _ = made.insert(*position, 0);
-            }
-            _ => {}
-        }
-    }
-
-    // The new history has only the events of clients, so their positions change.
-    let is_of_client = |position: &usize| history.events()[*position].process() != Process::Nemesis;
-    let mut positions = (0..history.len()).filter(is_of_client);
-    let told = history.partitioned_by(|event| {
-        let revision = positions.next().and_then(|position| made.get(&position));
-        if let (Some(revision), Value::Map(fields)) = (revision, &event.value) {
-            let made = (Value::text(MADE), Value::Int(*revision));
-            event.value = Value::map(fields.iter().cloned().chain([made]));
-        }
-        Ok::<_, Infallible>(())
-    });
-    match told {
-        Ok(told) => told,
-        Err((_, never)) => match never {},
+    match op_of(whole, operation).map(|op| op.revision()) {
+        Some(revision @ 1..) => format!("{text} (revision {revision})"),
+        _ => text,
     }
 }
 
-/// Counts the changes that the revisions show but that no operation can have made. They belong to clients whose reports
-/// are missing.
-fn changes_of_others(history: &History) -> i64 {
+fn op_of(whole: &History, operation: &Operation) -> Option<EtcdOp> {
+    let recorded = Recorded::of(whole, operation, operation.outcome != Outcome::Info);
+    Etcd.operation(&recorded).ok()?
+}
+
+/// Counts the revisions that responses show but that no request can have made.
+fn changes_of_others(whole: &History) -> i64 {
     let (mut last, mut changes) = (1, 0);
-    for operation in history.operations() {
-        let (request, response) = (
-            history.value(operation.input),
-            history.value(operation.output),
-        );
-        let (revision, may_change) = revision_told(&request, &response);
-        last = last.max(revision);
-        changes += i64::from(may_change);
+    for op in whole
+        .operations()
+        .filter_map(|operation| op_of(whole, &operation))
+    {
+        last = last.max(op.revision());
+        changes += i64::from(op.may_write());
     }
     last - 1 - changes
 }
 
-/// Compares reads of past revisions with the state of the store at that revision, in the order that was found. Returns
-/// a verdict if a read is wrong.
-fn past_reads(history: &History, verdict: &Verdict) -> Option<Verdict> {
+/// Adds the reads of earlier revisions and the watches to the verdict on the other operations.
+fn with_witnesses(
+    history: &History,
+    whole: &History,
+    verdict: Verdict,
+    request: &CheckRequest,
+    stop: Stop<'_>,
+) -> Result<Verdict, CheckError> {
+    let mut witnesses = Witnesses::default();
+    let mut names = Vec::new();
+    for position in
+        (0..history.len()).filter(|at| history.events()[*at].process() == Process::Nemesis)
+    {
+        let Some(watch) = history.other_field(position, WATCH) else {
+            continue;
+        };
+        let name = format!(
+            "a watch of {}",
+            short(&history.value(history.events()[position].value))
+        );
+        match Watch::of(&watch) {
+            Ok(watch) => witnesses.watches.push(watch),
+            Err(violation) => return Ok(refuted(format!("{name} {violation}"), None, &verdict)),
+        }
+        names.push(name);
+    }
+    for operation in whole.operations() {
+        if let Some(op) = op_of(whole, &operation) {
+            witnesses.add_read(operation.invoked, &op);
+        }
+    }
+
     let Judgement::Valid {
         evidence: Evidence::Linearization { orders },
     } = &verdict.judgement
     else {
-        return None;
+        return Ok(verdict);
     };
-    let of_read = |operation: Operation| {
-        let (request, response) = (
-            history.value(operation.input),
-            history.value(operation.output),
-        );
-        Some((operation, PastRead::of(&request, &response)?))
+    let order = orders.iter().flat_map(|order| &order.operations).copied();
+    let Some((headline, read)) = mismatch(whole, order, &witnesses, &names) else {
+        return Ok(verdict);
     };
-    let reads: Vec<_> = history.operations().filter_map(of_read).collect();
-    if reads.is_empty() {
-        return None;
-    }
 
-    // Repeats the order, and keeps the state at each revision that somebody has read.
-    let wanted: FxHashSet<i64> = reads.iter().map(|(_, read)| read.revision).collect();
-    let mut state = Etcd.initial();
-    let mut states = SortedMap::new();
-    states.insert(state.revision(), state.clone());
-    for position in orders.iter().flat_map(|order| &order.operations) {
-        let operation = history.operation(*position as usize)?;
-        let recorded = Recorded::of(history, &operation, operation.outcome != Outcome::Info);
-        let op = match operation.outcome {
-            Outcome::Fail => Etcd.failed(&recorded),
-            Outcome::Ok | Outcome::Info => Etcd.operation(&recorded),
-        };
-        state = Etcd.step(&state, &op.ok()??)?;
-        if wanted.contains(&state.revision()) {
-            states
-                .entry(state.revision())
-                .or_insert_with(|| state.clone());
+    // In another order, other lost requests may have made the revisions.
+    let has_lost = whole.operations().any(|one| one.outcome == Outcome::Info);
+    if has_lost && witnesses.wrong_read(&Etcd.initial()).is_none() {
+        let extended = reaching(whole, witnesses.last_event());
+        let model = AnyModel::new(InformedEtcd::with(Arc::new(witnesses)));
+        let mut informed = linearizability::judge(&model, &extended, request, stop)?;
+        if let Judgement::Valid {
+            evidence: Evidence::Linearization { orders },
+        } = &mut informed.judgement
+        {
+            for order in orders {
+                order
+                    .operations
+                    .retain(|position| (*position as usize) < whole.len());
+            }
+            return Ok(Verdict {
+                judgement: informed.judgement,
+                ..verdict
+            });
         }
+        if informed.answer() == Answer::Unknown {
+            return Ok(informed);
+        }
+        let mut verdict = refuted(
+            "no linearization matches all watches and all reads of earlier revisions".to_owned(),
+            read,
+            &verdict,
+        );
+        verdict.sentences.push(format!(
+            "In one that explains the other operations, {headline}."
+        ));
+        return Ok(verdict);
     }
+    Ok(refuted(headline, read, &verdict))
+}
 
-    let is_wrong = |(_, read): &&(Operation, PastRead)| {
-        let then = states.get(&read.revision);
-        then.is_some_and(|then| !read.is_right(then))
-    };
-    let (operation, read) = reads.iter().find(is_wrong)?;
-    let headline = format!(
-        "client {}'s read at revision {} does not match the store at that revision",
-        operation.process, read.revision
-    );
-    // If some changes have an unknown outcome, another one may have made that revision.
-    if history.operations().any(|one| one.outcome == Outcome::Info) {
-        let left = vec![format!("the store at revision {}", read.revision)];
-        return Some(Verdict::unknown(Etcd::NAME, headline, left));
+/// Repeats an order, and describes the first witness that it contradicts. Also returns its position if it is a read.
+fn mismatch(
+    whole: &History,
+    order: impl Iterator<Item = u32>,
+    witnesses: &Witnesses,
+    names: &[String],
+) -> Option<(String, Option<usize>)> {
+    if witnesses.is_empty() {
+        return None;
     }
-    let because =
-        "Every change reports its revision, so the state at each revision is known.".to_owned();
+    let wrong_read = |state: &EtcdState| {
+        let read = whole.operation(witnesses.wrong_read(state)?.position)?;
+        let (client, revision) = (read.process, state.revision());
+        let headline = format!(
+            "client {client}'s read at revision {revision} does not match the store at that revision"
+        );
+        Some((headline, Some(read.invoked)))
+    };
+
+    let mut state = Etcd.initial();
+    if let Some(wrong) = wrong_read(&state) {
+        return Some(wrong);
+    }
+    for op in order.filter_map(|position| op_of(whole, &whole.operation(position as usize)?)) {
+        let after = Etcd.step(&state, &op).expect("the order was verified");
+        if after.revision() > state.revision() {
+            if let Some(watch) = witnesses.wrong_watch(&state, &after) {
+                let (name, revision) = (&names[watch], after.revision());
+                return Some((
+                    format!("{name} did not deliver exactly the changes of revision {revision}"),
+                    None,
+                ));
+            }
+            if let Some(wrong) = wrong_read(&after) {
+                return Some(wrong);
+            }
+        }
+        state = after;
+    }
+    let last = witnesses.last_event();
+    (last > state.revision()).then(|| {
+        (
+            format!("a watch delivered a change at revision {last}, which no request made"),
+            None,
+        )
+    })
+}
+
+/// Returns a history whose last operation requires the store to have reached a revision, as a watch has seen.
+fn reaching(whole: &History, revision: i64) -> History {
+    let reached = Value::map([
+        ("Type".into(), "reached".into()),
+        ("Revision".into(), revision.into()),
+    ]);
+    let last = [Kind::Invoke, Kind::Ok].map(|kind| {
+        EventRecord::new(
+            Process::named(WATCH),
+            kind,
+            WATCH,
+            Value::Nil,
+            reached.clone(),
+        )
+    });
+    let options = BuildOptions {
+        order: Order::File,
+        process_reuse: ProcessReuse::Allow,
+    };
+    History::from_records(whole.records().chain(last), options).expect("it was a history before")
+}
+
+fn refuted(headline: String, read: Option<usize>, others: &Verdict) -> Verdict {
     let counterexample = Counterexample::Contradiction {
         key: Value::Nil,
-        operations: vec![operation.invoked],
+        operations: read.into_iter().collect(),
     };
-    Some(Verdict::refuted(
-        Etcd::NAME,
-        counterexample,
-        vec![headline, because],
-    ))
+    Verdict::refuted(Etcd::NAME, counterexample, vec![headline]).with_statistics(others.statistics)
 }
 
 /// Rewrites the history for the model: the values are full requests and responses, and there is only one object.

@@ -9,9 +9,10 @@ use crate::linearizability::{judge_drained, model_of};
 use crate::meanings;
 use crate::model::any::AnyModel;
 use crate::model::{
-    Bank, CasRegister, Consensus, Deque, Etcd, FencedLock, FifoQueue, Kv, LinearizableCounter,
-    LinearizableSet, ListAppend, Log, Model, MultiRegister, Multiset, Mutex, PowerSet,
-    PriorityQueue, ReentrantLock, Register, Semaphore, Stack, UnorderedQueue, VersionedRegister,
+    Bank, CasRegister, Consensus, Deque, FencedLock, FifoQueue, InformedEtcd, Kv,
+    LinearizableCounter, LinearizableSet, ListAppend, Log, Model, MultiRegister, Multiset, Mutex,
+    PowerSet, PriorityQueue, ReentrantLock, Register, Semaphore, Stack, UnorderedQueue,
+    VersionedRegister,
 };
 use crate::plain::{
     bank, causal_reverse, convergence, counter, echo, g2, kafka, long_fork, membership, monotonic,
@@ -62,13 +63,8 @@ impl CheckerEntry {
             return transactions::plain::check(&model, levels, history, request, stop);
         }
 
-        // Linearizability is about real time, and this history has no times.
         if history.is_untimed() {
-            let remedy = match self.has_levels() {
-                true => "; use `--order session` to check only the order within each client",
-                false => "",
-            };
-            return Err(CheckError::NoRealTime { checker, remedy });
+            return crate::plain::unordered::check(self, history, request, stop);
         }
         (self.check)(history, request, stop)
     }
@@ -193,7 +189,7 @@ static REGISTRY: &[CheckerEntry] = &[
         answer: None,
         follow: None,
         meanings: None,
-        ..CheckerEntry::linearizable::<Etcd>().reading(etcd::FIELDS)
+        ..CheckerEntry::linearizable::<InformedEtcd>().reading(etcd::FIELDS)
     },
     bank::ENTRY,
     set::ENTRY,

@@ -109,7 +109,7 @@ impl Model for Kv {
         Ok(match recorded.function {
             "get" | "read" | "r" => recorded.read(self.semantics).map(KvOp::Get),
             "put" | "write" | "w" | "set" => {
-                recorded.done()?;
+                recorded.written()?;
                 Some(KvOp::Put(recorded.input.clone()))
             }
             "append" => {

@@ -62,7 +62,7 @@ pub use counter::LinearizableCounter;
 pub use deque::{Deque, DequeOp, End};
 #[doc(hidden)]
 pub use etcd::Etcd;
-pub(crate) use etcd::{MADE, PastRead, changed, puts, revision_told, seen};
+pub(crate) use etcd::{EtcdOp, EtcdState, InformedEtcd, Watch, Witnesses};
 #[doc(hidden)]
 pub use fenced_lock::{Fence, FencedLock, FencedLockOp};
 #[doc(hidden)]
@@ -212,6 +212,15 @@ impl<'a> Recorded<'a> {
     /// Returns whether the result says that the operation did nothing, because a condition did not hold.
     fn refused(&self) -> bool {
         self.output == Some(Value::Bool(false)) && self.input != Value::Bool(false)
+    }
+
+    /// Checks the result of a write, which may also be 0: Go's zero value, as in Porcupine's own example.
+    pub(crate) fn written(&self) -> Result<(), Misfit> {
+        if self.output == Some(Value::Int(0)) {
+            Ok(())
+        } else {
+            self.done()
+        }
     }
 }
 

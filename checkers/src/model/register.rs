@@ -29,7 +29,7 @@ impl Access {
         match recorded.function {
             "read" | "r" => Ok(recorded.read(semantics).map(Self::Read)),
             "write" | "w" => {
-                recorded.done()?;
+                recorded.written()?;
                 Ok(Some(Self::Write(recorded.input.clone())))
             }
             _ => Err(Misfit::Function),

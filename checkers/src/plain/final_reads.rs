@@ -8,14 +8,21 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 /// The names of reads. The last one means a final read.
 pub(crate) const READS: &[&str] = &["read", "r", FINAL_READ];
 
-const FINAL_READ: &str = "final-read";
+pub(crate) const FINAL_READ: &str = "final-read";
 
 /// The fields with which Jepsen's generators mark final reads.
 pub(crate) const MARKS: &[&str] = &["final?", "final"];
 
 /// Returns whether an operation is marked as final: `:final? true`.
 pub(crate) fn is_marked(history: &History, operation: &Operation) -> bool {
-    let mark = |name: &&str| history.other_field(operation.invoked, name);
+    // If only completions were recorded, they have the mark.
+    let completion = history.pair(operation.invoked);
+    let mark = |name: &&str| {
+        let of_completion = || history.other_field(completion?, name);
+        history
+            .other_field(operation.invoked, name)
+            .or_else(of_completion)
+    };
     MARKS
         .iter()
         .filter_map(mark)

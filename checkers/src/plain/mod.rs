@@ -25,4 +25,5 @@ pub(crate) mod set_full;
 pub(crate) mod total_order;
 pub(crate) mod total_queue;
 pub(crate) mod unique_ids;
+pub(crate) mod unordered;
 mod wrong_elements;

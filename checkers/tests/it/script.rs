@@ -2,8 +2,10 @@
 //! [VALUE]`, and operations without overlap, `[PROCESS] FUNCTION [key=KEY] [INPUT] [-> OUTPUT]`. Instead of an output,
 //! an operation may have `info` or `fail`. Keys and values are JSON.
 
-use tribunal_checkers::{Answer, CheckRequest, Counterexample, Judgement, Verdict, check_history};
-use tribunal_histories::{BuildOptions, EventRecord, History, Kind, Process, Value};
+use tribunal_checkers::{
+    Answer, CheckError, CheckRequest, Counterexample, Judgement, Verdict, check_history,
+};
+use tribunal_histories::{BuildOptions, EventRecord, History, Kind, Process, Value, format};
 
 /// Parses a history.
 pub(crate) fn history(script: &str) -> History {
@@ -59,6 +61,16 @@ pub(crate) fn judge(question: &str, script: impl AsRef<str>) -> Verdict {
     let (checker, initial) = first_word(question);
     let request = CheckRequest::new(checker).with_initial(json(initial));
     check_history(&history(script.as_ref()), &request, &|| false).unwrap()
+}
+
+/// Judges the text of a file in any format.
+pub(crate) fn judge_file(checker: &str, text: &str) -> Result<Verdict, CheckError> {
+    let loaded = format::read_history(text.as_bytes(), None, BuildOptions::default()).unwrap();
+    check_history(
+        &loaded.history,
+        &CheckRequest::new(checker).of_format(loaded.origin),
+        &|| false,
+    )
 }
 
 /// Returns the explanation of the verdict.

@@ -1,0 +1,184 @@
+//! What responses reveal about the revisions that lost requests may have made.
+//!
+//! For example, a read at revision 9 finds `a = "x"` with the modification revision 4. Then revision 4 put that value,
+//! and none of the revisions 5 to 9 changed `a`. A search that knows this need not try the other lost requests there.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::requests::{Content, EtcdRequest, EtcdResponse, EtcdResult, EtcdStep, KeyRange};
+use super::store::EtcdState;
+use super::{EtcdOp, Witnesses};
+use crate::model::Calls;
+
+/// The revision of an entry that no operation can tell from other such entries.
+const UNOBSERVED: i64 = -1;
+
+#[derive(Debug, Default)]
+pub(super) struct Facts {
+    /// The last revision that any operation mentions.
+    last: i64,
+    /// The revisions that answered requests have made.
+    taken: BTreeSet<i64>,
+    /// For a revision, a key that it put, with the value if that is known.
+    puts: BTreeMap<i64, (String, Option<Content>)>,
+    /// For each key and each revision that changed it, up to which revision it certainly stayed like that.
+    stable: BTreeMap<String, BTreeMap<i64, i64>>,
+    /// For each key, the revisions of its entries that some operation can tell from others.
+    observed: BTreeMap<String, BTreeSet<i64>>,
+}
+
+impl Facts {
+    pub(super) fn of(calls: &Calls<EtcdOp>, witnesses: &Witnesses) -> Self {
+        let mut facts = Self::default();
+        for (op, call) in calls.iter() {
+            facts.mention(op);
+            if call.required {
+                facts.learn(op);
+            }
+        }
+
+        for (revision, reads) in &witnesses.reads {
+            for read in reads {
+                facts.observe(&read.found);
+                facts.learn_from_read(&read.range, &read.found, *revision);
+            }
+        }
+        for event in witnesses.watches.iter().flat_map(|watch| &watch.events) {
+            facts.last = facts.last.max(event.revision);
+            let previous = event.previous.as_ref().map(|(_, revision, _)| *revision);
+            facts
+                .observed
+                .entry(event.key.clone())
+                .or_default()
+                .extend(previous);
+        }
+        facts
+    }
+
+    /// Records the revisions that an operation refers to, whether it took effect or not.
+    fn mention(&mut self, op: &EtcdOp) {
+        self.last = self.last.max(op.revision());
+
+        match &op.request {
+            EtcdRequest::Txn(conditions, ..) => {
+                for condition in conditions {
+                    self.observed
+                        .entry(condition.key.clone())
+                        .or_default()
+                        .insert(condition.revision);
+                }
+            }
+            EtcdRequest::Range(_, revision) | EtcdRequest::Compact(revision) => {
+                self.last = self.last.max(*revision)
+            }
+            _ => {}
+        }
+        op.response
+            .results()
+            .iter()
+            .for_each(|result| self.observe(result));
+    }
+
+    fn observe(&mut self, result: &EtcdResult) {
+        for entry in &result.keys {
+            self.observed
+                .entry(entry.key.clone())
+                .or_default()
+                .insert(entry.revision);
+        }
+    }
+
+    /// Records what follows from an operation that certainly took effect.
+    fn learn(&mut self, op: &EtcdOp) {
+        let EtcdResponse::Whole {
+            revision,
+            failure,
+            results,
+        } = &op.response
+        else {
+            return;
+        };
+        match &op.request {
+            EtcdRequest::Range(range, 0) => {
+                results
+                    .iter()
+                    .for_each(|result| self.learn_from_read(range, result, *revision));
+            }
+            EtcdRequest::Txn(_, succeeds, fails) => {
+                let steps = if *failure { fails } else { succeeds };
+                for (step, result) in steps.iter().zip(results) {
+                    match step {
+                        // The transaction itself may have made its revision.
+                        EtcdStep::Range(range) => self.learn_from_read(range, result, revision - 1),
+                        EtcdStep::Put(_, _, 0) => _ = self.taken.insert(*revision),
+                        EtcdStep::Delete(_) if result.deleted > 0 => {
+                            _ = self.taken.insert(*revision)
+                        }
+                        EtcdStep::Put(..) | EtcdStep::Delete(_) => {}
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn learn_from_read(&mut self, range: &KeyRange, found: &EtcdResult, at: i64) {
+        for entry in found.keys.iter().filter(|entry| entry.revision <= at) {
+            let content = (!range.keys_only).then(|| entry.content.clone());
+            self.puts
+                .insert(entry.revision, (entry.key.clone(), content));
+            let until = self
+                .stable
+                .entry(entry.key.clone())
+                .or_default()
+                .entry(entry.revision)
+                .or_default();
+            *until = at.max(*until);
+        }
+    }
+
+    /// Returns whether a legal order may need a lost request that leads from one state to the next revision.
+    pub(super) fn allow(&self, before: &EtcdState, after: &EtcdState) -> bool {
+        let revision = after.revision;
+        let has_put = |(key, content): &(String, Option<Content>)| {
+            let entry = after
+                .keys
+                .get(key)
+                .filter(|entry| entry.revision == revision);
+            entry.is_some_and(|entry| {
+                content
+                    .as_ref()
+                    .is_none_or(|content| *content == entry.content)
+            })
+        };
+        let is_stable = |key: &String| {
+            let earlier = self
+                .stable
+                .get(key)
+                .and_then(|changes| changes.range(..revision).next_back());
+            earlier.is_some_and(|(_, until)| *until >= revision)
+        };
+        revision <= self.last
+            && !self.taken.contains(&revision)
+            && self.puts.get(&revision).is_none_or(has_put)
+            && !after.changes(before).any(|(key, _)| is_stable(key))
+    }
+
+    /// Erases the new entries that nobody observes, so that the order of such puts makes no difference.
+    pub(super) fn erase_unobserved(&self, state: &mut EtcdState) {
+        let revision = state.revision;
+        for (key, entry) in state
+            .keys
+            .iter_mut()
+            .filter(|(_, entry)| entry.revision == revision)
+        {
+            if !self
+                .observed
+                .get(key)
+                .is_some_and(|observed| observed.contains(&revision))
+            {
+                (entry.content, entry.revision) = (Content::default(), UNOBSERVED);
+            }
+        }
+    }
+}
