@@ -135,6 +135,10 @@ impl Judge<'_> {
                 is_stuck_exact = is_exact;
                 positions = operations;
             }
+            Reason::Bound(operations) => {
+                let calls = calls(model, history, operations.into_iter());
+                return (minimizer.core_by_bounds(&partition.key, &calls, stuck), 0);
+            }
             Reason::Sum(wrong) => return (Ok(self.core_of_sum(partition, wrong)), 0),
             Reason::Part(part, conflict) => {
                 return self.core_on_part(partition, part, conflict, stuck);

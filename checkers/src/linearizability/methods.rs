@@ -8,7 +8,8 @@ use super::partition::{Partition, calls, position_of};
 use super::search::{self, Outcome, search};
 use super::{Found, Judge, Judged, Reason};
 use super::{
-    annealing, growing, impossible_sums, likely, one_register, parts, registers, sums, verification,
+    annealing, bounds, growing, impossible_sums, likely, one_register, parts, registers, sums,
+    verification,
 };
 use crate::model::any::AnyOp;
 use crate::model::{Call, Calls, ObjectKind};
@@ -80,9 +81,13 @@ impl Judge<'_> {
                         } else {
                             some
                         };
-                        let reason = Reason::Search {
-                            is_exact,
-                            operations,
+                        let reason = if method == bounds::NAME {
+                            Reason::Bound(operations)
+                        } else {
+                            Reason::Search {
+                                is_exact,
+                                operations,
+                            }
                         };
                         stuck = Some((position, reason));
                     }
@@ -155,6 +160,9 @@ impl Judge<'_> {
                 .filter_map(|position| self.history.pair(*position));
             let stuck = Outcome::Stuck(returns.max().unwrap_or(0));
             return Some((stuck, one_register::NAME, Some(operations)));
+        }
+        if let Some(position) = bounds::violated(&self.model, calls) {
+            return Some((Outcome::Stuck(position), bounds::NAME, None));
         }
 
         let Self { model, stop, .. } = self;
@@ -251,7 +259,15 @@ impl Judge<'_> {
             ))
         };
         let soon = SOON_LOOKUPS + SOON_LOOKUPS_PER_CALL * calls.len() as u64;
-        let (order, method) = by_sums(soon)
+        let quickly = by_sums(soon);
+        if quickly.is_none()
+            && self.model.has_sums()
+            && let Some(position) = bounds::violated(&self.model, calls)
+        {
+            let reason = Reason::Bound(calls.as_slice().iter().map(Call::invoked).collect());
+            return Some((Found::Stuck(position, reason), bounds::NAME, 0));
+        }
+        let (order, method) = quickly
             .or_else(annealed)
             .or_else(|| by_sums(sums::LOOKUPS))?;
         Some((Found::Order(order), method, 0))

@@ -11,6 +11,7 @@
 
 use tribunal_histories::{History, SortByIndex, Value};
 
+use super::bounds;
 use super::brute_force::{EveryOrder, try_every_order};
 use super::partition::known_at;
 use super::search::{Outcome, search, search_from_any};
@@ -37,6 +38,8 @@ pub(super) struct Minimizer<'a> {
     history: &'a History,
     limits: Limits,
     stop: Stop<'a>,
+    /// True if only bounds decide whether calls have an order, because a search takes too long.
+    by_bounds: bool,
     /// False once a search has reached its limit.
     minimal: bool,
     /// How many configurations were looked at.
@@ -74,6 +77,7 @@ impl<'a> Minimizer<'a> {
                 ..limits
             },
             stop,
+            by_bounds: false,
             minimal: true,
             states: 0,
         }
@@ -143,6 +147,27 @@ impl<'a> Minimizer<'a> {
         returns[last]
     }
 
+    /// Returns the core of calls that violate a bound at a return. It is not known to be minimal or the earliest.
+    pub(super) fn core_by_bounds(
+        &mut self,
+        key: &Value,
+        calls: &Calls<AnyOp>,
+        stuck: usize,
+    ) -> Result<Core, Disagreement> {
+        self.by_bounds = true;
+        self.minimal = false;
+        let end = self.earliest_end(calls, stuck, false);
+        self.core(
+            key,
+            calls,
+            Prefix {
+                end,
+                is_earliest: false,
+            },
+            |_| true,
+        )
+    }
+
     /// Returns the core of these calls, which have no legal order at the end of the prefix. If there are suspects, by
     /// the positions of their invocations, all other calls are free from the beginning.
     pub(super) fn core(
@@ -155,7 +180,11 @@ impl<'a> Minimizer<'a> {
         let Prefix { end, is_earliest } = prefix;
         let calls = self.prefix(calls, end);
         let calls = calls.map(|call| call.required_if(is_suspect(call.invoked())));
-        let calls = self.narrow(calls, end);
+        let calls = if self.by_bounds {
+            calls
+        } else {
+            self.narrow(calls, end)
+        };
         let strict = self.shrink(&calls, end);
         let core: Vec<_> = strict.iter().map(|call| calls.as_slice()[*call]).collect();
 
@@ -252,9 +281,15 @@ impl<'a> Minimizer<'a> {
 
     /// Frees all calls except these.
     fn freed_but(&self, calls: &Calls<AnyOp>, strict: &[usize]) -> Calls<AnyOp> {
-        let numbered = calls.as_slice().iter().enumerate();
-        let freed = numbered.map(|(index, call)| call.required_if(strict.contains(&index)));
-        calls.with(freed.collect())
+        let mut freed: Vec<_> = calls
+            .as_slice()
+            .iter()
+            .map(|call| call.required_if(false))
+            .collect();
+        for index in strict {
+            freed[*index] = calls.as_slice()[*index];
+        }
+        calls.with(freed)
     }
 
     /// Returns whether the calls have no legal order, or `None` at the limit.
@@ -267,6 +302,9 @@ impl<'a> Minimizer<'a> {
 
     /// Returns whether the calls are known to have no legal order.
     fn is_impossible(&mut self, calls: &Calls<AnyOp>) -> bool {
+        if self.by_bounds {
+            return bounds::violated(self.model, calls).is_some();
+        }
         if self.window(calls, WINDOW_FIRST).is_some() {
             return true;
         }

@@ -7,6 +7,7 @@
 mod aborted;
 mod annealing;
 mod automaton;
+mod bounds;
 mod branching;
 mod brute_force;
 mod configuration;
@@ -207,6 +208,8 @@ enum Reason {
         /// The operations on the part of the object that was searched.
         operations: Vec<usize>,
     },
+    /// The operations on a part of the object, by their positions, violate a bound.
+    Bound(Vec<usize>),
     /// A read returned a sum that no updates add up to.
     Sum(WrongSum),
     /// These operations on one part of the object contradict each other.

@@ -6,6 +6,8 @@ use tribunal_histories::{
 };
 
 mod agreement;
+mod bounds;
+mod etcd;
 mod resources;
 mod simulation;
 
@@ -70,6 +72,13 @@ fn registers() {
         ("read", nothing(), nil_or(numbers(0..3))),
     ];
     fuzz::<Register>(&Value::Nil, DEFAULT, &functions);
+}
+
+#[test]
+fn deques_with_repeated_and_with_unique_elements() {
+    for elements in [2, 20] {
+        fuzz::<Deque>(&Value::Nil, DEFAULT, &bounds::of_deque(elements));
+    }
 }
 
 #[test]

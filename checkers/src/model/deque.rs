@@ -1,10 +1,12 @@
 //! A deque: elements can be added and removed at both ends.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
+use rustc_hash::FxHashMap;
 use tribunal_histories::Value;
 
-use super::{Misfit, Model, Recorded, Semantics, Shape};
+use super::{Calls, CompactOp, Misfit, Model, Recorded, Semantics, Shape};
 
 /// An end of a deque.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -34,6 +36,36 @@ pub enum DequeOp {
 #[derive(Clone, Debug)]
 pub struct Deque {
     initial: VecDeque<Value>,
+    /// How elements leave, as far as that is known. Only a reduced model has this.
+    exits: Arc<FxHashMap<Value, Exit>>,
+}
+
+/// How an element that is inserted once leaves the deque.
+#[derive(Clone, Copy, Debug)]
+enum Exit {
+    Never,
+    /// At this end, between two positions of the history.
+    At(End, usize, usize),
+}
+
+impl Deque {
+    /// Returns whether an element can be pushed at an end while another one is inside. Each would be in the other's way
+    /// out at the opposite end.
+    fn can_precede(&self, end: End, pushed: Exit, inside: &Value) -> bool {
+        match (pushed, self.exits.get(inside)) {
+            (_, None) | (Exit::Never, Some(Exit::Never)) => true,
+            (Exit::Never, Some(Exit::At(other, ..))) => *other != end,
+            (Exit::At(own, ..), Some(Exit::Never)) => own == end,
+            (
+                Exit::At(own, begins, returns),
+                Some(&Exit::At(other, other_begins, other_returns)),
+            ) => match (own == end, other == end) {
+                (true, true) => begins < other_returns,
+                (false, false) => other_begins < returns,
+                (is_clear, _) => is_clear,
+            },
+        }
+    }
 }
 
 impl Model for Deque {
@@ -59,7 +91,10 @@ impl Model for Deque {
             Value::List(elements) => elements.iter().cloned().collect(),
             _ => return Err("a list, front first"),
         };
-        Ok(Self { initial })
+        Ok(Self {
+            initial,
+            exits: Arc::default(),
+        })
     }
 
     fn operation(&self, recorded: &Recorded<'_>) -> Result<Option<DequeOp>, Misfit> {
@@ -90,6 +125,14 @@ impl Model for Deque {
     }
 
     fn step(&self, deque: &VecDeque<Value>, op: &DequeOp) -> Option<VecDeque<Value>> {
+        if let DequeOp::Put(end, element) = op
+            && let Some(exit) = self.exits.get(element)
+            && !deque
+                .iter()
+                .all(|inside| self.can_precede(*end, *exit, inside))
+        {
+            return None;
+        }
         let mut after = deque.clone();
         self.advance(&mut after, op).then_some(after)
     }
@@ -123,5 +166,51 @@ impl Model for Deque {
 
     fn observes_only(&self, op: &DequeOp) -> bool {
         matches!(op, DequeOp::See(..) | DequeOp::FindNothing)
+    }
+
+    fn compact_op<'a>(&self, op: &'a DequeOp) -> CompactOp<'a> {
+        match op {
+            DequeOp::Put(_, element) => CompactOp::Put(element),
+            DequeOp::Take(_, element) => CompactOp::Take(element),
+            DequeOp::TakeSome(_) => CompactOp::TakeSome,
+            DequeOp::FindNothing => CompactOp::TakeNone,
+            DequeOp::See(..) => CompactOp::Other,
+        }
+    }
+
+    /// Notes how the unique elements leave, so that a wrong order of pushes is rejected at once, and not at a later pop.
+    fn reduce(&self, calls: &mut Calls<DequeOp>) -> Self {
+        let mut copies: FxHashMap<&Value, usize> = FxHashMap::default();
+        let pushed = calls.iter().filter_map(|(op, _)| match op {
+            DequeOp::Put(_, element) => Some(element),
+            _ => None,
+        });
+        let all: Vec<_> = self.initial.iter().chain(pushed).collect();
+        all.iter()
+            .for_each(|element| *copies.entry(element).or_default() += 1);
+
+        let mut exits = FxHashMap::default();
+        if !calls
+            .iter()
+            .any(|(op, _)| matches!(op, DequeOp::TakeSome(_)))
+        {
+            exits.extend(all.iter().map(|element| ((*element).clone(), Exit::Never)));
+        }
+        for (op, _) in calls.iter() {
+            if let DequeOp::Take(_, element) = op {
+                exits.remove(element);
+            }
+        }
+        for (op, call) in calls.iter().filter(|(_, call)| call.required) {
+            if let (DequeOp::Take(end, element), Some(returned)) = (op, call.returned())
+                && copies.get(element) == Some(&1)
+            {
+                exits.insert(element.clone(), Exit::At(*end, call.invoked(), returned));
+            }
+        }
+        Self {
+            initial: self.initial.clone(),
+            exits: Arc::new(exits),
+        }
     }
 }

@@ -1,7 +1,9 @@
 //! The integration tests of the checkers: histories in, verdicts out.
 
+mod bounds;
 mod cases;
 mod convergence;
+mod etcd;
 mod eventual;
 mod explanations;
 mod jepsen;
@@ -13,3 +15,4 @@ mod requests;
 mod script;
 mod simulated;
 mod total_order;
+mod unordered;

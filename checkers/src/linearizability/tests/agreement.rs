@@ -13,7 +13,7 @@ use crate::linearizability::partition::{calls, known_at, split, unreturned};
 use crate::linearizability::search::{self, Outcome, SingleSearch, search};
 use crate::linearizability::verification::Verifier;
 use crate::linearizability::{
-    annealing, explanation, growing, impossible_sums, likely, one_register, registers, sums,
+    annealing, bounds, explanation, growing, impossible_sums, likely, one_register, registers, sums,
 };
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::*;
@@ -157,12 +157,20 @@ fn quick(model: &str) -> u64 {
         "cas-register" => 5,
         "linearizable-set" => 4,
         "kv" | "consensus" | "versioned-register" => 3,
-        "list-append" | "log" | "multiset" | "linearizable-counter" | "linearizable-bank" => 2,
+        "deque"
+        | "list-append"
+        | "log"
+        | "multiset"
+        | "linearizable-counter"
+        | "linearizable-bank" => 2,
         _ => 1,
     };
-    let histories = std::env::var("HISTORIES");
-    let histories = histories.map_or(8_000_u64, |count| count.parse().expect("a number"));
-    histories.div_ceil(settings)
+    histories().div_ceil(settings)
+}
+
+/// Returns how many random histories are tried for each model.
+pub(super) fn histories() -> u64 {
+    std::env::var("HISTORIES").map_or(8_000, |count| count.parse().expect("a number"))
 }
 
 /// Compares the answers of every search with brute force, and verifies the linearizations.
@@ -223,6 +231,7 @@ fn agree_quickly(model: &AnyModel, history: &History) {
     annealed.iter().flatten().for_each(|order| verify(order));
 
     let wrong = impossible_sums::find(model, &all).is_some()
+        || bounds::violated(model, &all).is_some()
         || one_register::judge(model, &Value::Nil, &all).is_some()
         || one_register::find(model, history, &all).is_some();
     assert!(!(wrong && valid), "{}", text_of(history));
