@@ -46,11 +46,13 @@ fn a_read_of_a_bank_has_the_total_and_what_the_transfers_allow() {
     insta::assert_snapshot!(seen(r#"{"a":88,"b":105}"#), @"
     client 2's read returned a total of 193, not 200
     Transfers only move money, so the total is always 200. The read saw part of a transfer, or money was lost or created.
+    No initial value was given, so this assumes 100 in each account at the start.
     ");
     insta::assert_snapshot!(seen(r#"{"a":79,"b":121}"#), @r#"
     client 2's read returned a balance of 79 for account "a"
     Given the transfers that completed before the read and those that may have taken effect during it, the balance must be between 88 and 95. Failed transfers do not count.
     Client 1's transfer {"amount" 9, "from" "a", "to" "b"} ended in `fail`. Had it taken effect, a linearization would exist.
+    No initial value was given, so this assumes 100 in each account at the start.
     "#);
 }
 

@@ -4,13 +4,14 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded, format};
+use tribunal_histories::format::{self, Column};
+use tribunal_histories::{BuildOptions, EventWriter, Format, LoadError, Loaded};
 use tribunal_report::directory::write_whole;
 use tribunal_report::progress::note;
 
 use super::Failure;
 
-/// The most bytes that are written at a time.
+/// The most bytes that are read or written at a time.
 const BUFFER_BYTES: usize = 256 << 10;
 
 /// The fate of a native history whose writer died in mid-write.
@@ -29,10 +30,25 @@ pub(crate) fn load(
     options: BuildOptions,
     torn: Torn,
 ) -> Result<Loaded, Failure> {
-    let loaded = match path.as_os_str() == "-" {
-        true => format::read_history(io::stdin().lock(), from, options)?,
-        false => load_files(&located(path)?, from, options)?,
+    load_with_columns(path, from, options, torn, &[])
+}
+
+/// Loads a history in which the user has given roles to some fields.
+pub(crate) fn load_with_columns(
+    path: &Path,
+    from: Option<Format>,
+    options: BuildOptions,
+    torn: Torn,
+    columns: &[Column],
+) -> Result<Loaded, Failure> {
+    let mut input = BufReader::with_capacity(BUFFER_BYTES, open(path)?);
+    let loaded = if columns.is_empty() {
+        format::read_history(input, from, options)?
+    } else {
+        let text = format::with_columns(&mut input, columns).map_err(LoadError::from)?;
+        format::read_history(&text[..], from, options)?
     };
+
     match (loaded.truncated, torn) {
         (Some(truncation), Torn::Reject) => {
             let why = format!("{truncation}; use `--torn allow` to check them");
@@ -42,21 +58,23 @@ pub(crate) fn load(
     }
 }
 
-/// Loads a history that is spread over these files, one after another.
-fn load_files(
-    files: &[PathBuf],
-    from: Option<Format>,
-    options: BuildOptions,
-) -> Result<Loaded, Failure> {
-    if let [file] = files {
-        return Ok(format::load(file, from, options)?);
+/// Opens the files that a path stands for, one after another.
+fn open(path: &Path) -> Result<Box<dyn Read>, Failure> {
+    if path.as_os_str() == "-" {
+        return Ok(Box::new(io::stdin().lock()));
     }
     let mut all: Box<dyn Read> = Box::new(io::empty());
-    for file in files {
-        let file = File::open(file).map_err(Failure::cannot("open", file))?;
-        all = Box::new(all.chain(file));
+    for file in located(path)? {
+        let opened = match File::open(&file) {
+            // Callers put the path before the message.
+            Err(error) if file == path => {
+                Err(Failure::io(format!("cannot open the file: {error}")))
+            }
+            other => other.map_err(Failure::cannot("open", &file)),
+        };
+        all = Box::new(all.chain(opened?));
     }
-    Ok(format::read_history(BufReader::new(all), from, options)?)
+    Ok(all)
 }
 
 /// The files in which a Jepsen test stores its history, beginning with the best.
@@ -74,7 +92,7 @@ fn located(path: &Path) -> Result<Vec<PathBuf>, Failure> {
         if files.len() > 1 {
             let (path, count) = (path.display(), files.len());
             note(&format!(
-                "{path}: checking it together with the reports of all {count} clients of its test"
+                "{path}: checking all {count} reports of its test together"
             ));
             return Ok(files);
         }
@@ -107,7 +125,7 @@ fn located(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     };
     note(&match files.len() {
         1 => format!("{}: reading {}", path.display(), first.display()),
-        count => format!("{}: reading the reports of {count} clients", path.display()),
+        count => format!("{}: reading {count} reports of clients", path.display()),
     });
     Ok(files)
 }
@@ -121,15 +139,15 @@ fn folder_of_reports(path: &Path) -> Option<&Path> {
     client.parent().filter(|_| name.starts_with("client-"))
 }
 
-/// Returns the reports of etcd's clients in a directory: `client-3/operations.json`.
+/// Returns the reports of etcd's clients in a directory: `client-3/operations.json` and `client-3/watch.json`.
 fn reports_of_clients(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in folder.read_dir()? {
         let client = entry?.path();
         let name = client.file_name().and_then(|name| name.to_str());
-        let report = client.join("operations.json");
-        if name.is_some_and(|name| name.starts_with("client-")) && report.is_file() {
-            files.push(report);
+        if name.is_some_and(|name| name.starts_with("client-")) {
+            let reports = ["operations.json", "watch.json"].map(|report| client.join(report));
+            files.extend(reports.into_iter().filter(|report| report.is_file()));
         }
     }
     files.sort();
