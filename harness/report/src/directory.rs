@@ -72,27 +72,40 @@ pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Failure> {
 /// Creates a directory below `out` for a run with this name that begins now, and makes `latest` point to it. If the
 /// disk is full or may not be written, prints that, and the run continues without files.
 pub fn run_directory(out: &Path, name: &str) -> Result<PathBuf, Failure> {
-    let time = chrono::Utc::now().format("%Y-%m-%dT%H-%M-%S");
-    let name = format!("{time}-{name}");
+    let name = timestamped(name);
     match make(out, &name) {
         Ok(path) => {
             link_latest(out, &path);
             Ok(path)
         }
-        Err(error) => {
-            let why = format!("cannot write to {} ({error})", out.display());
-            // A full disk, or a folder of another user, must not cost the verdict.
-            if !is_refused(&error) {
-                return Err(Failure::io(format!(
-                    "{why}; choose another folder with `--out-dir DIR`"
-                )));
-            }
-            warn(&format!(
-                "{why}; no report will be saved. Use `--out-dir DIR`."
-            ));
+        // A full disk, or a folder of another user, must not cost the verdict.
+        Err(error) if is_refused(&error) => {
+            warn_unsaved(out, &error);
             Ok(out.join(name))
         }
+        Err(error) => Err(Failure::io(format!(
+            "cannot write to {} ({error}); choose another folder with `--out-dir DIR`",
+            out.display()
+        ))),
     }
+}
+
+/// Like [`run_directory`], but leaves `latest` as it is, and only warns about any error.
+pub fn new_directory(out: &Path, name: &str) -> Option<PathBuf> {
+    make(out, &timestamped(name))
+        .map_err(|error| warn_unsaved(out, &error))
+        .ok()
+}
+
+fn timestamped(name: &str) -> String {
+    format!("{}-{name}", chrono::Utc::now().format("%Y-%m-%dT%H-%M-%S"))
+}
+
+fn warn_unsaved(out: &Path, error: &io::Error) {
+    warn(&format!(
+        "cannot write to {} ({error}); no report will be saved. Use `--out-dir DIR`.",
+        out.display()
+    ));
 }
 
 /// Creates a directory with this name, or with a similar one if it is taken.
@@ -121,7 +134,7 @@ fn is_refused(error: &io::Error) -> bool {
 }
 
 /// Makes `latest` point to a run. If the system has no links, that does not matter, because the path is printed.
-fn link_latest(out: &Path, run: &Path) {
+pub fn link_latest(out: &Path, run: &Path) {
     let fresh = out.join(format!("latest.{}", std::process::id()));
     let target = run.file_name().unwrap_or_default();
     if std::os::unix::fs::symlink(target, &fresh).is_ok()

@@ -44,6 +44,8 @@ pub struct Explanation<'a> {
     pub files: Vec<String>,
     /// What clients saw.
     pub history: &'a History,
+    /// False if the history is too large to be drawn unasked.
+    pub is_history_drawn: bool,
     /// The verdict on it.
     pub verdict: &'a Verdict,
     /// The steps, if they are known.
@@ -103,6 +105,7 @@ impl<'a> Explanation<'a> {
             links: Vec::new(),
             more_links: Vec::new(),
             files: Vec::new(),
+            is_history_drawn: true,
             history,
             verdict,
             story,

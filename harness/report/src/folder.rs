@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 
 use chrono::SecondsFormat;
 use maud::Markup;
+use quick_junit::TestCase;
 use serde::Serialize;
 use serde_json::Value;
 use tribunal_engine::command::{program, quoted};
@@ -67,6 +68,16 @@ pub struct Ending<'a> {
     pub exit: Exit,
     /// Where to write a copy of `junit.xml`.
     pub junit: Option<&'a Path>,
+    /// The JUnit test cases, if there should not be one for each property.
+    pub cases: Option<Vec<TestCase>>,
+}
+
+impl Ending<'_> {
+    /// Renders the JUnit report.
+    pub fn junit_xml(&self, report: &Report<'_>) -> String {
+        let by_property = || junit::cases(report, self.exit == Exit::Valid);
+        junit::render(report, self.cases.clone().unwrap_or_else(by_property))
+    }
 }
 
 impl RunFolder {
@@ -179,7 +190,7 @@ impl RunFolder {
         report.command = Some(command.join(" "));
 
         let summary = markdown::render(report);
-        let junit = junit::render(report, ending.exit == Exit::Valid);
+        let junit = ending.junit_xml(report);
         let write = |name: &str, text: &str| kept(write_text(&self.path.join(name), text));
         kept(write_json(&self.path.join("verdict.json"), ending.verdict));
         write("junit.xml", &junit);

@@ -2,13 +2,11 @@
 //!
 //! A case fails if and only if the exit code is not 0.
 
-use std::path::Path;
 use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, SerializeError, TestCase, TestCaseStatus, TestSuite};
 use tribunal_checkers::Answer;
 
-use crate::directory::{kept, write_text};
 use crate::escape;
 use crate::report::Report;
 use crate::terminal::{self, Detail};
@@ -16,8 +14,8 @@ use crate::terminal::{self, Detail};
 /// The name of the case that fails if the answer is not the wanted one although nothing is wrong.
 pub const ANSWER: &str = "verdict";
 
-/// Renders a report. `is_expected` says whether its verdict is the wanted one.
-pub fn render(report: &Report<'_>, is_expected: bool) -> String {
+/// Renders a report with these test cases.
+pub fn render(report: &Report<'_>, cases: Vec<TestCase>) -> String {
     let text = terminal::plain(
         &Report {
             failures: Vec::new(),
@@ -25,10 +23,11 @@ pub fn render(report: &Report<'_>, is_expected: bool) -> String {
         },
         Detail::Verbose,
     );
-    xml(&report.title, cases(report, is_expected), &text).expect("a string can be written to")
+    xml(&report.title, cases, &text).expect("a string can be written to")
 }
 
-/// Returns a test case for each failure, and one for each property that holds.
+/// Returns a test case for each failure, and one for each property that holds. `is_expected` says whether the
+/// verdict is the wanted one.
 pub fn cases(report: &Report<'_>, is_expected: bool) -> Vec<TestCase> {
     let answer = if is_expected {
         Answer::Valid
@@ -116,12 +115,4 @@ pub fn xml(name: &str, cases: Vec<TestCase>, text: &str) -> Result<String, Seria
     let mut report = quick_junit::Report::new("tribunal");
     report.add_test_suite(suite);
     report.to_string()
-}
-
-/// Writes a report to a file, if one was requested.
-pub fn write(file: Option<&Path>, suite: &str, cases: Vec<TestCase>) {
-    if let Some(file) = file {
-        let report = xml(suite, cases, "").map_err(anyhow::Error::from);
-        kept(report.and_then(|report| Ok(write_text(file, &report)?)));
-    }
 }

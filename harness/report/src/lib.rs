@@ -2,9 +2,6 @@
 //!
 //! This crate is an implementation detail of `tribunal` and `tribunal-simulator`. Use those instead.
 
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod brief;
 #[doc(hidden)]
 pub mod columns;
 #[cfg(feature = "cli")]

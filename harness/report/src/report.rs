@@ -29,6 +29,8 @@ pub struct Report<'a> {
     pub headline: String,
     /// Paragraphs directly below the headline.
     pub notes: Vec<String>,
+    /// Rows of a table below the failures, which are never wrapped.
+    pub table: Vec<String>,
     /// The failures, the one in the headline first.
     pub failures: Vec<Explanation<'a>>,
     /// What ran, what it covered, and what limits the verdict.
@@ -85,6 +87,7 @@ impl<'a> Report<'a> {
             status: status.into(),
             headline: headline.into(),
             notes: Vec::new(),
+            table: Vec::new(),
             failures: Vec::new(),
             facts: Vec::new(),
             statistics: Vec::new(),

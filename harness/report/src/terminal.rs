@@ -9,7 +9,7 @@ use tribunal_engine::quantity::counted;
 use tribunal_engine::verdict::Status;
 
 #[cfg(feature = "cli")]
-pub use stdout::{columns, print, print_report, show, style_of};
+pub use stdout::{columns, print, print_report, print_styled};
 
 use crate::escape;
 use crate::explain::Glance;
@@ -104,6 +104,13 @@ impl Writer {
             several => self.failures(several, &report.notes),
         }
 
+        if !report.table.is_empty() {
+            self.gap();
+            let rows = report.table.iter();
+            self.lines
+                .extend(rows.map(|row| format!("  {}", escape::line(row))));
+            self.gap();
+        }
         if self.is_verbose() && !report.statistics.is_empty() {
             self.facts(&report.statistics, &[]);
             self.gap();

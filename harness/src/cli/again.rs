@@ -33,17 +33,28 @@ const LEFT_OUT: [&str; 18] = [
 /// Returns the command line of this process with these seeds, such as `--seed 4`. Other flags in `seeds` replace those
 /// that the user typed, under any of their names.
 pub(super) fn with_seeds(seeds: &str) -> String {
-    let arguments = std::env::args_os().skip(1);
-    let arguments = arguments.map(|argument| argument.to_string_lossy().into_owned());
-    rewrite(super::command(), arguments, seeds)
+    of_arguments(arguments(), seeds)
 }
 
-fn rewrite(mut root: Command, arguments: impl Iterator<Item = String>, seeds: &str) -> String {
+/// Returns the command line of this process.
+pub(super) fn typed() -> String {
+    let words = arguments().map(|argument| quoted(&argument));
+    Vec::from_iter([program().to_owned()].into_iter().chain(words)).join(" ")
+}
+
+fn arguments() -> impl Iterator<Item = String> {
+    let arguments = std::env::args_os().skip(1);
+    arguments.map(|argument| argument.to_string_lossy().into_owned())
+}
+
+/// Like [`with_seeds`], for the arguments of another process.
+pub(super) fn of_arguments(arguments: impl IntoIterator<Item = String>, seeds: &str) -> String {
+    let mut root = super::command();
     root.build();
     let mut command = &root;
     let mut parts = vec![program().to_owned()];
     let mut is_guided = false;
-    let mut arguments = arguments.peekable();
+    let mut arguments = arguments.into_iter().peekable();
     while let Some(argument) = arguments.next_if(|argument| argument != "--") {
         if !argument.starts_with('-') {
             // `audit etcd` is short for `audit file etcd`.
@@ -126,8 +137,7 @@ mod tests {
     use super::*;
 
     fn again(typed: &str, seeds: &str) -> String {
-        let arguments = typed.split(' ').map(str::to_owned);
-        rewrite(crate::cli::command(), arguments, seeds)
+        of_arguments(typed.split(' ').map(str::to_owned), seeds)
     }
 
     #[test]

@@ -12,7 +12,7 @@ use tribunal_engine::investigate::Effort;
 use tribunal_engine::verdict::word;
 use tribunal_report::Fact;
 use tribunal_report::exit::Exit;
-use tribunal_report::terminal::{Detail, print, show};
+use tribunal_report::terminal::Detail;
 
 use super::help::OUTPUT;
 use super::values::{named, seconds};
@@ -52,7 +52,7 @@ pub(crate) struct ReportArgs {
     pub(crate) quiet: bool,
 
     /// Also print details and statistics
-    #[arg(short, long, conflicts_with = "quiet")]
+    #[arg(short, long, overrides_with = "quiet")]
     pub(crate) verbose: bool,
 }
 
@@ -103,16 +103,6 @@ impl ReportArgs {
 pub(crate) enum MessageFormat {
     Human,
     Json,
-}
-
-impl MessageFormat {
-    /// Prints a result, either as text or as a line of JSON with the same content.
-    pub(super) fn print(self, text: &str, json: &serde_json::Value) {
-        match self {
-            Self::Human => show(text),
-            Self::Json => print(&json.to_string()),
-        }
-    }
 }
 
 // `ReportArgs`, and the flags that only commands with many seeds have.

@@ -1,63 +1,71 @@
-//! `tribunal bugs`: hunts for the planted bugs, and prints the mutation score. Bugs that were missed come first.
-
-use std::fmt::Write;
+//! `tribunal bugs`: searches for the planted bugs, and reports the mutation score.
 
 use serde_json::json;
+use tribunal_checkers::Answer;
+use tribunal_engine::quantity::{counted, grouped};
 use tribunal_exploration::Reductions;
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
+use tribunal_report::explain::labelled;
 use tribunal_report::progress::Progress;
-use tribunal_report::terminal::{print, show};
+use tribunal_report::{Fact, Report};
 
+use super::answer::ReportArgs;
+use super::help::{Help, WithHelp};
+use super::mutation::{Attempt, WAYS, by_exploration, hunt};
+use super::publish::{Publisher, test_case};
+use super::traces::property_label;
 use super::{
-    Exit, Failure, MessageFormat, OnOff, in_parallel, interrupt, interrupted, jobs,
-    unless_interrupted,
+    Exit, Failure, MessageFormat, OnOff, Resolved, in_parallel, interrupt, interrupted, jobs,
+    shown_name, unless_interrupted,
 };
-use crate::mutation::{Attempt, WAYS, by_exploration, hunt};
 
-/// Measure how many of the planted bugs are found by each method that should find them
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal bugs", "every planted bug of every protocol"),
+        ("tribunal bugs raft zab", "the bugs of two protocols"),
+        ("tribunal bugs vote-without-log-check", "one bug"),
+        (
+            "tribunal bugs --method exploration",
+            "only by exhaustive search, with each bug's own bounds",
+        ),
+        (
+            "tribunal bugs --method searches",
+            "only by the protocol's small searches",
+        ),
+    ],
+    common: &["method", "shrink", "jobs", "message-format", "quiet"],
+    notes: "A bug is found if a run violates one of the properties that `tribunal list bugs` names for it, within the \
+            budget that is printed beside it. The exit code is 0 if every bug was found, and 1 if one was missed.",
+};
+
+/// Measure how many of the planted bugs are found
 #[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal bugs                         every planted bug of every protocol
-  tribunal bugs raft zab                those of two protocols
-  tribunal bugs RF4 RD1                 two bugs
-  tribunal bugs --by exploration        only by exhaustive search, each with its own bounds
-  tribunal bugs --by searches           by the protocol's small searches, with nothing of the bug's own
-  tribunal bugs --by scenario           only by the scenarios that show them
-  tribunal bugs --message-format json   one line for each bug
-
-A bug counts as found when a run violates what the registry says that it breaks (`tribunal list bugs`), within the
-budget that is printed beside it. The exit code is 0 if every bug was found, 1 if one was missed.")]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// Protocols or bugs, by id or name [default: all]
+    /// Protocols or bugs, by name or code [default: all]
     #[arg(value_name = "PROTOCOL|BUG")]
     which: Vec<String>,
 
-    /// Use only these methods, separated by commas: simulation, exploration, history, liveness, …
-    #[arg(long, visible_alias = "by", value_name = "METHODS")]
-    #[arg(value_delimiter = ',')]
+    /// Use only these methods, comma-separated: simulation, exploration, searches, history, liveness, statistics,
+    /// scenario
+    #[arg(long, alias = "by", value_name = "METHODS", value_delimiter = ',')]
     method: Vec<String>,
 
-    /// Use these reductions for exploration, instead of those chosen for each bug: as `tribunal explore --reduce`
-    #[arg(long, value_name = "WHICH", value_parser = super::explore::reductions, allow_hyphen_values = true)]
+    /// Explore with these reductions instead of each bug's own (see `tribunal explore --help`)
+    #[arg(long, value_name = "NAMES", value_parser = super::explore::reductions, allow_hyphen_values = true)]
     reduce: Option<Reductions>,
 
-    /// Whether to shrink the failing traces, to show how many steps a bug needs
-    #[arg(long, value_name = "WHETHER", default_value = "off")]
+    /// Shrink the failing traces, to show how many steps each bug needs
+    #[arg(long, value_name = "MODE", default_value = "off")]
     shrink: OnOff,
 
-    /// The number of parallel searches [default: one per core]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    /// Number of parallel searches [default: one per core]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
 
-    /// Text for people, or a line of JSON for each bug
-    #[arg(long, value_name = "FORMAT", default_value = "human")]
-    message_format: MessageFormat,
-
-    /// Print only the score, and no progress
-    #[arg(short, long)]
-    quiet: bool,
+    #[command(flatten)]
+    report: ReportArgs,
 }
 
 struct HuntedBug {
@@ -72,35 +80,45 @@ impl HuntedBug {
     }
 }
 
-pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
+pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let chosen = chosen(&args.which)?;
     let ways = ways(&args.method)?;
     interrupt::listen()?;
+    let mut publisher = Publisher::begin(&args.report, "bugs", resolved, &[]);
     let hunted = hunt_all(args, &chosen, &ways)?;
-    let exit = match hunted.iter().all(HuntedBug::is_found) {
-        _ if hunted.is_empty() => Exit::NothingRan,
-        true => Exit::Valid,
-        false => Exit::Invalid,
-    };
 
-    if hunted.is_empty() {
-        print("no bug is expected to be found in these ways");
-    } else if args.message_format == MessageFormat::Human {
-        let text = text_of(args, &hunted, chosen.len());
-        show(&format!("{}  {text}", exit.word()));
+    let json = |one: &HuntedBug| {
+        json!({
+            "protocol": one.protocol.name,
+            "bug": one.bug.id,
+            "name": one.bug.name,
+            "found": one.is_found(),
+            "attempts": one.attempts,
+        })
+    };
+    let case = |one: &HuntedBug| {
+        let verdict = if one.is_found() {
+            Answer::Valid
+        } else {
+            Answer::Invalid
+        };
+        test_case(
+            &args.report,
+            &labelled(one.bug.name, one.bug.id),
+            &Report::new("", verdict, rows(one).join("; ")),
+        )
+    };
+    publisher.runs = hunted.len() as u64;
+    publisher.json = Some(hunted.iter().map(|one| json(one).to_string()).collect());
+    publisher.cases = (!hunted.is_empty()).then(|| hunted.iter().map(case).collect());
+
+    let report = report(&hunted, chosen.len());
+    let exit = if hunted.is_empty() {
+        Exit::NothingRan
     } else {
-        for one in &hunted {
-            let line = json!({
-                "protocol": one.protocol.name,
-                "bug": one.bug.id,
-                "name": one.bug.name,
-                "found": one.is_found(),
-                "attempts": one.attempts,
-            });
-            print(&line.to_string());
-        }
-    }
-    Ok(unless_interrupted(exit))
+        report.status.answer().into()
+    };
+    Ok(publisher.finish(report, unless_interrupted(exit)))
 }
 
 type Planted = (&'static Protocol, &'static Bug);
@@ -115,7 +133,9 @@ fn chosen(which: &[String]) -> Result<Vec<Planted>, Failure> {
     let mut chosen = Vec::new();
     for name in which {
         let named = |(protocol, bug): &&Planted| {
-            protocol.name == name || bug.id.eq_ignore_ascii_case(name) || bug.name == name
+            shown_name(protocol.name) == shown_name(name)
+                || bug.id.eq_ignore_ascii_case(name)
+                || bug.name == name
         };
         let before = chosen.len();
         chosen.extend(all.iter().filter(named).copied());
@@ -139,7 +159,7 @@ fn ways(methods: &[String]) -> Result<Vec<FoundBy>, Failure> {
         way.copied().ok_or_else(|| {
             let names: Vec<_> = WAYS.iter().map(|way| way.name()).collect();
             let names = names.join(", ");
-            Failure::usage(format!("`{name}` is no method; there are: {names}"))
+            Failure::usage(format!("unknown method `{name}`; expected one of: {names}"))
         })
     };
     methods.iter().map(way).collect()
@@ -148,7 +168,7 @@ fn ways(methods: &[String]) -> Result<Vec<FoundBy>, Failure> {
 /// Hunts for bugs. Leaves out bugs whose hunt was interrupted, and bugs that are not expected to be found in these
 /// ways.
 fn hunt_all(args: &Args, chosen: &[Planted], ways: &[FoundBy]) -> Result<Vec<HuntedBug>, Failure> {
-    let quiet = args.quiet || args.message_format == MessageFormat::Json;
+    let quiet = args.report.quiet || args.report.message_format == MessageFormat::Json;
     let mut progress = Progress::towards(chosen.len() as u64, quiet);
     let (mut done, mut missed) = (0, 0);
     let hunt_one = |&(protocol, bug): &Planted| {
@@ -181,77 +201,106 @@ fn hunt_all(args: &Args, chosen: &[Planted], ways: &[FoundBy]) -> Result<Vec<Hun
     hunted.into_iter().filter_map(Result::transpose).collect()
 }
 
-/// Returns the score: the missed bugs, how each bug was found, and the totals.
-fn text_of(args: &Args, hunted: &[HuntedBug], planted: usize) -> String {
-    let (found, missed): (Vec<_>, Vec<_>) = hunted.iter().partition(|one| one.is_found());
-    let (hits, all) = (found.len(), hunted.len());
-    let left = match planted - all {
-        0 => String::new(),
-        left => format!("; {left} were not hunted"),
-    };
-    let mut text = format!("{hits} of {all} planted bugs found{left}\n");
-    if !missed.is_empty() {
-        text += "\nmissed\n";
-        missed.iter().for_each(|one| rows(&mut text, one));
-    }
-
-    if !args.quiet {
-        text += "\nfound\n";
-        found.iter().for_each(|one| rows(&mut text, one));
-    }
-
-    text += "\nscore by protocol\n";
-    for protocol in PROTOCOLS {
-        let is_of = |one: &&HuntedBug| one.protocol.name == protocol.name;
-        let found = hunted.iter().filter(is_of).map(HuntedBug::is_found);
-        score(&mut text, protocol.name, found);
-    }
-
-    text += "\nscore by method, of the bugs that it is expected to find\n";
-    for way in WAYS {
-        let attempts = hunted.iter().flat_map(|one| &one.attempts);
-        let of = attempts.filter(|attempt| attempt.way == *way);
-        let found = of.map(|attempt| attempt.found.is_some());
-        score(&mut text, way.name(), found);
-    }
-    text.trim_end().to_owned()
-}
-
-/// Writes a row for each way in which a bug was hunted.
-fn rows(text: &mut String, hunted: &HuntedBug) {
-    let mut title = format!("{:<6} {}", hunted.bug.id, hunted.bug.name);
-    for attempt in &hunted.attempts {
-        let budget = &attempt.budget;
-        let result = match (&attempt.found, &attempt.instead) {
-            (None, None) => format!("not in {budget}"),
-            (None, Some(other)) => format!("not in {budget}; but {other}"),
-            (Some(find), _) => {
-                let shrunk = find.shrunk.map(|to| format!(" → {to}")).unwrap_or_default();
-                // Statistics are about many runs, and have no steps.
-                let steps = match find.steps {
-                    0 => String::new(),
-                    steps => format!(", {steps}{shrunk} steps"),
-                };
-                let cost = find.search.map_or_else(String::new, |search| {
-                    let seconds = search.cpu_ms as f64 / 1000.0;
-                    format!(
-                        "; {} actions tried, {seconds:.2} s of CPU",
-                        search.generated
-                    )
-                });
-                format!("{} of {budget}: {}{steps}{cost}", find.at, find.violated)
-            }
+/// Returns the score: the missed bugs, how the others were found, and the totals.
+fn report<'a>(hunted: &[HuntedBug], planted: usize) -> Report<'a> {
+    if hunted.is_empty() {
+        let why = if interrupted() {
+            "no search has finished"
+        } else {
+            "these methods are not expected to find any of the bugs"
         };
-        let _ = writeln!(text, "  {title:<44} {:<11} {result}", attempt.way.name());
-        title.clear();
+        return Report::new("bugs", Answer::Unknown, why);
     }
+    let (found, missed): (Vec<_>, Vec<_>) = hunted.iter().partition(|one| one.is_found());
+    let verdict = if missed.is_empty() {
+        Answer::Valid
+    } else {
+        Answer::Invalid
+    };
+    let all = counted(hunted.len() as u64, "planted bug");
+    let mut report = Report::new("bugs", verdict, format!("{} of {all} found", found.len()));
+    if planted > hunted.len() {
+        report.headline += &format!("; {} skipped", planted - hunted.len());
+    }
+
+    for (heading, bugs) in [("missed", missed), ("found", found)] {
+        report
+            .table
+            .extend((!bugs.is_empty()).then(|| heading.to_owned()));
+        for one in bugs {
+            report
+                .table
+                .push(format!("  {}", labelled(one.bug.name, one.bug.id)));
+            report
+                .table
+                .extend(rows(one).iter().map(|row| format!("    {row}")));
+        }
+    }
+
+    let by_protocol = PROTOCOLS.iter().filter_map(|protocol| {
+        let own = hunted
+            .iter()
+            .filter(|one| one.protocol.name == protocol.name);
+        score(&shown_name(protocol.name), own.map(HuntedBug::is_found))
+    });
+    let by_method = WAYS.iter().filter_map(|way| {
+        let attempts = hunted
+            .iter()
+            .flat_map(|one| &one.attempts)
+            .filter(|attempt| attempt.way == *way);
+        score(way.name(), attempts.map(|attempt| attempt.found.is_some()))
+    });
+    report.facts.push(Fact::new(
+        "by protocol",
+        by_protocol.collect::<Vec<_>>().join("\n"),
+    ));
+    report.facts.push(Fact::new(
+        "by method",
+        by_method.collect::<Vec<_>>().join("\n"),
+    ));
+    report
 }
 
-/// Writes a row for a protocol or a way, unless there were no bugs to find.
-fn score(text: &mut String, name: &str, found: impl Iterator<Item = bool>) {
+/// Describes each attempt to find a bug.
+fn rows(hunted: &HuntedBug) -> Vec<String> {
+    let row = |attempt: &Attempt| {
+        let (method, budget) = (attempt.way.name(), &attempt.budget);
+        let Some(found) = &attempt.found else {
+            let instead = attempt
+                .instead
+                .as_ref()
+                .map(|other| format!("; found {other} instead"));
+            return format!(
+                "{method}: not found in {budget}{}",
+                instead.unwrap_or_default()
+            );
+        };
+
+        let property = property_label(hunted.protocol.name, &found.violated);
+        let mut row = format!("{method}: {} of {budget} violates {property}", found.at);
+        // Statistics are about many runs, and have no steps.
+        if found.steps > 0 {
+            row += &format!(" in {}", counted(found.steps as u64, "step"));
+        }
+        if let Some(shrunk) = found.shrunk {
+            row += &format!(", shrunk to {}", grouped(shrunk as u64));
+        }
+        if let Some(search) = found.search {
+            let seconds = search.cpu_ms as f64 / 1000.0;
+            row += &format!(
+                "; {} tried in {seconds:.2} s of CPU time",
+                counted(search.generated as u64, "action")
+            );
+        }
+        row
+    };
+    hunted.attempts.iter().map(row).collect()
+}
+
+/// Returns the score of a protocol or a method, unless it had no bugs to find.
+fn score(name: &str, found: impl Iterator<Item = bool>) -> Option<String> {
     let found: Vec<_> = found.collect();
     let (hits, all) = (found.iter().filter(|found| **found).count(), found.len());
-    if let Some(percent) = (hits * 100).checked_div(all) {
-        let _ = writeln!(text, "  {name:<18} {hits:>3} of {all:>3}  {percent:>3} %");
-    }
+    let percent = (hits * 100).checked_div(all)?;
+    Some(format!("{name:<18} {hits:>3} of {all:>3}  {percent:>3}%"))
 }

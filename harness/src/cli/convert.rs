@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use tribunal_engine::quantity::counted;
-use tribunal_histories::format::CannotWrite;
+use tribunal_histories::format::{CannotWrite, Column};
 use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse};
 use tribunal_report::progress::note;
 
@@ -50,6 +50,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FORMAT")]
     to: Option<Format>,
 
+    /// Give a field or column a role, as in wait=duration_us,gave_up=unknown,note=ignore
+    #[arg(long, value_name = "NAME=ROLE", value_delimiter = ',')]
+    column: Vec<Column>,
+
     /// Whether a client may invoke another operation after one that ended with info
     #[arg(long, value_name = "allow|reject", default_value = "reject", value_parser = named(PROCESS_REUSES))]
     process_reuse: ProcessReuse,
@@ -76,7 +80,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         message: format!("{}: {failure}", args.input.display()),
         ..failure
     };
-    let loaded = histories::load(&args.input, args.format, options, args.torn).map_err(at)?;
+    let loaded =
+        histories::load(&args.input, args.format, options, args.torn, &args.column).map_err(at)?;
     if let (None, Some(named)) = (args.to, format_of_name(&args.output))
         && !named.is_written()
     {

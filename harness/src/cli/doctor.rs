@@ -20,7 +20,7 @@ use tribunal_engine::quantity::{counted, size};
 use tribunal_engine::subject::Subject;
 use tribunal_histories::{BuildOptions, Format, format};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
-use tribunal_report::terminal::print;
+use tribunal_report::terminal::print_styled;
 use tribunal_simulator::plan::{Driver, Plan};
 use tribunal_simulator::replay::replay;
 use tribunal_simulator::runner::runner;
@@ -86,7 +86,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
             }
         };
         let style = color.on_default().bold();
-        print(&format!("{style}{mark}{style:#} {name:<15}  {text}"));
+        print_styled(&format!("{style}{mark}{style:#} {name:<15}  {text}"));
     }
     Ok(exit)
 }

@@ -23,18 +23,8 @@ pub(crate) enum Torn {
     Reject,
 }
 
-/// Loads a history from a file, or from standard input for `-`.
+/// Loads a history from a file, or from standard input for `-`. `columns` give roles to some fields.
 pub(crate) fn load(
-    path: &Path,
-    from: Option<Format>,
-    options: BuildOptions,
-    torn: Torn,
-) -> Result<Loaded, Failure> {
-    load_with_columns(path, from, options, torn, &[])
-}
-
-/// Loads a history in which the user has given roles to some fields.
-pub(crate) fn load_with_columns(
     path: &Path,
     from: Option<Format>,
     options: BuildOptions,

@@ -2,7 +2,9 @@
 
 use std::io::{self, Read};
 use std::os::unix::net::UnixStream;
+use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, LazyLock};
 use std::thread;
 use std::time::Duration;
@@ -11,13 +13,16 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 use signal_hook::low_level::pipe;
 
-use super::Exit;
+use super::{Exit, Failure};
 
 /// Set by the first signal after [`listen`].
 pub(crate) static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
 /// A signal counts as the second only after this time. `timeout` sends each signal twice: to its child and to the group.
 const SECOND_SIGNAL_AFTER: Duration = Duration::from_millis(500);
+
+/// The time between two checks for an interruption while other work blocks.
+const POLL: Duration = Duration::from_millis(50);
 
 /// Handles Ctrl-C and SIGTERM from now on. The first signal asks the work to end, and the second ends the process at
 /// once.
@@ -38,6 +43,35 @@ pub(crate) fn listen() -> io::Result<()> {
         }
     });
     Ok(())
+}
+
+/// Runs work that may block forever, such as reading a pipe. Returns an error if the user interrupts it, and leaves the work
+/// to end with the process.
+pub(crate) fn interruptibly<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Failure> {
+    let (sender, result) = mpsc::channel();
+    let worker = thread::spawn(move || drop(sender.send(work())));
+    while !interrupted() {
+        match result.recv_timeout(POLL) {
+            Ok(result) => return Ok(result),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => resume_unwind(
+                worker
+                    .join()
+                    .expect_err("only a panic ends the work without a result"),
+            ),
+        }
+    }
+    Err(failure())
+}
+
+/// Returns the error for work that was interrupted before it had a result.
+pub(crate) fn failure() -> Failure {
+    Failure {
+        exit: Exit::Interrupted,
+        message: "interrupted".to_owned(),
+    }
 }
 
 /// Returns whether the current work should end.

@@ -27,6 +27,8 @@ mod panics;
 mod parallel;
 mod plan;
 mod profile;
+mod publish;
+mod recording;
 pub mod reference;
 mod replay;
 mod seeds;
@@ -35,6 +37,7 @@ mod session;
 mod shrink;
 mod simulate;
 mod spread;
+mod traces;
 mod values;
 mod world;
 
@@ -55,7 +58,7 @@ pub(crate) use answer::{AnswerArgs, MessageFormat};
 pub(crate) use exit::{EXIT_CODES, Exit, Failure};
 pub(crate) use interrupt::{interrupted, unless_interrupted};
 pub(crate) use parallel::{in_parallel, jobs};
-pub(crate) use plan::{planted_bugs, protocol_named};
+pub(crate) use plan::{planted_bugs, protocol_named, shown_name};
 pub(crate) use profile::Resolved;
 pub(crate) use seeds::{SeedArgs, seed};
 pub(crate) use session::SweepCommand;
@@ -139,15 +142,15 @@ fn run() -> anyhow::Result<Exit> {
     match &cli.command {
         CliCommand::Simulate(args) => simulate::run(args, &resolved),
         CliCommand::Audit(args) => audit::run(args, &resolved),
-        CliCommand::Check(args) => check::run(args),
+        CliCommand::Check(args) => check::run(args, &resolved),
         CliCommand::Convert(args) => convert::run(args),
         CliCommand::Generate(args) => generate::run(args),
         CliCommand::Replay(args) => replay::run(args, &resolved),
-        CliCommand::Shrink(args) => shrink::run(args),
-        CliCommand::Explore(args) => explore::run(args),
-        CliCommand::Bugs(args) => bugs::run(args),
-        CliCommand::Spread(args) => spread::run(args),
-        CliCommand::Campaign(args) => campaign::run(args),
+        CliCommand::Shrink(args) => shrink::run(args, &resolved),
+        CliCommand::Explore(args) => explore::run(args, &resolved),
+        CliCommand::Bugs(args) => bugs::run(args, &resolved),
+        CliCommand::Spread(args) => spread::run(args, &resolved),
+        CliCommand::Campaign(args) => campaign::run(args, &resolved),
         CliCommand::Serve(args) => serve::run(args),
         CliCommand::Clean(args) => clean::run(args),
         CliCommand::Completions(args) => completions::run(args, command()),
@@ -220,6 +223,99 @@ fn failed(error: &anyhow::Error) -> Exit {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns all commands that users can run, with their full names.
+    fn public_commands(name: String, command: &clap::Command) -> Vec<(String, clap::Command)> {
+        let subcommands = command.get_subcommands();
+        let subcommands = subcommands.filter(|sub| !sub.is_hide_set() && sub.get_name() != "help");
+        let below =
+            subcommands.flat_map(|sub| public_commands(format!("{name} {}", sub.get_name()), sub));
+        let mut all: Vec<_> = below.collect();
+        all.push((name, command.clone()));
+        all
+    }
+
+    fn built() -> Vec<(String, clap::Command)> {
+        let mut program = command();
+        program.build();
+        public_commands("tribunal".to_owned(), &program)
+    }
+
+    #[test]
+    fn short_help_has_examples_first_and_at_most_twelve_flags() {
+        for (name, command) in built() {
+            let text = command.clone().term_width(60).render_help().to_string();
+            let examples = command.get_before_help().expect(&name).to_string();
+            let place = text
+                .find(&examples)
+                .unwrap_or_else(|| panic!("{name} wraps its examples:\n{text}"));
+            assert!(
+                text[place..].contains("Usage:") && !text[..place].contains("Usage:"),
+                "{name}"
+            );
+
+            let flags = command.get_arguments().filter(|arg| !arg.is_positional());
+            let shown = flags.filter(|arg| !arg.is_hide_set() && !arg.is_hide_short_help_set());
+            assert!(shown.count() <= 12, "{name}:\n{text}");
+        }
+    }
+
+    #[test]
+    fn every_example_parses() {
+        for (_, documented) in built() {
+            let examples = documented.get_before_help().unwrap().to_string();
+            for line in examples
+                .lines()
+                .filter(|line| line.starts_with("  tribunal "))
+            {
+                let words = shell_words::split(line).unwrap().into_iter();
+                let words = words.take_while(|word| word != "|" && word != ">");
+                let parsed =
+                    command().try_get_matches_from(audit::with_kind(words.map(Into::into)));
+                assert!(parsed.is_ok(), "{line}: {}", parsed.unwrap_err());
+            }
+        }
+    }
+
+    #[test]
+    fn every_command_with_a_verdict_has_the_same_flags() {
+        let names = [
+            "simulate",
+            "audit file",
+            "audit maelstrom",
+            "check",
+            "explore",
+            "replay",
+            "shrink",
+            "bugs",
+            "spread",
+            "campaign run",
+            "campaign merge",
+        ];
+        let commands = built();
+        for name in names {
+            let (_, command) = commands
+                .iter()
+                .find(|(full, _)| *full == format!("tribunal {name}"))
+                .unwrap();
+            for flag in [
+                "quiet",
+                "verbose",
+                "expect",
+                "fail-on",
+                "junit",
+                "message-format",
+                "out-dir",
+            ] {
+                assert!(
+                    command
+                        .get_arguments()
+                        .any(|arg| arg.get_long() == Some(flag)),
+                    "{name} --{flag}"
+                );
+            }
+        }
+    }
 
     #[test]
     fn no_subcommand_takes_a_global_flag_for_its_own() {

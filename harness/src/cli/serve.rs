@@ -11,28 +11,41 @@ use maud::{Markup, PreEscaped, html};
 use percent_encoding::percent_decode_str;
 use serde_json::Value as Json;
 use tiny_http::{Header, Method, Request, Response, Server};
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::SortedMap;
 use tribunal_report::pages::page as pages;
 use tribunal_report::terminal::print;
 
+use super::answer::OUT_DIR;
 use super::clean::runs;
+use super::help::{Help, WithHelp};
 use super::{Exit, Failure};
 
-/// Show the runs of a directory in a browser on this machine
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal serve                  all runs of target/tribunal, at http://127.0.0.1:8340
-  tribunal serve night --port 0   another directory, at whatever port is free
+const HELP: Help = Help {
+    examples: &[
+        (
+            "tribunal serve",
+            "all runs in target/tribunal, at http://127.0.0.1:8340",
+        ),
+        (
+            "tribunal serve night --port 0",
+            "another directory, on any free port",
+        ),
+    ],
+    common: &["port"],
+    notes: "The page lists the runs with their verdicts, opens their reports, compares two runs, and follows one that \
+            is still running.",
+};
 
-The page lists runs with their verdicts, opens their reports, compares two, and follows one that goes on.")]
+/// Browse the reports of all runs
+#[derive(Debug, clap::Args)]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The directory of the runs
-    #[arg(value_name = "DIR", default_value = "target/tribunal")]
+    /// The directory that holds the run folders
+    #[arg(value_name = "DIR", default_value = OUT_DIR)]
     directory: PathBuf,
 
-    /// The port on the loopback address; 0 for any free port
+    /// The port on 127.0.0.1; 0 picks a free one
     #[arg(long, value_name = "PORT", default_value = "8340")]
     port: u16,
 }
@@ -42,26 +55,30 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let root = root.map_err(Failure::cannot("read", &args.directory))?;
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, args.port));
     let server = Server::http(address).map_err(|error| {
-        let why = format!("cannot listen on {address}: {error}; --port 0 takes one that is free");
+        let why =
+            format!("cannot listen on {address}: {error}; use `--port 0` to pick a free port");
         Failure::unavailable(why)
     })?;
 
     let address = server.server_addr().to_ip();
     let port = address.map_or(args.port, |address| address.port());
     print(&format!(
-        "http://127.0.0.1:{port} has the runs of {}; Ctrl-C ends it",
+        "http://127.0.0.1:{port} serves the runs in {} (Ctrl-C to stop)",
         root.display()
     ));
     for request in server.incoming_requests() {
-        let response = match answer(&root, port, &request) {
+        let response = match respond(&root, port, &request) {
             Ok((kind, body)) => {
                 let headers = [
                     ("Content-Type", kind),
-                    ("Content-Security-Policy", allowed(kind)),
+                    ("Content-Security-Policy", security_policy(kind)),
                 ];
                 let headers = headers.map(|(name, value)| Header::from_bytes(name, value));
                 let response = Response::from_data(body);
-                { headers.into_iter().flatten() }.fold(response, Response::with_header)
+                headers
+                    .into_iter()
+                    .flatten()
+                    .fold(response, Response::with_header)
             }
             Err((status, why)) => Response::from_string(why).with_status_code(status),
         };
@@ -72,28 +89,28 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
 }
 
 /// Either a content type and the content, or a status and the reason.
-type Answer = Result<(&'static str, Vec<u8>), (u16, &'static str)>;
+type Reply = Result<(&'static str, Vec<u8>), (u16, &'static str)>;
 
 const HTML: &str = "text/html; charset=utf-8";
 const SVG: &str = "image/svg+xml";
 
 /// Returns the content security policy of a document. A picture may have styles, but no scripts.
-fn allowed(kind: &str) -> &'static str {
+fn security_policy(kind: &str) -> &'static str {
     match kind {
         SVG => "default-src 'none'; style-src 'unsafe-inline'",
         _ => "default-src 'self' 'unsafe-inline'",
     }
 }
 
-fn answer(root: &Path, port: u16, request: &Request) -> Answer {
+fn respond(root: &Path, port: u16, request: &Request) -> Reply {
     let mut headers = request.headers().iter();
     let host = headers.find(|header| header.field.equiv("Host"));
     let host = host.and_then(|header| header.value.as_str().strip_suffix(&format!(":{port}")));
     if !matches!(host, Some("127.0.0.1" | "localhost")) {
-        return Err((403, "this server answers to its own name only"));
+        return Err((403, "the host must be 127.0.0.1 or localhost"));
     }
     if *request.method() != Method::Get {
-        return Err((405, "there is nothing to change here"));
+        return Err((405, "only GET is supported"));
     }
     let (path, query) = request.url().split_once('?').unwrap_or((request.url(), ""));
     match path {
@@ -103,8 +120,8 @@ fn answer(root: &Path, port: u16, request: &Request) -> Answer {
     }
 }
 
-fn file(root: &Path, path: &str) -> Answer {
-    let missing = (404, "there is no such file");
+fn file(root: &Path, path: &str) -> Reply {
+    let missing = (404, "not found");
     let place = root.join(decoded(path));
     let Ok(place) = fs::canonicalize(&place) else {
         // The report of a run is written at its end.
@@ -153,10 +170,10 @@ fn list(root: &Path) -> String {
         form action="compare" {
             nav {
                 input #filter type="search" placeholder="filter" aria-label="filter"; " "
-                button { "compare two" }
+                button { "Compare two" }
             }
             table.runs.list {
-                tr { th {} th { "begun" } th { "answer" } th { "what" } th {} th { "seeds" } th { "took" } }
+                tr { th {} th { "Started" } th { "Verdict" } th { "Summary" } th {} th { "Runs" } th { "Duration" } }
                 @for (run, record) in runs.iter().zip(&records) { (row(run, record)) }
             }
         }
@@ -166,7 +183,7 @@ fn list(root: &Path) -> String {
             @if is_running { (PreEscaped(RELOAD)) }
         }
     };
-    pages::plain("runs", &body)
+    pages::plain("Runs", &body)
 }
 
 const RELOAD: &str = "setInterval(() => {
@@ -183,10 +200,10 @@ row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase())
 fn row(run: &Path, record: &Json) -> Markup {
     let (name, verdict) = (name_of(run), read(run, "verdict.json"));
     let conclusion = &verdict["conclusion"];
-    let goes_on = record["ended"].is_null();
+    let is_running = record["ended"].is_null();
     let answer = match conclusion["answer"].as_str() {
         Some(answer) => answer,
-        None if goes_on => "running",
+        None if is_running => "running",
         None => "unfinished",
     };
     let finding = &verdict["findings"][0];
@@ -194,9 +211,10 @@ fn row(run: &Path, record: &Json) -> Markup {
         .as_str()
         .or(finding["headline"].as_str());
     let what = finding.or_else(|| conclusion["what"].as_str());
-    let runs = match goes_on {
-        true => completed_and_failed(run)[0],
-        false => record["runs"].as_u64().unwrap_or_default(),
+    let runs = if is_running {
+        completed_and_failed(run)[0]
+    } else {
+        record["runs"].as_u64().unwrap_or_default()
     };
     let picture = run.join(PICTURE).exists();
     let ms = conclusion["elapsed_ms"].as_f64();
@@ -210,7 +228,7 @@ fn row(run: &Path, record: &Json) -> Markup {
             td {
                 @if picture {
                     a href={ (name) "/index.html" } {
-                        img.thumbnail src={ (name) "/" (PICTURE) } loading="lazy" alt="the failure as a picture";
+                        img.thumbnail src={ (name) "/" (PICTURE) } loading="lazy" alt="diagram of the failure";
                     }
                 }
             }
@@ -236,25 +254,25 @@ fn command_of(record: &Json) -> String {
 /// Returns how many seeds a run has completed, and how many of them failed.
 fn completed_and_failed(run: &Path) -> [u64; 2] {
     let events = fs::read_to_string(run.join("events.jsonl.part")).unwrap_or_default();
-    let runs = events
+    let events = events
         .lines()
-        .filter(|line| line.contains("\"event\":\"run\""));
-    let failing = runs
-        .clone()
-        .filter(|line| line.contains("\"answer\":\"invalid\""));
-    [runs.count(), failing.count()].map(|count| count as u64)
+        .filter_map(|line| serde_json::from_str::<Json>(line).ok());
+    let runs = events.filter(|event| event["event"] == "run");
+    runs.fold([0, 0], |[runs, failed], run| {
+        [runs + 1, failed + u64::from(run["answer"] == "invalid")]
+    })
 }
 
-/// Returns the page for a run that is still going on. It reloads itself until the report exists.
+/// Returns the page for a run that has not finished. It reloads itself until the report exists.
 fn progress(run: &Path) -> String {
-    let [runs, failing] = completed_and_failed(run).map(grouped);
+    let [runs, failing] = completed_and_failed(run);
     let body = html! {
         p { code { "tribunal " (command_of(&read(run, "run.json"))) } }
-        p.facts { (runs) " seeds so far, " (failing) " of them fail. The report is written when the last has run." }
-        p { a href="/" { "all runs" } }
+        p.facts { (counted(runs, "run")) " so far, " (grouped(failing)) " failed. The report is written at the end." }
+        p { a href="/" { "All runs" } }
         script { (PreEscaped("setTimeout(() => location.reload(), 4000);")) }
     };
-    pages::plain("a run goes on", &body)
+    pages::plain("Running", &body)
 }
 
 /// Returns a page that compares two runs: their results, and the numbers that differ.
@@ -266,7 +284,7 @@ fn compared(root: &Path, query: &str) -> Result<String, (u16, &'static str)> {
     let found: Vec<_> = wanted.filter_map(named).collect();
     // The names come from the address, so only names of existing runs are accepted.
     let [one, other] = &*found else {
-        return Err((400, "choose two runs"));
+        return Err((400, "select exactly two runs"));
     };
 
     let [first, second] = [one, other].map(|run| outcome(run));
@@ -290,9 +308,9 @@ fn compared(root: &Path, query: &str) -> Result<String, (u16, &'static str)> {
         }
     };
     rows.retain(|(_, [one, other])| count(one) != count(other));
-    let same = grouped((all - rows.len()) as u64);
+    let same = counted((all - rows.len()) as u64, "row");
     let body = html! {
-        p { a href="/" { "all runs" } }
+        p { a href="/" { "All runs" } }
         table.runs.compared {
             tr {
                 th {}
@@ -302,9 +320,9 @@ fn compared(root: &Path, query: &str) -> Result<String, (u16, &'static str)> {
                 tr.differs { td { (name) } td { (one) } td { (other) } }
             }
         }
-        p.facts { (same) " others are the same." }
+        p.facts { "Not shown: " (same) " with equal values." }
     };
-    Ok(pages::plain("two runs", &body))
+    Ok(pages::plain("Comparison", &body))
 }
 
 /// Returns the outcome of a run, with the most important facts first.
@@ -316,16 +334,16 @@ fn outcome(run: &Path) -> [(&'static str, String); 5] {
     let seconds = conclusion["elapsed_ms"].as_f64().unwrap_or_default() / 1e3;
     [
         (
-            "answer",
+            "verdict",
             conclusion["answer"].as_str().unwrap_or("none").to_owned(),
         ),
-        ("what is wrong", wrong.collect::<Vec<_>>().join("; ")),
+        ("failures", wrong.collect::<Vec<_>>().join("; ")),
         (
-            "what ran",
+            "configuration",
             conclusion["what"].as_str().unwrap_or_default().to_owned(),
         ),
         ("command", command_of(&record)),
-        ("took", format!("{seconds:.1} s")),
+        ("duration", format!("{seconds:.1} s")),
     ]
 }
 

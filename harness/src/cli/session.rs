@@ -176,6 +176,7 @@ impl<'a> SweepCommand<'a> {
             extra: observer.pictures(found.first().map(|(finding, _)| finding), options.run_limit),
             runs: conclusion.totals.runs,
             exit,
+            cases: None,
             junit: flags.junit.as_deref(),
         };
         self.finish(report, &ending);

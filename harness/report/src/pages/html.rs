@@ -29,6 +29,7 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
     let body = html! {
         (because(&report.notes))
         @for each in &report.failures { (failure(each)) }
+        @if !report.table.is_empty() { pre { (report.table.join("\n")) } }
         (extra)
         @if !facts.is_empty() {
             section {
@@ -85,6 +86,9 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
 
 /// Returns the history of a failure for drawing, if its counterexample consists of operations.
 pub fn judged_history<'a>(failure: &Explanation<'a>) -> Option<JudgedHistory<'a>> {
+    if !failure.is_history_drawn {
+        return None;
+    }
     let mut judged = JudgedHistory::of_run("", failure.history, failure.verdict)?;
     judged.lines = failure.lines;
     judged.request = failure.request.map_or(judged.request, CheckRequest::clone);

@@ -6,7 +6,6 @@
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anstyle::{AnsiColor, Style};
 use rustix::termios::tcgetwinsize;
 
 use super::{Detail, Options, render};
@@ -24,11 +23,16 @@ pub fn print_report(report: &Report<'_>, detail: Detail) {
         color: true,
         mentions_flags: true,
     };
-    print(&render(report, options));
+    print_styled(&render(report, options));
 }
 
-/// Prints lines. If that fails for another reason than a closed pipe, warns once.
+/// Prints lines, with their control characters escaped.
 pub fn print(text: &str) {
+    print_styled(&crate::escape::text(text));
+}
+
+/// Prints lines that have colours. If that fails for another reason than a closed pipe, warns once.
+pub fn print_styled(text: &str) {
     if IS_UNREAD.load(Ordering::Relaxed) {
         return;
     }
@@ -58,26 +62,4 @@ pub fn columns() -> Option<usize> {
     };
     let columns = named.or_else(|| Some(usize::from(size()?.ws_col)));
     columns.filter(|columns| *columns > 0)
-}
-
-/// Writes lines whose first word is the answer, which gets a colour.
-pub fn show(text: &str) {
-    let start = text.trim_start();
-    let indent = &text[..text.len() - start.len()];
-    let word = start.split(char::is_whitespace).next().unwrap_or_default();
-    let style = style_of(word);
-    let rest = &start[word.len()..];
-    print(&format!("{indent}{style}{word}{style:#}{rest}"));
-}
-
-/// Returns the style of a word that says how something ended. Other words have no style.
-pub fn style_of(word: &str) -> Style {
-    let color = match word {
-        "VALID" => AnsiColor::Green,
-        "INVALID" | "ERROR" => AnsiColor::Red,
-        "UNKNOWN" | "STOPPED" => AnsiColor::Yellow,
-        "NONDETERMINISTIC" => AnsiColor::Magenta,
-        _ => return Style::new(),
-    };
-    color.on_default().bold()
 }

@@ -1,14 +1,16 @@
-//! The answer of a campaign, which combines the files of its shards in any order.
+//! The verdict of a campaign, which combines the files of its shards in any order.
 
 use std::fs;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
-use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::command::{of_trace, program};
+use tribunal_engine::quantity::counted;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
+use tribunal_report::{Fact, Report, escape};
 
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
@@ -18,9 +20,9 @@ use crate::cli::{Exit, Failure};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
 const COUNTS: [(&str, &str); 3] = [
-    ("/runs", "seeds"),
-    ("/operations/ok", "operations ok"),
-    ("/packets", "messages"),
+    ("/runs", "run"),
+    ("/operations/ok", "successful operation"),
+    ("/packets", "message"),
 ];
 
 #[derive(Clone, Debug, Serialize)]
@@ -31,7 +33,7 @@ struct MergedFailure {
     shortest: FindingResult,
 }
 
-/// See the [module](self).
+/// The combined results, as `merged.json` has them.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Merged {
     pub(super) missing: Numbers,
@@ -113,7 +115,10 @@ impl Merged {
             let result: ShardResult = result.map_err(|error| wrong(error.to_string()))?;
             // The seeds of two plans overlap, so their counts must not be added.
             if (result.plan, result.shard) != (plan.digest(), shard) {
-                return Err(wrong("this is the result of another plan".to_owned()));
+                return Err(wrong(
+                    "this result belongs to another plan; remove it and run the shard again"
+                        .to_owned(),
+                ));
             }
             for part in result.parts {
                 merged.add(shard, part);
@@ -133,14 +138,14 @@ impl Merged {
         }
 
         let shown = self.shown.entry(part.cell).or_default();
-        for thing in things(totals) {
-            let first = shown.entry(thing).or_insert(shard);
+        for point in coverage(totals) {
+            let first = shown.entry(point).or_insert(shard);
             *first = shard.min(*first);
         }
 
         add(&mut self.totals, totals);
         if part.findings.is_empty() && part.exit == 1 {
-            // A search without seeds describes in words what it has found.
+            // Shards of earlier releases have only the text of a search.
             let finding = json!({"headline": headline, "seeds": []});
             let trace = None;
             self.fail(part.cell.to_string(), FindingResult { finding, trace });
@@ -179,95 +184,140 @@ impl Merged {
     }
 
     pub(super) fn exit(&self) -> Exit {
-        match self.missing.is_empty() && self.unknown.is_empty() {
-            _ if !self.failures.is_empty() => Exit::Invalid,
-            _ if self.is_nondeterministic => Exit::Nondeterministic,
-            true => Exit::Valid,
-            false => Exit::Unknown,
+        if !self.failures.is_empty() {
+            Exit::Invalid
+        } else if self.is_nondeterministic {
+            Exit::Nondeterministic
+        } else if self.missing.is_empty() && self.unknown.is_empty() {
+            Exit::Valid
+        } else {
+            Exit::Unknown
         }
     }
 
-    /// Returns the answer, the command that runs missing shards, the failures, and whether more seeds are likely to
-    /// help.
-    pub(super) fn text(&self, plan: &ShardPlan, directory: &Path) -> String {
-        let place = shell_word(directory);
-        let word = self.exit().word();
-        let counts = COUNTS.iter().filter_map(|(path, name)| {
-            let count = self.totals.pointer(path)?.as_u64()?;
-            Some(format!("{} {name}", grouped(count)))
-        });
-        let mut lines = vec![format!(
-            "{word:>8}  {} of {}   {}",
-            plan.shards - self.missing.len(),
-            counted(plan.shards as u64, "shard"),
-            counts.collect::<Vec<_>>().join("   ")
-        )];
-        let mut fact =
-            |label: &str, text: String| lines.push(format!("          {label:<12}{text}"));
-        if !self.missing.is_empty() {
-            let missing = listed(&self.missing);
-            let command = format!("tribunal campaign run {place} --shards {missing}");
-            fact("missing", missing);
-            fact("run them", command);
-        }
+    pub(super) fn runs(&self) -> u64 {
+        self.totals["runs"].as_u64().unwrap_or_default()
+    }
 
-        for why in &self.unknown {
-            fact("unknown", why.clone());
-        }
-        for (fingerprint, failing) in &self.failures {
-            let headline = failing.shortest.finding["headline"].as_str();
-            let headline = headline.unwrap_or_default();
-            let (seeds, first) = (counted(failing.seeds, "seed"), failing.first);
-            let seeds = format!("{seeds}, first {first}, fingerprint {fingerprint}");
-            fact("failure", format!("{headline}   {seeds}"));
-            if failing.shortest.trace.is_some() {
-                let trace = format!("{place}/failures/{fingerprint}/trace.jsonl");
-                let trace = format!("{trace}, after `tribunal campaign merge`");
-                fact("shortest", trace);
+    /// Returns the content of `merged.json` on one line, with the verdict.
+    pub(super) fn json(&self) -> String {
+        let mut json = json!(self);
+        json["answer"] = self.exit().status().answer().name().into();
+        json.to_string()
+    }
+
+    /// Returns the verdict, the failures, the command that runs missing shards, and whether more seeds are likely to
+    /// help.
+    pub(super) fn report<'a>(&self, directory: &Path) -> Report<'a> {
+        let (place, program) = (shell_word(directory), program());
+        let done = format!(
+            "{} of {}",
+            self.shards - self.missing.len(),
+            counted(self.shards as u64, "shard")
+        );
+        let headline = match self.exit() {
+            Exit::Invalid => format!(
+                "{} in {done}",
+                counted(self.failures.len() as u64, "distinct failure")
+            ),
+            Exit::Nondeterministic => "two runs of the same seed differ".to_owned(),
+            _ => format!("no violation in {done}"),
+        };
+        let mut report = Report::new("campaign", self.exit().status(), headline);
+
+        for (fingerprint, failure) in &self.failures {
+            let finding = &failure.shortest.finding;
+            let what = finding["sentence"]
+                .as_str()
+                .or(finding["headline"].as_str());
+            let mut text = escape::line(what.unwrap_or_default()).into_owned();
+            if finding["seed"].is_u64() {
+                text += &format!(
+                    " ({}, first: seed {})",
+                    counted(failure.seeds, "run"),
+                    failure.first
+                );
+            }
+            report.facts.push(Fact::new("failure", text));
+            if failure.shortest.trace.is_some() {
+                let trace = directory
+                    .join("failures")
+                    .join(fingerprint)
+                    .join("trace.jsonl");
+                let command = if trace.exists() {
+                    of_trace(&trace)
+                } else {
+                    format!("{program} campaign merge {place}; {}", of_trace(&trace))
+                };
+                report.links.push(Fact::new("reproduce", command));
             }
         }
+        report
+            .facts
+            .extend(self.unknown.iter().map(|why| Fact::new("unknown", why)));
 
-        if self.missing.is_empty() && !self.shown.is_empty() {
-            let late =
-                "only in the second half of the shards: `tribunal campaign next` goes on there";
-            let text = match self.news().iter().sum::<usize>() {
-                0 => "the second half of the shards showed nothing that the first had not: more seeds of these \
-                      settings will hardly help"
-                    .to_owned(),
-                1 => format!("one thing was seen {late}"),
-                some => format!("{some} things were seen {late}"),
-            };
-            fact("saturation", text);
+        let counts = COUNTS
+            .iter()
+            .filter_map(|(path, noun)| Some(counted(self.totals.pointer(path)?.as_u64()?, noun)));
+        let counts: Vec<_> = counts.collect();
+        if !counts.is_empty() {
+            report.facts.push(Fact::new("ran", counts.join(", ")));
         }
-        lines.join("\n")
+        if !self.missing.is_empty() {
+            let missing = listed(&self.missing);
+            report.facts.push(Fact::new("missing", &missing));
+            report.links.push(Fact::new(
+                "next",
+                format!("{program} campaign run {place} --shards {missing}"),
+            ));
+        } else if self.shown.values().any(|shown| !shown.is_empty()) {
+            report
+                .facts
+                .push(Fact::new("saturation", self.saturation()));
+        }
+        report
+    }
+
+    fn saturation(&self) -> String {
+        match self.news().iter().sum::<usize>() {
+            0 => "the second half of the shards added no coverage, so more seeds are unlikely to help".to_owned(),
+            late => format!("the second half of the shards added {}; use `campaign next` to continue", counted(late as u64, "coverage point")),
+        }
+    }
+
+    /// Returns the shortest trace of each failure that has one, with its folder below `failures`.
+    pub(super) fn traces(&self, failures: &Path) -> Vec<(PathBuf, &str)> {
+        let traces = self.failures.iter();
+        traces
+            .filter_map(|(name, failure)| {
+                Some((failures.join(name), failure.shortest.trace.as_deref()?))
+            })
+            .collect()
     }
 
     /// Writes `merged.json`, and the shortest trace of each failure.
     pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
         write_json(&directory.join("merged.json"), self)?;
-        for (fingerprint, failing) in &self.failures {
-            if let Some(trace) = &failing.shortest.trace {
-                let folder = directory.join("failures").join(fingerprint);
-                fs::create_dir_all(&folder).map_err(Failure::cannot("make", &folder))?;
-                write_text(&folder.join("trace.jsonl"), trace)?;
-            }
+        for (folder, trace) in self.traces(&directory.join("failures")) {
+            fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder))?;
+            write_text(&folder.join("trace.jsonl"), trace)?;
         }
         Ok(())
     }
 }
 
 /// Returns what runs have shown: probes, remarks, and properties that were tested.
-fn things(totals: &Json) -> Vec<String> {
-    let mut things = Vec::new();
+fn coverage(totals: &Json) -> Vec<String> {
+    let mut points = Vec::new();
     for field in ["notes", "exercised"] {
         let counts = totals[field].as_object().into_iter().flatten();
         let seen = counts.filter(|(_, count)| count.as_u64() != Some(0));
-        things.extend(seen.map(|(name, _)| name.clone()));
+        points.extend(seen.map(|(name, _)| name.clone()));
     }
     let probes = totals["probes"].as_array().into_iter().flatten();
     let hit = probes.filter(|probe| probe["runs"].as_u64() != Some(0));
-    things.extend(hit.filter_map(|probe| Some(probe["probe"].as_str()?.to_owned())));
-    things
+    points.extend(hit.filter_map(|probe| Some(probe["probe"].as_str()?.to_owned())));
+    points
 }
 
 #[cfg(test)]

@@ -14,28 +14,66 @@ mod shard;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::quantity::counted;
+use tribunal_report::directory::{kept, write_text};
 use tribunal_report::progress::note;
-use tribunal_report::terminal::{print, show};
+use tribunal_report::terminal::{Detail, print, print_report};
 
-use super::{Exit, Failure, in_parallel, interrupt, unless_interrupted};
+use super::answer::ReportArgs;
+use super::help::{Help, WithHelp};
+use super::publish::Publisher;
+use super::recording::TRACE_FILE;
+use super::{Exit, Failure, MessageFormat, Resolved, in_parallel, interrupt, unless_interrupted};
 use merged::Merged;
 use numbers::{Numbers, numbers};
 use plan::ShardPlan;
 
-const EXAMPLES: &str = "\
-Examples:
-  tribunal campaign plan night --shards 100 -- simulate raft --seeds 0..1000000
-  tribunal campaign plan night --shards 100 --grid nodes=3,5 --grid nemesis=swarm,disk -- simulate raft --seeds 0..100000
-  sbatch night/slurm.sh                      an array of jobs; kubernetes.yaml and github.yml are beside it
-  tribunal campaign run night --jobs 2       what is missing, on this machine
-  tribunal campaign merge night              the answer, with its exit code
-  tribunal campaign next night second        the same settings with other seeds, more where there was more to find
+const PLAN: (&str, &str) = (
+    "tribunal campaign plan night --shards 100 -- simulate raft --seeds 0..1000000",
+    "",
+);
+const GRID: (&str, &str) = (
+    "tribunal campaign plan night --shards 10 --grid nodes=3,5 -- simulate raft --seeds 0..1000",
+    "",
+);
+const RUN: (&str, &str) = (
+    "tribunal campaign run night --jobs 2",
+    "run the missing shards on this machine",
+);
+const MERGE: (&str, &str) = (
+    "tribunal campaign merge night",
+    "the verdict, with its exit code",
+);
+const NEXT: (&str, &str) = ("tribunal campaign next night second", "plan the next seeds");
 
-docs/ci.md has an example from the plan to the answer.";
+const HELP: Help = Help {
+    examples: &[
+        PLAN,
+        (
+            "sbatch night/slurm.sh",
+            "or use kubernetes.yaml or github.yml beside it",
+        ),
+        RUN,
+        MERGE,
+        NEXT,
+    ],
+    common: &[],
+    notes: "docs/ci.md has a complete example.",
+};
 
-/// Split a search into shards for a cluster, a job array or a CI matrix, and combine their results
+const fn help(
+    examples: &'static [(&'static str, &'static str)],
+    common: &'static [&'static str],
+) -> Help {
+    Help {
+        examples,
+        common,
+        notes: "",
+    }
+}
+
+/// Split a search into shards for a cluster or a CI matrix
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(with_help = HELP)]
 pub(crate) struct Args {
     #[command(subcommand)]
     command: CampaignCommand,
@@ -43,37 +81,53 @@ pub(crate) struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum CampaignCommand {
-    /// Write a plan, and the files with which schedulers run it
+    /// Write a plan, and job files for Slurm, Kubernetes and GitHub
+    #[command(with_help = help(&[PLAN, GRID], &["shards", "grid"]))]
     Plan(ShardArgs),
     /// Run one shard, and write its result
+    #[command(with_help = help(&[("tribunal campaign run-shard night 17", "")], &[]))]
     RunShard {
         /// The directory of the plan
         directory: PathBuf,
-        /// The number of the shard, from 0
+        /// The number of the shard, starting at 0
         shard: usize,
     },
-    /// Run the shards without a result, on this machine
+    /// Run the missing shards on this machine
+    #[command(with_help = help(&[RUN], &["shards", "jobs", "expect", "quiet"]))]
     Run {
         /// The directory of the plan
         directory: PathBuf,
-        /// Run only these shards: numbers and ranges, separated by commas, for example 3,17-19
+        /// Run only these shards, such as 3,17-19
         #[arg(long, value_name = "LIST", value_parser = numbers)]
         shards: Option<Numbers>,
-        /// The number of parallel shards. Each uses as many cores as its command does
-        #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u16).range(1..))]
+        /// Number of parallel shards. Each uses as many cores as its command does
+        #[arg(short, long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u16).range(1..))]
         jobs: u16,
+        #[command(flatten)]
+        report: ReportArgs,
     },
-    /// Show which shards are missing, and what was found so far
+    /// Show the missing shards and the failures so far. Writes no files, and exits with 0
+    #[command(with_help = help(&[("tribunal campaign status night", "")], &["message-format", "quiet"]))]
     Status {
         /// The directory of the plan
         directory: PathBuf,
+        /// Print text or a line of JSON
+        #[arg(long, value_name = "FORMAT", default_value = "human")]
+        message_format: MessageFormat,
+        /// Print only the line with the verdict
+        #[arg(short, long)]
+        quiet: bool,
     },
-    /// Combine all results into the answer of one long run. It is UNKNOWN while a shard is missing
+    /// Combine all results into one verdict, which is unknown while a shard is missing
+    #[command(with_help = help(&[MERGE], &["expect", "junit", "message-format", "quiet"]))]
     Merge {
         /// The directory of the plan
         directory: PathBuf,
+        #[command(flatten)]
+        report: ReportArgs,
     },
-    /// Plan the next seeds of a campaign, with more seeds for settings that still show something new
+    /// Plan the next seeds, with more of them for settings that still reach new coverage
+    #[command(with_help = help(&[NEXT], &[]))]
     Next {
         /// The directory of the finished plan
         directory: PathBuf,
@@ -84,12 +138,12 @@ enum CampaignCommand {
 
 #[derive(Debug, clap::Args)]
 struct ShardArgs {
-    /// The directory of the plan. It must not exist yet, and every machine must see it
+    /// A new directory for the plan, which all machines can access
     directory: PathBuf,
-    /// The number of shards
+    /// Number of shards
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     shards: u32,
-    /// Run the command with each of these values of a flag. Several flags make a grid
+    /// Run the command with each of these values of a flag. Repeat it for all combinations of several flags
     #[arg(long, value_name = "FLAG=A,B", value_parser = plan::dimension)]
     grid: Vec<plan::Dimension>,
     /// The command, without `tribunal`: simulate or audit with --seeds A..B, or explore
@@ -97,7 +151,7 @@ struct ShardArgs {
     command: Vec<String>,
 }
 
-pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
+pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let read = |directory: &Path| -> Result<_, Failure> {
         let plan = ShardPlan::read(directory)?;
         let merged = Merged::read(&plan, directory)?;
@@ -111,7 +165,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         CampaignCommand::RunShard { directory, shard } => {
             let plan = ShardPlan::read(directory)?;
             if *shard >= plan.shards {
-                let why = format!("there is no shard {shard}: the last is {}", plan.shards - 1);
+                let why = format!(
+                    "there is no shard {shard}; choose one from 0 to {}",
+                    plan.shards - 1
+                );
                 return Err(Failure::usage(why).into());
             }
             shard::run(&plan, directory, *shard)?;
@@ -121,27 +178,68 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
             directory,
             shards,
             jobs,
+            report,
         } => {
             let (plan, Merged { mut missing, .. }) = read(directory)?;
             missing.retain(|shard| shards.as_ref().is_none_or(|only| only.contains(shard)));
-            run_shards(&plan, directory, missing, usize::from(*jobs))
+            let all_ran = run_shards(&plan, directory, missing, usize::from(*jobs), report.quiet)?;
+
+            let merged = Merged::read(&plan, directory)?;
+            let exit = unless_interrupted(if all_ran {
+                merged.exit()
+            } else {
+                Exit::Unavailable
+            });
+            Ok(publish(&merged, directory, report, resolved, exit))
         }
-        CampaignCommand::Status { directory } => {
-            let (plan, merged) = read(directory)?;
-            show(&merged.text(&plan, directory));
+        CampaignCommand::Status {
+            directory,
+            message_format,
+            quiet,
+        } => {
+            let (_, merged) = read(directory)?;
+            match message_format {
+                MessageFormat::Json => print(&merged.json()),
+                MessageFormat::Human => print_report(
+                    &merged.report(directory),
+                    if *quiet {
+                        Detail::Quiet
+                    } else {
+                        Detail::Normal
+                    },
+                ),
+            }
             Ok(Exit::Valid)
         }
-        CampaignCommand::Merge { directory } => {
-            let (plan, merged) = read(directory)?;
+        CampaignCommand::Merge { directory, report } => {
+            let (_, merged) = read(directory)?;
             merged.write(directory)?;
-            show(&merged.text(&plan, directory));
-            Ok(merged.exit())
+            Ok(publish(&merged, directory, report, resolved, merged.exit()))
         }
         CampaignCommand::Next { directory, next } => {
             let (plan, merged) = read(directory)?;
             begin(&plan.next(&merged.news()), next)
         }
     }
+}
+
+/// Prints the report on a campaign, and stores it in a run folder with the shortest trace of each failure.
+fn publish(
+    merged: &Merged,
+    directory: &Path,
+    args: &ReportArgs,
+    resolved: &Resolved,
+    exit: Exit,
+) -> Exit {
+    let mut publisher = Publisher::begin(args, "campaign", resolved, &[]);
+    let failures = publisher.path().map(|folder| folder.join("failures"));
+    for (folder, trace) in failures.iter().flat_map(|failures| merged.traces(failures)) {
+        kept(std::fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder)));
+        kept(write_text(&folder.join(TRACE_FILE), trace));
+    }
+    publisher.runs = merged.runs();
+    publisher.json = Some(vec![merged.json()]);
+    publisher.finish(merged.report(directory), exit)
 }
 
 fn begin(plan: &ShardPlan, directory: &Path) -> anyhow::Result<Exit> {
@@ -161,26 +259,21 @@ fn begin(plan: &ShardPlan, directory: &Path) -> anyhow::Result<Exit> {
     Ok(Exit::Valid)
 }
 
-/// Runs shards, several at a time, and shows the current state of the campaign.
+/// Runs shards, several at a time. Returns whether all of them have a result.
 fn run_shards(
     plan: &ShardPlan,
     directory: &Path,
     shards: Numbers,
     jobs: usize,
-) -> anyhow::Result<Exit> {
+    quiet: bool,
+) -> anyhow::Result<bool> {
     interrupt::listen()?;
     let shards: Vec<usize> = shards.into_iter().collect();
     let run = |number: &usize| (*number, shard::run(plan, directory, *number));
     let ended = in_parallel(jobs, &shards, run, |(number, ended)| match ended {
-        Ok(()) => note(&format!("shard {number} of {}", plan.shards)),
+        Ok(()) if quiet => {}
+        Ok(()) => note(&format!("finished shard {number} of {}", plan.shards)),
         Err(error) => note(&format!("error: shard {number}: {error:#}")),
     });
-
-    let merged = Merged::read(plan, directory)?;
-    show(&merged.text(plan, directory));
-    let has_failed = ended.iter().any(|(_, ended)| ended.is_err());
-    Ok(unless_interrupted(match has_failed {
-        true => Exit::Unavailable,
-        false => merged.exit(),
-    }))
+    Ok(ended.iter().all(|(_, ended)| ended.is_ok()))
 }

@@ -27,7 +27,7 @@ pub(super) struct PartResult {
     pub(super) cell: usize,
     pub(super) seeds: Option<Range<u64>>,
     pub(super) exit: i32,
-    /// The answer for people. It is all there is if the command wrote no files.
+    /// What the command printed.
     pub(super) text: String,
     /// The content of `verdict.json`.
     pub(super) conclusion: Json,
@@ -76,32 +76,26 @@ fn run_part(
 ) -> anyhow::Result<PartResult> {
     let cell = &plan.cells[number];
     let out = work.join(number.to_string());
-    let flags = match &seeds {
-        Some(Range { start, end }) => {
-            let (seeds, out) = (format!("{start}..{end}"), out.display().to_string());
-            vec!["--seeds".to_owned(), seeds, "--out".to_owned(), out]
-        }
-        None => Vec::new(),
-    };
+    let mut flags = vec!["--out-dir".to_owned(), out.display().to_string()];
+    if let Some(Range { start, end }) = &seeds {
+        flags.extend(["--seeds".to_owned(), format!("{start}..{end}")]);
+    }
     let ended = Command::new(std::env::current_exe()?)
         .args(cell.with(&flags))
         .stdin(Stdio::null())
         .output()?;
     let exit = ended.status.code().unwrap_or(-1);
 
-    // Exit codes from 64 on are errors and not answers.
+    // Exit codes from 64 on are errors, not verdicts.
     if !(0..64).contains(&exit) {
         let why = String::from_utf8_lossy(&ended.stderr);
         let why = why.lines().last().unwrap_or_default();
         let name = cell.arguments.join(" ");
-        let why = format!("`tribunal {name}` ended with {exit}: {why}");
+        let why = format!("`tribunal {name}` exited with {exit}: {why}");
         return Err(Failure::unavailable(why).into());
     }
 
-    let (conclusion, findings) = match &seeds {
-        Some(_) => read_verdict(&out.join("latest"))?,
-        None => (Json::Null, Vec::new()),
-    };
+    let (conclusion, findings) = read_verdict(&out.join("latest"))?;
     Ok(PartResult {
         cell: number,
         seeds,

@@ -1,4 +1,4 @@
-//! Judges a history: turns the flags into the request for a checker, and keeps the answer.
+//! Judges a history: turns the flags into the request for a checker, and keeps the verdict.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde::Serialize;
 use tribunal_checkers::transactions::level::{Isolation, Precedence, RequiredLevels};
 use tribunal_checkers::{
-    Answer, CheckError, CheckRequest, CheckerEntry, Limits, Verdict, check_history,
-    with_first_reads, with_turn,
+    Answer, CheckError, CheckRequest, CheckerEntry, DecidingOption, Limits, Verdict, check_history,
+    deciding_option, with_first_reads,
 };
 use tribunal_histories::{BuildOptions, Format, Loaded, PartitionBy};
 use tribunal_report::progress::now;
@@ -16,10 +16,11 @@ use tribunal_report::progress::now;
 use super::meanings::{self, ChosenMeaning};
 use super::options::{Args, Initial};
 use super::texts::TextForNumber;
+use crate::cli::interrupt::interruptibly;
 use crate::cli::memory::resident_bytes;
 use crate::cli::{Failure, histories, interrupted};
 
-/// A history with the request and the answer.
+/// A history with the request and the verdict.
 pub(super) struct Checked {
     pub(super) loaded: Loaded,
     pub(super) request: CheckRequest,
@@ -27,6 +28,8 @@ pub(super) struct Checked {
     pub(super) verdict: Verdict,
     /// The text that makes the history invalid because it stands for a number, if there is one.
     pub(super) text_for_number: Option<TextForNumber>,
+    /// An option that would change the verdict, if there is one.
+    pub(super) deciding_option: Option<DecidingOption>,
     pub(super) stopped: Option<CheckStopped>,
 }
 
@@ -60,16 +63,33 @@ impl Checked {
 }
 
 /// Judges a file.
-pub(super) fn judge(path: &Path, args: &Args) -> Result<Checked, Failure> {
+pub(super) fn judge(
+    path: &Path,
+    args: &Args,
+    time_limit: Option<Duration>,
+) -> Result<Checked, Failure> {
     let options = BuildOptions {
         process_reuse: args.process_reuse,
-        order: args.order.lines,
+        order: args.sort(),
     };
-    judge_loaded(histories::load(path, args.from, options, args.torn)?, args)
+    let (file, format, torn) = (path.to_owned(), args.format, args.torn);
+    let columns = args.column.clone();
+    let load = move || histories::load(&file, format, options, torn, &columns);
+    // A pipe or a terminal may never end.
+    let loaded = if path.is_file() {
+        load()
+    } else {
+        interruptibly(load)?
+    };
+    judge_loaded(loaded?, args, time_limit)
 }
 
 /// Judges a history that was already loaded.
-pub(super) fn judge_loaded(loaded: Loaded, args: &Args) -> Result<Checked, Failure> {
+pub(super) fn judge_loaded(
+    loaded: Loaded,
+    args: &Args,
+    time_limit: Option<Duration>,
+) -> Result<Checked, Failure> {
     let loaded = renamed(loaded, args)?;
     let tuples = match args.partition_by {
         Some(_) => 0,
@@ -84,19 +104,19 @@ pub(super) fn judge_loaded(loaded: Loaded, args: &Args) -> Result<Checked, Failu
     let at_equal_times = loaded.history.equal_times();
     let loaded = partitioned(loaded, &by)?.with_equal_times(args.equal_times);
     let request = request(args, loaded.origin, loaded.history.len());
-    let loaded = begun(loaded, args, &request)?;
+    let loaded = with_initial_reads(loaded, args, &request)?;
     let stopped = Cell::new(None);
     let memory_bytes_max = CheckerEntry::named(&request.checker)
         .filter(|entry| !entry.is_linearizability)
         .map(|_| request.limits.memory_bytes_max);
-    let stop = stop(args.time_limit, memory_bytes_max, &stopped);
+    let stop = stop(time_limit, memory_bytes_max, &stopped);
     let verdict = check_history(&loaded.history, &request, &stop)
-        .map_err(|error| Failure::usage(placed(&error, &loaded)))?;
-    let verdict = with_turn(&loaded.history, &request, verdict, &stop);
+        .map_err(|error| Failure::usage(with_line(&error, &loaded, args)))?;
+    let deciding_option = deciding_option(&loaded.history, &request, &verdict, &stop);
     let text_for_number = (verdict.answer() == Answer::Invalid)
         .then(|| TextForNumber::in_invalid(&loaded, &request, &stop))
         .flatten();
-    // If only the search for a smaller core was stopped, the answer is still complete.
+    // If only the search for a smaller core was stopped, the verdict is still complete.
     let stopped = stopped.get();
     Ok(Checked {
         meanings: meanings::of(&loaded, &request, args, (tuples, at_equal_times)),
@@ -105,6 +125,7 @@ pub(super) fn judge_loaded(loaded: Loaded, args: &Args) -> Result<Checked, Failu
         request,
         verdict,
         text_for_number,
+        deciding_option,
     })
 }
 
@@ -116,20 +137,24 @@ fn renamed(loaded: Loaded, args: &Args) -> Result<Loaded, Failure> {
     let had = loaded.history.functions().join(", ");
     let (history, changed) = loaded.history.with_names(names);
     if changed == 0 {
-        let why = format!("--rename {names}: the operations are called {had}");
+        let why = format!("--rename {names} matches nothing; the operations of the file are {had}");
         return Err(Failure::usage(why));
     }
     Ok(Loaded { history, ..loaded })
 }
 
 /// If requested, returns the history with objects that begin with the values that their first reads returned.
-fn begun(loaded: Loaded, args: &Args, request: &CheckRequest) -> Result<Loaded, Failure> {
+fn with_initial_reads(
+    loaded: Loaded,
+    args: &Args,
+    request: &CheckRequest,
+) -> Result<Loaded, Failure> {
     if args.initial != Some(Initial::FirstRead) {
         return Ok(loaded);
     }
     let Some((history, told_by)) = with_first_reads(&loaded.history, request) else {
         let why = format!(
-            "--initial first-read is for registers and kv, and {} is neither",
+            "--initial first-read only works with registers and kv; give {} an initial value as JSON",
             args.model
         );
         return Err(Failure::usage(why));
@@ -163,7 +188,7 @@ pub(super) fn request(args: &Args, format: Format, events: usize) -> CheckReques
     let isolation = is_about_levels(args).then(|| {
         let serializable = || RequiredLevels::from(Isolation::serializable(Precedence::None));
         let levels = args.level.clone().unwrap_or_else(serializable);
-        match args.order.transactions {
+        match args.precedence() {
             Some(order) => levels.under(order),
             None => levels,
         }
@@ -181,15 +206,15 @@ pub(super) fn request(args: &Args, format: Format, events: usize) -> CheckReques
         isolation,
         untimed: false,
         limits: Limits {
-            states_max: args.states_max.unwrap_or(limits.states_max),
-            memory_bytes_max: args.memory_max,
+            states_max: args.max_states.unwrap_or(limits.states_max),
+            memory_bytes_max: args.max_memory,
         },
     };
     request.of_format(format)
 }
 
 pub(super) fn is_about_levels(args: &Args) -> bool {
-    args.level.is_some() || args.order.transactions.is_some()
+    args.level.is_some() || args.precedence().is_some()
 }
 
 /// Checks whether to stop because of Ctrl-C, the time limit or the memory limit, and records the reason. For checkers
@@ -219,7 +244,7 @@ fn stop(
 }
 
 /// Returns the error with the line of the file, which checkers do not know.
-fn placed(error: &CheckError, loaded: &Loaded) -> String {
+fn with_line(error: &CheckError, loaded: &Loaded, args: &Args) -> String {
     let CheckError::Misfit {
         event,
         function,
@@ -231,10 +256,21 @@ fn placed(error: &CheckError, loaded: &Loaded) -> String {
     };
     let line = loaded.lines.get(event - 1);
     let line = line.map_or_else(String::new, |line| format!("line {line}: "));
-    // If the value fits, the name must be wrong.
-    let rename = match what.is_empty() {
-        true => format!("; --rename {function}=NAME gives it the name of one of these"),
-        false => String::new(),
+    if !what.is_empty() {
+        return format!("{line}{error}");
+    }
+
+    // The value fits, so the name of the operation or the model must be wrong.
+    let has_it = |entry: &&CheckerEntry| {
+        entry
+            .operations
+            .iter()
+            .any(|shape| shape.names.contains(&&**function))
     };
-    format!("{line}{error}{rename}")
+    let transactional = format!("txn-{}", args.model);
+    let mut models = tribunal_checkers::registry().iter().filter(has_it);
+    match models.find(|entry| entry.name == transactional) {
+        Some(entry) => format!("{line}{error}; did you mean `--model {}`?", entry.name),
+        None => format!("{line}{error}; choose another --model, or use `--rename {function}=NAME`"),
+    }
 }

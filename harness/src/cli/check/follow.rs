@@ -17,13 +17,14 @@ use tribunal_histories::format::{Growing, ReadError, open_growing};
 use tribunal_histories::{
     BuildOptions, EventRecord, Format, FunctionNames, HistoryBuilder, LoadError, Loaded, Order,
 };
-use tribunal_report::progress::Progress;
+use tribunal_report::progress::{Progress, now};
 
 use super::checked::{Checked, judge_loaded, request};
 use super::objects::Objects;
 use super::options::Args;
 use super::outcome::Outcome;
 use crate::cli::histories::Torn;
+use crate::cli::interrupt::interruptibly;
 use crate::cli::{Failure, interrupted};
 
 /// How many batches of events the reader can be ahead.
@@ -39,11 +40,11 @@ const QUIET: Duration = Duration::from_millis(200);
 const POLL: Duration = Duration::from_millis(50);
 
 /// The number of events between two updates of the progress.
-const TOLD_EVERY: u64 = 1 << 14;
+const PROGRESS_EVERY: u64 = 1 << 14;
 
 pub(super) struct Followed {
     pub(super) events: u64,
-    /// How many events came after events with later times.
+    /// How many events arrived after events with later times.
     pub(super) late: u64,
     /// True if the user did not want to wait for more.
     pub(super) is_interrupted: bool,
@@ -57,10 +58,12 @@ type Batch = Result<(Format, Vec<EventRecord>), Failure>;
 /// Follows a history until it is wrong or ends.
 pub(super) fn judge(path: &Path, args: &Args) -> Result<Outcome, Failure> {
     // The checker is created before any event arrives, so that errors in the request are reported at once.
-    let mut follower = new_follower(args, args.from.unwrap_or(Format::Jsonl))?;
-    let (from, torn, names) = (args.from, args.torn, args.rename.clone());
+    let mut follower = new_follower(args, args.format.unwrap_or(Format::Jsonl))?;
+    let (from, torn, names) = (args.format, args.torn, args.rename.clone());
     let (sender, batches) = sync_channel(AHEAD);
-    let source = open(path, args.follow_idle)?;
+    let (file, idle) = (path.to_owned(), args.follow_idle);
+    // Opening a named pipe waits for its writer.
+    let source = interruptibly(move || open(&file, idle))??;
     thread::spawn(move || {
         if let Err(failure) = read(source, from, torn, &names.unwrap_or_default(), &sender) {
             // After the user has interrupted, nobody receives this.
@@ -86,13 +89,13 @@ pub(super) fn judge(path: &Path, args: &Args) -> Result<Outcome, Failure> {
 
 fn new_follower(args: &Args, format: Format) -> Result<Box<dyn Follow>, Failure> {
     if matches!(format, Format::Operations | Format::Table) {
-        let why = "whole operations are put in order when all have come; leave --follow away";
+        let why = "this format lists whole operations, which can only be ordered at the end; remove --follow";
         return Err(Failure::usage(why));
     }
     follower(&request(args, format, 0), args.process_reuse).map_err(Failure::usage)
 }
 
-/// Judges events until one is wrong or there are no more. Also counts the events that came after events with later
+/// Judges events until one is wrong or there are no more. Also counts the events that arrived after events with later
 /// times.
 fn take(
     follower: &mut Box<dyn Follow>,
@@ -100,14 +103,15 @@ fn take(
     args: &Args,
     late: &mut u64,
 ) -> Result<Option<Violation>, Failure> {
-    let mut progress = Progress::without_end(args.quiet);
-    let (mut idle, mut came, mut latest) = (Duration::ZERO, 0, 0);
+    let mut progress = Progress::without_end(args.report.quiet);
+    let (mut idle, mut arrived, mut latest) = (Duration::ZERO, 0, 0);
     let mut objects = Objects::new(args.partition_by.clone());
-    while !interrupted() {
+    let started = now();
+    while !interrupted() && args.budget.is_none_or(|budget| started.elapsed() < budget) {
         match batches.recv_timeout(QUIET) {
             Ok(batch) => {
                 let (format, batch) = batch?;
-                if came == 0 {
+                if arrived == 0 {
                     *follower = new_follower(args, format)?;
                 }
                 for time in batch.iter().filter_map(|event| event.time_ns) {
@@ -115,17 +119,17 @@ fn take(
                     latest = latest.max(time);
                 }
                 idle = Duration::ZERO;
-                let before = came;
-                came += batch.len() as u64;
-                if came / TOLD_EVERY > before / TOLD_EVERY {
-                    progress.tick(&counted(came, "event"));
+                let before = arrived;
+                arrived += batch.len() as u64;
+                if arrived / PROGRESS_EVERY > before / PROGRESS_EVERY {
+                    progress.tick(&counted(arrived, "event"));
                 }
                 if let Some(violation) = first_violation(follower, &objects.events(batch)?)? {
                     return Ok(Some(violation));
                 }
             }
             Err(RecvTimeoutError::Timeout) => {
-                progress.tick(&format!("{}, waiting for more", counted(came, "event")));
+                progress.tick(&format!("{}, waiting for more", counted(arrived, "event")));
                 if idle.is_zero()
                     && let Some(violation) = follower.look()
                 {
@@ -171,7 +175,7 @@ fn judged_again(path: &Path, args: &Args, violation: &Violation) -> Option<Check
         text,
         format,
         origin,
-    } = opened(File::open(path).ok()?, args.from).ok()?;
+    } = opened(File::open(path).ok()?, args.format).ok()?;
     let mut builder = HistoryBuilder::new(BuildOptions {
         process_reuse: args.process_reuse,
         order: Order::File,
@@ -192,7 +196,7 @@ fn judged_again(path: &Path, args: &Args, violation: &Violation) -> Option<Check
         disorder: None,
         lines,
     };
-    let checked = judge_loaded(loaded, args).ok()?;
+    let checked = judge_loaded(loaded, args, args.time_limit).ok()?;
 
     // Another answer means that the file has changed, or that the earlier events were judged in another order.
     (checked.verdict.answer() == Answer::Invalid).then_some(checked)
@@ -209,7 +213,7 @@ fn read(
     from: Option<Format>,
     torn: Torn,
     names: &FunctionNames,
-    taker: &SyncSender<Batch>,
+    sender: &SyncSender<Batch>,
 ) -> Result<(), Failure> {
     let Growing {
         text,
@@ -226,7 +230,7 @@ fn read(
         for event in &mut events {
             names.apply(event);
         }
-        if taker.send(Ok((origin, events))).is_err() {
+        if sender.send(Ok((origin, events))).is_err() {
             break;
         }
     }
@@ -238,15 +242,16 @@ fn open(path: &Path, idle: Option<Duration>) -> Result<Box<dyn Read + Send>, Fai
     if path.as_os_str() == "-" {
         return Ok(Box::new(io::stdin()));
     }
-    let file = File::open(path).map_err(Failure::cannot("open", path))?;
-    Ok(match path.is_file() {
-        true => Box::new(GrowingFile {
-            file,
-            taken: 0,
-            idle,
-        }),
-        false => Box::new(file),
-    })
+    let file =
+        File::open(path).map_err(|error| Failure::io(format!("cannot open the file: {error}")))?;
+    if !path.is_file() {
+        return Ok(Box::new(file));
+    }
+    Ok(Box::new(GrowingFile {
+        file,
+        taken: 0,
+        idle,
+    }))
 }
 
 /// A file that is followed at its end.
@@ -260,7 +265,7 @@ struct GrowingFile {
 impl Read for GrowingFile {
     #[expect(
         clippy::disallowed_methods,
-        reason = "a file does not tell when it grows: its end is looked at now and then"
+        reason = "a file does not signal that it has grown, so it is polled"
     )]
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut waited = Duration::ZERO;
@@ -271,7 +276,7 @@ impl Read for GrowingFile {
                 return Ok(read);
             }
             if self.file.metadata()?.len() < self.taken {
-                let why = "the file became shorter while it was followed";
+                let why = "the file bearrived shorter while it was followed";
                 return Err(io::Error::other(why));
             }
             if self.idle.is_some_and(|limit| waited >= limit) {

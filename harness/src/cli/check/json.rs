@@ -1,8 +1,9 @@
-//! The answer of `tribunal check` for programs: a line of JSON for each file, and one for all of them together.
+//! The output of `tribunal check` for programs: a line of JSON for each file, and one for all of them together.
 
 use std::path::Path;
 
 use serde::Serialize;
+use serde_json::json;
 use tribunal_checkers::{Judgement, Verdict};
 use tribunal_engine::culprits::culprits;
 use tribunal_histories::{Statistics, Value};
@@ -73,6 +74,9 @@ struct JudgedFile<'a> {
     torn_line: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     text_for_number: Option<&'a TextForNumber>,
+    /// A flag with its value that would change the verdict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deciding_option: Option<serde_json::Value>,
     stopped_by: Option<CheckStopped>,
     verdict: &'a Verdict,
     /// The operations of the counterexample. Positions in the verdict refer to their `invoked`.
@@ -188,6 +192,7 @@ fn judged<'a>(file: String, checked: &'a Checked, args: &Args) -> JudgedFile<'a>
         text_for_number: checked.text_for_number.as_ref(),
         unread_fields: checked.unread_fields(args),
         torn_line: loaded.truncated.map(|truncation| truncation.line),
+        deciding_option: checked.deciding_option.as_ref().map(|deciding| json!({ "option": deciding.option, "value": deciding.value, "answer": deciding.answer.name() })),
         stopped_by: checked.stopped,
         verdict,
         operations: positions.iter().filter_map(shown).collect(),

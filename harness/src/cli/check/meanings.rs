@@ -1,7 +1,8 @@
-//! The meanings on which tools disagree, if they mattered to a file.
+//! The interpretations that a verdict depends on, such as what a read of nil means. Other tools may choose differently.
 
 use serde::Serialize;
 use tribunal_checkers::{CheckRequest, CheckerEntry, FailedCas, NilRead};
+use tribunal_engine::command::quoted;
 use tribunal_engine::quantity::counted;
 use tribunal_histories::{Disorder, EqualTimes, Loaded};
 
@@ -23,14 +24,20 @@ pub(super) struct ChosenMeaning {
 
 impl ChosenMeaning {
     pub(super) fn line(&self) -> String {
-        format!("{} (--{} {})", self.sentence, self.option, self.value)
+        // JSON keeps the old name of `--sort`.
+        let flag = if self.option == "order" {
+            "sort"
+        } else {
+            self.option
+        };
+        format!("{} (--{flag} {})", self.sentence, quoted(&self.value))
     }
 }
 
 /// Describes how lines that were out of order were sorted.
 pub(crate) fn out_of_order(disorder: Disorder) -> String {
     format!(
-        "{} earlier than one before (line {} than line {}): put in the order of their times",
+        "sorted {} with an earlier time than a previous line (line {} is earlier than line {})",
         counted(disorder.events, "event"),
         disorder.line,
         disorder.later_line,
@@ -57,8 +64,9 @@ pub(super) fn of(
         }
     };
     if let Some(initial) = &request.initial {
-        let sentence = format!("first value: {initial}");
-        add("initial", &initial.to_string(), 1, sentence);
+        let sentence = format!("initial value is {initial}");
+        let json = serde_json::to_string(initial).unwrap_or_default();
+        add("initial", &json, 1, sentence);
     }
 
     let entry = CheckerEntry::named(&request.checker);
@@ -74,37 +82,40 @@ pub(super) fn of(
     let semantics = request.semantics();
     let how = match semantics.nil_read {
         NilRead::Absent => "the object was absent",
-        NilRead::Unconstrained => "nobody knows what was read",
+        NilRead::Unconstrained => "any value may have been read",
     };
     let sentence = format!("{}: {how}", counted(counts.nil_reads, "nil read"));
     let value = name_of(&NIL_READS, &semantics.nil_read);
     add("nil-read", value, counts.nil_reads, sentence);
     let how = match semantics.failed_cas {
-        FailedCas::DidNotHappen => "nothing happened, and nothing was seen",
-        FailedCas::ObservedOther => "another value was seen",
+        FailedCas::DidNotHappen => "ignored as having no effect",
+        FailedCas::ObservedOther => "taken to have observed another value",
     };
-    let failed = counted(counts.failed_cas, "failed compare-and-set");
-    let sentence = format!("{failed}: {how}");
+    let failed = counted(counts.failed_cas, "failed CAS operation");
+    let sentence = format!("{failed} {how}");
     let value = name_of(&FAILED_CAS, &semantics.failed_cas);
     add("failed-cas", value, counts.failed_cas, sentence);
     let how = match args.equal_times {
-        EqualTimes::ByLine => "the invocation in a later line came after the return",
-        EqualTimes::Concurrent => "the operations overlap",
+        EqualTimes::ByLine => "ordered by line",
+        EqualTimes::Concurrent => "treated as concurrent",
     };
-    let sentence = format!("{}: {how}", counted(at_equal_times, "equal time"));
+    let sentence = format!(
+        "{} between a return and an invocation, {how}",
+        counted(at_equal_times, "tie")
+    );
     let value = name_of(&EQUAL_TIMES, &args.equal_times);
     add("equal-times", value, at_equal_times, sentence);
     let reuses = loaded.history.reuses();
-    let how = "what had ended in info may still happen";
-    let sentence = format!("{}: {how}", counted(reuses, "process reuse"));
+    let how = "the earlier operation may still take effect";
+    let sentence = format!("{} after info: {how}", counted(reuses, "client reuse"));
     let value = name_of(&PROCESS_REUSES, &args.process_reuse);
     add("process-reuse", value, reuses, sentence);
     if let Some(disorder) = loaded.disorder {
-        let value = name_of(&ORDERS, &args.order.lines);
+        let value = name_of(&ORDERS, &args.sort());
         add("order", value, disorder.events, out_of_order(disorder));
     }
     let found = counted(tuples, "[key value] tuple");
-    let sentence = format!("{found}: the keys tell objects apart");
+    let sentence = format!("{found}: each key is a separate object");
     add("partition-by", "tuple", tuples, sentence);
     meanings
 }

@@ -1,7 +1,7 @@
-//! `tribunal check`: judges recorded histories.
+//! `tribunal check`: checks recorded histories.
 //!
-//! Each file is loaded, judged and shown before the next one. If there is an error in one file, the others are still
-//! judged. The worst result decides the exit code.
+//! Each file is loaded, checked and reported before the next one. An error in one file does not stop the others. The
+//! worst result decides the exit code.
 
 mod checked;
 mod follow;
@@ -10,126 +10,255 @@ mod meanings;
 mod objects;
 pub(crate) mod options;
 mod outcome;
-mod text;
+mod report;
+mod stored;
 mod texts;
-pub(crate) mod timeline;
+mod timeline;
 
 use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
-use quick_junit::TestCase;
+use maud::html;
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_histories::EqualTimes;
 use tribunal_report::directory::{kept, write_text};
-use tribunal_report::junit;
 use tribunal_report::pages::picture::cycle::Cycles;
 use tribunal_report::pages::picture::{self, JudgedHistory};
 use tribunal_report::progress::{note, now};
-use tribunal_report::terminal::{columns, print};
+use tribunal_report::terminal::print;
+use tribunal_report::{Fact, Report, escape, junit, pages};
 
-use super::{Exit, Failure, MessageFormat, interrupt, interrupted};
+use super::answer::ReportArgs;
+use super::publish::{Publisher, show, test_case};
+use super::{Exit, Failure, MessageFormat, Resolved, interrupt, interrupted};
 use checked::{Checked, is_about_levels};
 pub(crate) use meanings::out_of_order;
 pub(crate) use options::Args;
 use options::Initial;
 use outcome::Outcome;
+use stored::StoredCheck;
 
-/// Judges every file. Returns the worst result.
-pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
+/// The most events of a history that is drawn in the run folder. `--html` draws any.
+const DRAWN_EVENTS_MAX: usize = 4_000;
+
+/// The most failures that are drawn on the page of a check of several files.
+const DRAWN_FAILURES_MAX: usize = 10;
+
+/// Checks every file. Returns the worst result.
+pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
+    let deciding_flags = StoredCheck::flags_in(resolved, args);
+    check_all(
+        &Args {
+            deciding_flags,
+            ..args.clone()
+        },
+        resolved,
+    )
+}
+
+/// Repeats the check that is stored in a folder.
+pub(crate) fn repeat(
+    folder: &Path,
+    report: &ReportArgs,
+    resolved: &Resolved,
+) -> anyhow::Result<Exit> {
+    check_all(
+        &Args {
+            report: report.clone(),
+            ..StoredCheck::read(folder)?
+        },
+        resolved,
+    )
+}
+
+fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     check_flags(args)?;
     interrupt::listen()?;
     let file = args.evidence.as_ref().filter(|path| !is_stdout(path));
     let evidence = file.map(|path| File::create(path).map_err(Failure::cannot("write", path)));
-    let mut evidence = evidence.transpose()?;
-    let (mut ended, mut cases) = (Vec::new(), Vec::new());
+    let evidence = evidence.transpose()?;
+    let mut publisher = Publisher::begin(
+        &args.report,
+        &format!("check-{}", args.model),
+        resolved,
+        &args.files,
+    );
+    (publisher.runs, publisher.json) = (args.files.len() as u64, Some(Vec::new()));
+    let mut checker = Checker {
+        args,
+        publisher,
+        evidence,
+        evidence_lines: Vec::new(),
+        failures: 0,
+    };
+
+    let (started, mut ended) = (now(), Vec::new());
     for path in &args.files {
         let began = now();
-        let outcome = match args.follow {
-            _ if interrupted() => Err(Failure {
-                exit: Exit::Interrupted,
-                message: "interrupted".to_owned(),
-            }),
-            true => follow::judge(path, args),
-            false => checked::judge(path, args).map(|checked| Outcome::Judged(Box::new(checked))),
+        let left = args
+            .budget
+            .map(|budget| budget.saturating_sub(started.elapsed()));
+        let outcome = if interrupted() {
+            Err(interrupt::failure())
+        } else if args.follow {
+            follow::judge(path, args)
+        } else {
+            let time_limit = left.into_iter().chain(args.time_limit).min();
+            checked::judge(path, args, time_limit).map(|checked| Outcome::Judged(Box::new(checked)))
         };
-        show(path, &outcome, args, &mut evidence);
-        if args.junit.is_some() {
-            let mut case = case(path, &outcome, args);
-            case.set_time(began.elapsed());
-            cases.push(case);
-        }
-        let exit = outcome.map_or_else(|failure| failure.exit, |outcome| outcome.exit());
+        let exit = outcome
+            .as_ref()
+            .map_or_else(|failure| failure.exit, Outcome::exit);
         ended.push((path.as_path(), exit));
-    }
 
-    let exits = ended.iter().map(|(_, exit)| *exit);
-    let worst = exits.max_by_key(|exit| severity(*exit));
-    let worst = worst.unwrap_or(Exit::NothingRan);
-    match args.message_format {
-        _ if args.follow => {}
-        MessageFormat::Json => print(&json::summary(&ended, worst)),
-        MessageFormat::Human if args.quiet || ended.len() == 1 => {}
-        MessageFormat::Human => print(&text::summary(&ended)),
+        let mut report = checker.report(path, &outcome);
+        report.elapsed = began.elapsed();
+        checker.add_case(path, &report, outcome.is_ok());
+        // The report of a single file is that of the whole command. An error has been printed already.
+        if args.files.len() == 1 {
+            let is_shown = outcome.is_ok() || exit == Exit::Interrupted;
+            return Ok(checker.finish(report, &ended, is_shown));
+        }
+        if outcome.is_ok() {
+            if exit == Exit::Interrupted {
+                report.mark_interrupted();
+            }
+            show(&args.report, &report);
+        }
     }
-
-    let suite = format!("check.{}", args.model);
-    junit::write(args.junit.as_deref(), &suite, cases);
-    Ok(worst)
+    Ok(checker.finish(report::of_files(&ended), &ended, !args.report.quiet))
 }
 
-/// Shows an answer on standard output, and writes it as evidence to a file. If the file cannot be written, it is
-/// closed.
-fn show(path: &Path, outcome: &Result<Outcome, Failure>, args: &Args, evidence: &mut Option<File>) {
-    match (args.message_format, outcome) {
-        // A file that was not judged any more appears only in the summary.
-        (_, Err(failure)) if failure.exit == Exit::Interrupted => return,
-        (MessageFormat::Json, _) => print(&json::file(path, outcome, args)),
-        (_, Ok(outcome @ Outcome::Judged(_))) if args.quiet => {
-            print(&text::headline(path, outcome));
-        }
-        (_, Ok(Outcome::Judged(checked))) if !args.verbose => {
-            print(&text::brief(path, checked, args, columns()));
-        }
-        (_, Ok(outcome)) => print(&text::file(path, outcome, args)),
-        (_, Err(failure)) => note(&format!("error: {}: {failure}", path.display())),
-    }
-
-    if args.evidence.as_deref().is_some_and(is_stdout) {
-        print(&json::file(path, outcome, args));
-    } else if let Some(file) = evidence {
-        let written = writeln!(file, "{}", json::file(path, outcome, args));
-        let written = written.map_err(|error| format!("cannot write the evidence: {error}"));
-        if kept(written).is_none() {
-            *evidence = None;
-        }
-    }
-
-    if let Ok(Outcome::Judged(checked)) = outcome {
-        kept(draw(args, path, checked));
-    }
+/// Reports on the files of a check.
+struct Checker<'a> {
+    args: &'a Args,
+    publisher: Publisher<'a>,
+    /// The file of `--evidence`. It is closed if it cannot be written.
+    evidence: Option<File>,
+    /// The lines for `--evidence -`, which follow the report.
+    evidence_lines: Vec<String>,
+    /// The number of invalid files so far.
+    failures: usize,
 }
 
-/// Returns the test case for CI.
-fn case(path: &Path, outcome: &Result<Outcome, Failure>, args: &Args) -> TestCase {
-    let name = &path.display().to_string();
-    let outcome = match outcome {
-        Ok(outcome) => outcome,
-        Err(failure) => return junit::judged(name, Answer::Unknown, &failure.message, ""),
-    };
-    let headline = match outcome.verdict() {
-        Some(verdict) => verdict.sentences.first().map_or("", String::as_str),
-        None => "not linearizable",
-    };
-    let text = match (outcome.answer(), outcome) {
-        (Answer::Valid, _) => headline.to_owned(),
-        (_, Outcome::Judged(checked)) => {
-            let brief = text::brief(path, checked, args, None);
-            format!("{brief}\n\n{}", text::file(path, outcome, args))
+impl Checker<'_> {
+    /// Writes everything about a file except the report for people, which it returns.
+    fn report<'o>(&mut self, path: &Path, outcome: &'o Result<Outcome, Failure>) -> Report<'o> {
+        let (args, name) = (self.args, path.display().to_string());
+        let outcome = match outcome {
+            Err(failure) if failure.exit == Exit::Interrupted => {
+                return Report::new(name, Answer::Unknown, "the history was not read");
+            }
+            Err(failure) => {
+                self.write_json(path, outcome);
+                if args.report.message_format == MessageFormat::Human {
+                    note(&format!("error: {}: {failure}", escape::line(&name)));
+                }
+                return Report::new(&name, failure.exit.status(), format!("{name}: {failure}"));
+            }
+            Ok(judged) => {
+                self.write_json(path, outcome);
+                judged
+            }
+        };
+        let Outcome::Judged(checked) = outcome else {
+            return report::of_file(path, outcome, args, false);
+        };
+
+        let is_small = checked.loaded.history.len() <= DRAWN_EVENTS_MAX;
+        let mut report = report::of_file(
+            path,
+            outcome,
+            args,
+            is_small || args.report.verbose || args.report.junit.is_some(),
+        );
+        report
+            .links
+            .extend(kept(draw(args, path, checked)).into_iter().flatten());
+        self.store(path, &mut report, is_small);
+        report
+    }
+
+    /// Prints the line of JSON about a file, and writes it as evidence, as the flags say.
+    fn write_json(&mut self, path: &Path, outcome: &Result<Outcome, Failure>) {
+        let args = self.args;
+        let line = || json::file(path, outcome, args);
+        if args.report.message_format == MessageFormat::Json {
+            print(&line());
         }
-        _ => text::file(path, outcome, args),
-    };
-    junit::judged(name, outcome.answer(), headline, &text)
+
+        if args.evidence.as_deref().is_some_and(is_stdout) {
+            self.evidence_lines.push(line());
+        } else if let Some(file) = &mut self.evidence {
+            let written = writeln!(file, "{}", line());
+            if kept(written.map_err(|error| format!("cannot write the evidence: {error}")))
+                .is_none()
+            {
+                self.evidence = None;
+            }
+        }
+    }
+
+    /// Stores a checked file in the run folder.
+    fn store(&mut self, path: &Path, report: &mut Report<'_>, is_small: bool) {
+        let (stored, is_single) = (StoredCheck::of(path, self.args), self.args.files.len() == 1);
+        let Some(failure) = report.failures.first_mut() else {
+            if let (Some(stored), Some(folder), true) = (stored, self.publisher.path(), is_single) {
+                kept(stored.write(folder));
+            }
+            return;
+        };
+
+        self.failures += 1;
+        failure.id = self.failures.to_string();
+        failure.is_history_drawn = is_small;
+        failure.links.extend(
+            stored
+                .iter()
+                .map(|stored| Fact::new("reproduce", stored.command())),
+        );
+        if let (Some(folder), Some(stored)) = (self.publisher.add_failure(failure), stored) {
+            kept(stored.write(&folder));
+        }
+        if is_single || self.failures <= DRAWN_FAILURES_MAX {
+            self.publisher.write_failure(failure, None, None);
+        }
+        if !is_single && self.failures <= DRAWN_FAILURES_MAX {
+            self.publisher.extra = html! { (self.publisher.extra) (pages::html::failure(failure)) };
+        }
+    }
+
+    fn add_case(&mut self, path: &Path, report: &Report<'_>, was_checked: bool) {
+        let name = path.display().to_string();
+        let case = if was_checked {
+            test_case(&self.args.report, &name, report)
+        } else {
+            junit::judged(&name, Answer::Unknown, &report.headline, "")
+        };
+        self.publisher.cases.get_or_insert_default().push(case);
+    }
+
+    /// Stores the report of the whole command, prints it if `is_shown`, and returns the exit code.
+    fn finish(self, mut report: Report<'_>, ended: &[(&Path, Exit)], is_shown: bool) -> Exit {
+        let args = self.args;
+        let worst = ended
+            .iter()
+            .map(|(_, exit)| *exit)
+            .max_by_key(|exit| severity(*exit));
+        let exit = args.report.exit_code(worst.unwrap_or(Exit::NothingRan));
+
+        report.title = format!("check.{}", args.model);
+        self.publisher.store(&mut report, exit);
+        if is_shown {
+            show(&args.report, &report);
+        }
+        self.evidence_lines.iter().for_each(|line| print(line));
+        if args.report.message_format == MessageFormat::Json && !args.follow {
+            print(&json::summary(ended, exit));
+        }
+        exit
+    }
 }
 
 /// Rejects combinations of flags that make no sense.
@@ -141,18 +270,17 @@ fn check_flags(args: &Args) -> Result<(), Failure> {
     ];
     let about_one = about_one.iter().find(|(_, is_given)| *is_given);
     let why = if let Some((flag, _)) = about_one.filter(|_| args.files.len() > 1) {
-        format!("{flag} is about one file; name only one")
+        format!("{flag} works with only one file; name only one")
     } else if args.follow && args.equal_times == EqualTimes::Concurrent {
-        "--equal-times concurrent is about whole histories; leave --follow away".to_owned()
+        "--equal-times concurrent needs the whole history; remove --follow".to_owned()
     } else if args.follow && args.initial == Some(Initial::FirstRead) {
-        "--initial first-read is about whole histories; leave --follow away".to_owned()
+        "--initial first-read needs the whole history; remove --follow".to_owned()
     } else if is_about_levels(args)
         && !CheckerEntry::named(&args.model).is_some_and(CheckerEntry::has_levels)
     {
-        let levels = "--level, and --order none, session or real-time";
         let model = &args.model;
         format!(
-            "{model} has no isolation levels: {levels}, are for transactions, register, cas-register and kv"
+            "model {model} has no isolation levels; use --level and --order only with transactions, register, cas-register and kv"
         )
     } else {
         return Ok(());
@@ -172,9 +300,11 @@ fn severity(exit: Exit) -> u8 {
     }
 }
 
-/// Writes the requested pictures: of the history, and of the cycle that violates an isolation level.
-fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<(), Failure> {
+/// Writes the requested pictures: of the history, and of the cycle that violates an isolation level. Returns links to
+/// them.
+fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<Vec<Fact>, Failure> {
     let (history, verdict) = (&checked.loaded.history, &checked.verdict);
+    let mut links = Vec::new();
     if let Some(page) = &args.html {
         let picture = picture::page(&JudgedHistory {
             name: &path.display().to_string(),
@@ -183,25 +313,29 @@ fn draw(args: &Args, path: &Path, checked: &Checked) -> Result<(), Failure> {
             request: checked.request.clone(),
             verdict,
         });
-        write_text(page, &picture)?;
+        write_text(page, &escape::text(&picture))?;
+        links.push(Fact::new("page", page.display()));
     }
 
     let Some(file) = &args.cycle else {
-        return Ok(());
+        return Ok(links);
     };
     let Some(cycles) = Cycles::of(history, verdict) else {
         note(&format!(
-            "{} was not written: no cycle of transactions breaks this level",
+            "note: {} was not written, because no cycle of transactions violates this level",
             file.display()
         ));
-        return Ok(());
+        return Ok(links);
     };
     let is_dot = file.extension().is_some_and(|name| name == "dot");
-    let picture = match is_dot {
-        true => cycles.dot(),
-        false => cycles.svg().into_string(),
+    let picture = if is_dot {
+        cycles.dot()
+    } else {
+        cycles.svg().into_string()
     };
-    write_text(file, &picture)
+    write_text(file, &escape::text(&picture))?;
+    links.push(Fact::new("cycle", file.display()));
+    Ok(links)
 }
 
 fn is_stdout(path: &Path) -> bool {

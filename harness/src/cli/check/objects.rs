@@ -43,10 +43,11 @@ impl Objects {
             }
         }
         self.waiting.extend(events);
-        let is_sure = self.partitioner.is_some() || self.tuples.are_keys().is_some();
-        match is_sure || self.waiting.len() >= WAITING_MAX {
-            true => self.rest(),
-            false => Ok(Vec::new()),
+        let is_known = self.partitioner.is_some() || self.tuples.are_keys().is_some();
+        if is_known || self.waiting.len() >= WAITING_MAX {
+            self.rest()
+        } else {
+            Ok(Vec::new())
         }
     }
 

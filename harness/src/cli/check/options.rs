@@ -8,156 +8,208 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use tribunal_checkers::transactions::level::{Precedence, RequiredLevels};
 use tribunal_checkers::{FailedCas, NilRead};
 use tribunal_engine::quantity;
+use tribunal_histories::format::Column;
 use tribunal_histories::{
     EqualTimes, Format, FunctionNames, Order, PartitionBy, ProcessReuse, Value,
 };
 
+use crate::cli::answer::ReportArgs;
+use crate::cli::help::{Help, LIMITS, WithHelp};
 use crate::cli::histories::Torn;
-use crate::cli::{MessageFormat, named};
+use crate::cli::values::{named, seconds};
 
-/// Judge recorded histories.
-///
-/// Every file is judged by itself. The answer is VALID with evidence that was verified by separate code, INVALID with
-/// the few operations that already contradict the model, or UNKNOWN with what was not searched. Searches are bounded
-/// by counts, so that the same file has the same answer on every machine, unless --time-limit cuts them short.
-#[derive(Debug, clap::Args)]
-#[command(after_long_help = EXAMPLES)]
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal check history.jsonl -m cas-register", ""),
+        (
+            "tribunal check store/*/history.edn -m register --initial 0 -q",
+            "",
+        ),
+        (
+            "tribunal check bank.edn -m txn-list-append --level snapshot-isolation --order session",
+            "",
+        ),
+        (
+            "tribunal check locks.csv -m mutex --rename lock=acquire,unlock=release",
+            "",
+        ),
+        (
+            "tribunal check growing.jsonl -m kv --follow --follow-idle 1m",
+            "",
+        ),
+        (
+            "tribunal check history.json -m counter --message-format json | jq .verdict.judgement",
+            "",
+        ),
+    ],
+    common: &[
+        "model",
+        "initial",
+        "level",
+        "format",
+        "rename",
+        "follow",
+        "budget",
+        "expect",
+        "message-format",
+        "quiet",
+        "verbose",
+    ],
+    notes: "Each file is checked on its own, and the worst result decides the exit code. A valid verdict has a witness \
+            that separate code has verified. An invalid one has a small set of operations that contradict the model. An \
+            unknown one says what was not searched. Searches are bounded by counts, so a file gets the same verdict on \
+            every machine unless --budget stops it.",
+};
+
+/// Check recorded histories against a consistency model
+#[derive(Clone, Debug, clap::Args)]
+#[command(with_help = HELP, next_help_heading = "What to check")]
 pub(crate) struct Args {
-    /// Histories in JSON Lines, EDN, JSON or CSV, or text logs of Jepsen; - for standard input
+    /// Histories in JSON Lines, EDN, JSON or CSV, or Jepsen logs; - for standard input
     #[arg(required = true, value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
 
-    /// The model of the object: see `tribunal list models`
-    #[arg(short, long, value_parser = PossibleValuesParser::new(models()))]
+    /// The model of the object (see `tribunal list models`)
+    #[arg(short, long, value_parser = PossibleValuesParser::new(models()), hide_possible_values = true)]
     pub(super) model: String,
 
-    /// Rename operations of the file: get=read,put=write, or 0=read,1=write
-    #[arg(long, value_name = "OLD=NEW,…")]
-    pub(super) rename: Option<FunctionNames>,
-
-    /// The initial value of the object, or of each register or key, as JSON; or first-read if each begins with the
-    /// value of its first read [default: absent or empty]
-    #[arg(long, value_name = "JSON|first-read")]
+    /// Initial value of each object as JSON, or `first-read` [default: absent or empty]
+    ///
+    /// With `first-read`, each register or key starts with the value that its first read returned.
+    #[arg(long, value_name = "JSON")]
     pub(super) initial: Option<Initial>,
 
     /// Allow negative balances in a bank
     #[arg(long)]
     pub(super) negative_balances: bool,
 
-    /// The format of the files [default: recognised by content]: see `tribunal list formats`
-    #[arg(long, value_name = "FORMAT")]
-    pub(super) from: Option<Format>,
-
-    /// How to tell objects apart: key, by the key of events; none, if there is only one object; tuple, if values are
-    /// [key value], as with jepsen.independent; or the name of a field [default: key; tuple if all values are tuples]
-    #[arg(long, value_name = "key|none|tuple|FIELD")]
-    pub(super) partition_by: Option<PartitionBy>,
-
-    /// The isolation level that transactions must have, or several, separated by commas: see `tribunal list levels`.
-    /// Add strong-session- or strong- to a level to also require the order of sessions or of real time [default:
-    /// strict-serializable; strong-session-serializable for files without times]
-    #[arg(long, visible_alias = "consistency-models", value_name = "LEVEL")]
+    /// Required isolation levels, comma-separated (see `tribunal list levels`)
+    ///
+    /// Prefix a level with strong-session- or strong- to also require session order or real-time order. The default is
+    /// strict-serializable, or strong-session-serializable for files without times.
+    #[arg(long, alias = "consistency-models", value_name = "LEVEL")]
     pub(super) level: Option<RequiredLevels>,
 
-    /// The order of events if lines are not sorted by time (time or file), the order that transactions must respect
-    /// (none, session or real-time), or both, separated by a comma [default: time, and as the level says]
-    #[arg(long, value_name = "ORDER", default_value = "time")]
-    #[arg(hide_default_value = true)]
-    pub(super) order: Orders,
+    /// The order that transactions must respect: none, session or real-time [default: as --level implies]
+    #[arg(long, value_name = "ORDER")]
+    pub(super) order: Option<Orders>,
 
-    /// Whether a process may invoke another operation after one that ended with info
-    #[arg(long, value_name = "allow|reject", default_value = "reject", value_parser = named(PROCESS_REUSES))]
-    pub(super) process_reuse: ProcessReuse,
-
-    /// Whether to judge the complete lines of a JSON Lines file whose last line is cut off
-    #[arg(long, value_enum, default_value_t = Torn::Reject)]
-    pub(super) torn: Torn,
-
-    /// If a return and an invocation have the same time, whether they follow the order of their lines, or overlap
-    #[arg(long, value_name = "by-line|concurrent", default_value = "by-line")]
-    #[arg(value_parser = named(EQUAL_TIMES))]
-    pub(super) equal_times: EqualTimes,
-
-    /// What a read of nil means: the object was absent, or the result is unknown [default: absent; unconstrained with
-    /// --initial, and for Knossos registers in Jepsen's EDN and JSON]
-    #[arg(long, value_name = "absent|unconstrained", value_parser = named(NIL_READS))]
-    pub(super) nil_read: Option<NilRead>,
-
-    /// What a failed compare-and-set means: it had no effect, or it also saw another value than it expected
-    #[arg(long, value_name = "did-not-happen|observed-other")]
-    #[arg(default_value = "did-not-happen", value_parser = named(FAILED_CAS))]
-    pub(super) failed_cas: FailedCas,
-
-    /// The most states to search for each key [default: 20000000, or 100 per operation of the file]
-    #[arg(long, value_name = "N")]
-    pub(super) states_max: Option<u64>,
-
-    /// The approximate memory limit for the search of a key, or for a checker without a search
-    #[arg(long, value_name = "SIZE", default_value = "1GiB", value_parser = quantity::bytes)]
-    pub(super) memory_max: usize,
-
-    /// The most time to spend on each file [default: no limit]
-    #[arg(long, value_name = "DURATION", value_parser = quantity::duration)]
-    pub(super) time_limit: Option<Duration>,
-
-    /// Text for people, or a line of JSON for each file and one for the total
-    #[arg(long, value_enum, default_value_t = MessageFormat::Human)]
-    pub(super) message_format: MessageFormat,
-
-    /// Write the verdicts with their evidence to a file, one line of JSON each; - for standard output
-    #[arg(long, value_name = "FILE")]
-    pub(super) evidence: Option<PathBuf>,
-
-    /// Judge the history while it grows, and stop at the first violation, at the end of a pipe, after --follow-idle, or
-    /// on Ctrl-C
+    /// Check the history while it grows, until a violation, the end of a pipe, --follow-idle or Ctrl-C
     #[arg(long)]
     pub(super) follow: bool,
 
-    /// Stop following if nothing new arrives for this time
-    #[arg(long, value_name = "DURATION", requires = "follow", value_parser = quantity::duration)]
+    /// Stop following when nothing has arrived for this long
+    #[arg(long, value_name = "TIME", requires = "follow", value_parser = seconds)]
     pub(super) follow_idle: Option<Duration>,
 
-    /// Draw the history on a single HTML page
+    /// Input format (see `tribunal list formats`) [default: detected from the content]
+    #[arg(long, alias = "from", value_name = "FORMAT", help_heading = READING)]
+    pub(super) format: Option<Format>,
+
+    /// Rename operations, as in get=read,put=write or 0=read,1=write
+    #[arg(long, value_name = "OLD=NEW,…", help_heading = READING)]
+    pub(super) rename: Option<FunctionNames>,
+
+    /// Give a field or column a role, as in wait=duration_us,gave_up=unknown,note=ignore
+    #[arg(long, value_name = "NAME=ROLE", value_delimiter = ',', conflicts_with = "follow", help_heading = READING)]
+    pub(super) column: Vec<Column>,
+
+    /// What identifies an object: the event's `key`, `none` for a single object, `tuple` for [key value] values as in
+    /// jepsen.independent, or another field [default: key, or tuple if all values are tuples]
+    #[arg(long, value_name = "key|none|tuple|FIELD", help_heading = READING)]
+    pub(super) partition_by: Option<PartitionBy>,
+
+    /// Sort events by time, or keep the order of the file [default: time]
+    #[arg(long, value_name = "time|file", value_parser = named(ORDERS), help_heading = READING)]
+    pub(super) sort: Option<Order>,
+
+    /// Whether a client may invoke another operation after one that ended with info
+    #[arg(long, value_name = "allow|reject", default_value = "reject")]
+    #[arg(value_parser = named(PROCESS_REUSES), help_heading = READING)]
+    pub(super) process_reuse: ProcessReuse,
+
+    /// Whether to accept a JSON Lines file whose last line is incomplete
+    #[arg(long, value_enum, default_value_t = Torn::Reject, help_heading = READING)]
+    pub(super) torn: Torn,
+
+    /// Whether a return and an invocation with the same time are ordered by their lines, or overlap
+    #[arg(long, value_name = "by-line|concurrent", default_value = "by-line")]
+    #[arg(value_parser = named(EQUAL_TIMES), help_heading = READING)]
+    pub(super) equal_times: EqualTimes,
+
+    /// Whether a read of nil means that the object was absent, or says nothing [default: absent; unconstrained with
+    /// --initial, and for Knossos registers in Jepsen's EDN and JSON]
+    #[arg(long, value_name = "absent|unconstrained")]
+    #[arg(value_parser = named(NIL_READS), help_heading = READING)]
+    pub(super) nil_read: Option<NilRead>,
+
+    /// Whether a failed compare-and-set is a no-op, or also observed a value other than the expected one
+    #[arg(long, value_name = "did-not-happen|observed-other")]
+    #[arg(default_value = "did-not-happen", value_parser = named(FAILED_CAS), help_heading = READING)]
+    pub(super) failed_cas: FailedCas,
+
+    /// Stop after this much wall time, for all files together [default: no limit]
+    #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
+    pub(super) budget: Option<Duration>,
+
+    /// The predecessor of --budget, which applies to each file
+    #[arg(long, value_name = "TIME", value_parser = seconds, hide = true)]
+    pub(super) time_limit: Option<Duration>,
+
+    /// Maximum states to search per key [default: 20000000, or 100 per operation if that is more]
+    #[arg(long, alias = "states-max", value_name = "N", help_heading = LIMITS)]
+    pub(super) max_states: Option<u64>,
+
+    /// Approximate memory limit for the search of one key, or for a checker that does not search
+    #[arg(
+        long,
+        alias = "memory-max",
+        value_name = "SIZE",
+        default_value = "1GiB"
+    )]
+    #[arg(value_parser = quantity::bytes, help_heading = LIMITS)]
+    pub(super) max_memory: usize,
+
+    #[command(flatten)]
+    pub(super) report: ReportArgs,
+
+    /// Write each verdict and its evidence to this file as a line of JSON; - for standard output
+    #[arg(long, value_name = "FILE")]
+    pub(super) evidence: Option<PathBuf>,
+
+    /// Draw the history on a self-contained HTML page
     #[arg(long, value_name = "PAGE")]
     pub(super) html: Option<PathBuf>,
 
-    /// Draw the cycle that violates the isolation level: for Graphviz if the name ends in .dot, otherwise as SVG
+    /// Draw the cycle that violates the isolation level, as SVG, or for Graphviz if the name ends in .dot
     #[arg(long, value_name = "FILE", conflicts_with = "follow")]
     pub(super) cycle: Option<PathBuf>,
 
-    /// Write a JUnit XML report for CI, with a test case for each history
-    #[arg(long, value_name = "FILE")]
-    pub(super) junit: Option<PathBuf>,
-
-    /// Print one line for each file
-    #[arg(short, long)]
-    pub(super) quiet: bool,
-
-    /// Print the reason, all operations that matter with their lines, and what the answer is based on
-    #[arg(short, long, conflicts_with = "quiet")]
-    pub(super) verbose: bool,
+    /// The flags that decide the verdict, as `check.json` stores them.
+    #[arg(skip)]
+    pub(super) deciding_flags: Vec<String>,
 }
 
-const EXAMPLES: &str = "\
-Examples:
-  tribunal check history.jsonl --model cas-register
-  tribunal check store/*/history.edn --model register --initial 0 --quiet
-  tribunal check kv.txt --model kv --initial '\"\"' --from edn
-  tribunal check history.json --model counter --message-format json | jq .verdict.judgement
-  tribunal check history.jsonl --model register --html history.html
-  tribunal check independent.edn --model cas-register --partition-by tuple --equal-times concurrent
-  tribunal check bank.edn --model txn-list-append --level snapshot-isolation --order session
-  tribunal check locks.csv --model mutex --rename lock=acquire,unlock=release
-  tribunal check growing.jsonl --model kv --follow --follow-idle 1m
+const READING: &str = "How to read the history";
 
-Ends with 0 if every file is valid, 1 if one is invalid, 2 if one is unknown, 64 if one is not a history of that
-model, 74 if one cannot be read.";
+impl Args {
+    /// Returns the order in which events are taken.
+    pub(super) fn sort(&self) -> Order {
+        let from_order = self.order.and_then(|orders| orders.lines);
+        from_order.or(self.sort).unwrap_or_default()
+    }
 
-/// The order of a file's lines, and the order that binds transactions.
+    /// Returns the order that transactions must respect, if the user chose one.
+    pub(super) fn precedence(&self) -> Option<Precedence> {
+        self.order?.transactions
+    }
+}
+
+/// The value of `--order`. It also accepts the values of `--sort`, which used to be part of it.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Orders {
-    pub(super) lines: Order,
-    pub(super) transactions: Option<Precedence>,
+pub(super) struct Orders {
+    lines: Option<Order>,
+    transactions: Option<Precedence>,
 }
 
 impl FromStr for Orders {
@@ -168,14 +220,11 @@ impl FromStr for Orders {
         for name in text.split(',').map(str::trim) {
             let mut precedences = Precedence::ALL.into_iter();
             if let Some((_, order)) = ORDERS.iter().find(|(other, _)| *other == name) {
-                orders.lines = *order;
+                orders.lines = Some(*order);
             } else if let Some(order) = precedences.find(|order| order.name() == name) {
                 orders.transactions = Some(order);
             } else {
-                return Err(format!(
-                    "no order is called `{name}`; lines are in the order of time or file, transactions are bound by \
-                     none, session or real-time"
-                ));
+                return Err(format!("expected none, session or real-time, not `{name}`"));
             }
         }
         Ok(orders)
@@ -207,7 +256,7 @@ impl FromStr for Initial {
         Value::from_json(text.as_bytes())
             .map(Self::Value)
             .map_err(|error| {
-                format!("not JSON: {error} (a text needs quotes within quotes: --initial '\"a\"')")
+                format!("not JSON: {error} (a string needs its own quotes: --initial '\"a\"')")
             })
     }
 }

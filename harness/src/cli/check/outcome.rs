@@ -31,9 +31,10 @@ impl Outcome {
             Self::Judged(checked) => checked.stopped == Some(CheckStopped::Interrupt),
             Self::Followed(followed) => followed.is_interrupted && followed.ended.is_ok(),
         };
-        match is_interrupted {
-            true => Exit::Interrupted,
-            false => self.answer().into(),
+        if is_interrupted {
+            Exit::Interrupted
+        } else {
+            self.answer().into()
         }
     }
 }

@@ -50,7 +50,7 @@ impl TextForNumber {
     pub(super) fn sentence(&self) -> String {
         let Self { value, line } = self;
         format!(
-            "this is why: {value} in line {line} is a text and no number; with numbers for all such texts it is VALID"
+            "{value} in line {line} is a string, not a number; the history is valid if such strings are read as numbers"
         )
     }
 }

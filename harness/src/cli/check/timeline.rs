@@ -1,6 +1,5 @@
 //! Shows the operations of a counterexample as a table, with a drawing of their order in real time.
 
-use anstyle::{AnsiColor, Style};
 use tribunal_checkers::{CheckerEntry, Counterexample, registry};
 use tribunal_engine::culprits::culprits;
 use tribunal_histories::{Loaded, Operation, Outcome};
@@ -25,15 +24,14 @@ pub(super) fn table(
     };
     let entry = registry().iter().find(|entry| entry.name == checker);
     let events = events_of(&operations);
-    let heads = ["lines", "time", "process", "operation", "ended"].map(str::to_owned);
-    let mut rows = vec![(heads, "in real time".to_owned(), Style::new().dimmed())];
+    let heads = ["lines", "time", "client", "operation", "outcome"].map(str::to_owned);
+    let mut rows = vec![(heads, "in real time".to_owned())];
     for operation in &operations {
-        let (mut bar, mut style) = (bar(&events, operation), Style::new());
+        let mut bar = bar(&events, operation);
         if impossible == Some(operation.invoked) {
-            bar += "  ✗ when it returned, no order was left";
-            style = AnsiColor::Red.on_default();
+            bar += "  ✗ no linearization includes this operation";
         }
-        rows.push((cells(loaded, entry, operation), bar, style));
+        rows.push((cells(loaded, entry, operation), bar));
     }
 
     // If some operation has no times, the column is left out.
@@ -42,16 +40,16 @@ pub(super) fn table(
         let cells = rows.iter().map(|(cells, ..)| cells[column].chars().count());
         cells.max().unwrap_or(0)
     });
-    let line = |(cells, bar, style): &([String; 5], String, Style)| {
+    let line = |(cells, bar): &([String; 5], String)| {
         let columns = cells.iter().zip(widths).enumerate();
         let columns = columns.filter(|(column, _)| *column != 1 || timed);
         let cells = columns.map(|(_, (cell, width))| format!("{cell:<width$}  "));
-        format!("  {style}{}{bar}{style:#}", cells.collect::<String>())
+        format!("  {}{bar}", cells.collect::<String>())
     };
     let mut lines: Vec<_> = rows.iter().map(line).collect();
     if positions.len() > ROWS_MAX {
         let more = positions.len() - ROWS_MAX;
-        lines.push(format!("  … and {more} more: --evidence FILE has all"));
+        lines.push(format!("  … and {more} more (`--evidence FILE` lists all)"));
     }
     lines
 }

@@ -1,5 +1,6 @@
-//! Bounds of a search, as they are written on the command line and shown in answers.
+//! Bounds of a search, as they are written on the command line and shown in reports.
 
+use tribunal_engine::quantity::counted;
 use tribunal_exploration::{Asked, Atomicity, Budget, KINDS_MAX, Reductions, Timeouts};
 use tribunal_simulator::explore::ExploreRequest;
 
@@ -10,7 +11,7 @@ pub(super) fn timeouts(text: &str) -> Result<Timeouts, String> {
         number => number
             .parse()
             .map(Some)
-            .map_err(|_| format!("`{number}` is not a number up to 255, nor `any`")),
+            .map_err(|_| format!("`{number}` is neither a number up to 255 nor `any`")),
     };
     let mut timeouts = Timeouts::of(0);
     for part in text.split(',') {
@@ -30,14 +31,18 @@ pub(super) fn asked(text: &str) -> Result<Asked, String> {
     match text {
         "any" => Ok(Asked::Any),
         "own" => Ok(Asked::Own),
-        _ => Err("a client asks `any` node, or its `own`".to_owned()),
+        _ => Err("expected `any` or `own`".to_owned()),
     }
 }
 
-/// The possible sizes of a step, each with its name and its description in answers.
+/// The possible sizes of a step, each with its name and its description in reports.
 const GRAINS: [(&str, Atomicity, &str); 5] = [
-    ("packets", Atomicity::Packets, "packet by packet"),
-    ("answers", Atomicity::Answers, "answers at once or never"),
+    ("packets", Atomicity::Packets, "one packet per step"),
+    (
+        "answers",
+        Atomicity::Answers,
+        "replies arrive at once or never",
+    ),
     ("elections", Atomicity::Elections, "elections in one step"),
     ("exchanges", Atomicity::Exchanges, "exchanges in one step"),
     ("rounds", Atomicity::Rounds, "rounds in one step"),
@@ -46,8 +51,7 @@ const GRAINS: [(&str, Atomicity, &str); 5] = [
 pub(super) fn grain(text: &str) -> Result<Atomicity, String> {
     let found = GRAINS.iter().find(|(name, ..)| *name == text);
     found.map(|(_, grain, _)| *grain).ok_or_else(|| {
-        "the grain of a search is `packets`, `answers`, `elections`, `exchanges` or `rounds`"
-            .to_owned()
+        "expected `packets`, `answers`, `elections`, `exchanges` or `rounds`".to_owned()
     })
 }
 
@@ -68,15 +72,15 @@ pub(crate) fn reductions(text: &str) -> Result<Reductions, String> {
     for name in names.filter(|name| *name != "clients") {
         let reduction = chosen.named(name).ok_or_else(|| {
             let names = Reductions::NAMES.join(", ");
-            format!("there is no reduction `{name}`; there are {names}, all and none")
+            format!("unknown reduction `{name}`; expected all, none, or some of {names}")
         })?;
         *reduction = !without;
     }
     Ok(chosen)
 }
 
-/// Describes the reductions of a search, which leave out what makes no difference.
-pub(super) fn left_out(request: &ExploreRequest, renamings: usize) -> String {
+/// Describes the reductions of a search.
+pub(super) fn describe_reductions(request: &ExploreRequest, renamings: usize) -> String {
     let Reductions {
         nodes,
         absorb,
@@ -87,72 +91,96 @@ pub(super) fn left_out(request: &ExploreRequest, renamings: usize) -> String {
     } = request.reductions;
 
     let once = request.budget.duplicates == 0 && request.budget.resends == 0;
-    let names = format!("other names for nodes ({renamings} tried a state)");
+    let names = format!("node symmetry ({renamings} permutations per state)");
     let mut parts = vec![
         (nodes && renamings > 1, names.as_str()),
         (
             absorb && once,
-            "delays of requests, answers and messages to oneself",
+            "no delay for requests, replies and messages to self",
         ),
-        (absorb && !once, "delays of messages to oneself"),
-        (moot, "packets that change nothing"),
-        (inert, "counts of which only the order matters"),
-        (history, "the order of what clients saw at once"),
-        (order, "the other order of actions that commute"),
+        (absorb && !once, "no delay for messages to self"),
+        (moot, "packets without effect are skipped"),
+        (inert, "counters are compared by rank"),
+        (history, "concurrent client events are unordered"),
+        (order, "commuting actions are tried in one order"),
     ];
     parts.retain(|(is_on, _)| *is_on);
     let parts: Vec<_> = parts.iter().map(|(_, what)| *what).collect();
-    match parts.is_empty() {
-        true => "nothing".to_owned(),
-        false => parts.join("; "),
+    if parts.is_empty() {
+        "none".to_owned()
+    } else {
+        parts.join("; ")
     }
 }
 
+/// Describes the bounds of a search: `terms up to 2, 2 timeouts, 1 crash, one packet per step, no clients`.
 pub(super) fn describe(budget: &Budget) -> String {
-    let many = |count: &Option<u8>| count.map_or("any".to_owned(), |count| count.to_string());
-    let timeouts = &budget.timeouts;
-    let named = timeouts.named.iter();
-    let named = named.map(|(kind, count)| format!("{} {kind}", many(count)));
-    let timeouts: Vec<_> = named.chain([many(&timeouts.others)]).collect();
-    let mut parts = vec![
-        match budget.term {
-            None => "any term".to_owned(),
-            Some(term) => format!("terms up to {term}"),
+    let mut parts = vec![match budget.term {
+        None => "any term".to_owned(),
+        Some(term) => format!("terms up to {term}"),
+    }];
+
+    let timeouts = |count: Option<u8>, noun: &str| match count {
+        Some(count) => counted(count.into(), noun),
+        None => format!("unlimited {noun}s"),
+    };
+    let Timeouts { named, others } = &budget.timeouts;
+    parts.extend(
+        named
+            .iter()
+            .map(|(kind, count)| timeouts(*count, &format!("{kind} timeout"))),
+    );
+    parts.push(timeouts(
+        *others,
+        if named.is_empty() {
+            "timeout"
+        } else {
+            "other timeout"
         },
-        format!("{} timeouts", timeouts.join(", ")),
-        match budget.crash_within_steps {
-            true => format!("{} crashes (also within steps)", budget.crashes),
-            false => format!("{} crashes", budget.crashes),
-        },
+    ));
+
+    let plural = if budget.crashes == 1 { "" } else { "es" };
+    let within = if budget.crash_within_steps {
+        " (also within steps)"
+    } else {
+        ""
+    };
+    parts.push(format!("{} crash{plural}{within}", budget.crashes));
+
+    let nonzero = |count: u8| (count > 0).then_some(u64::from(count));
+    let optional = [
+        (nonzero(budget.duplicates), "duplicate"),
+        (nonzero(budget.drops), "drop"),
+        (nonzero(budget.cuts), "partition"),
+        (nonzero(budget.resends), "resend"),
+        (nonzero(budget.late), "late packet"),
+        (budget.restarts.map(u64::from), "restart"),
+        (budget.actors.map(|actors| actors as u64), "active node"),
     ];
-    let some = |count: u8| Some(usize::from(count)).filter(|count| *count > 0);
-    let counted = [
-        (some(budget.duplicates), "duplicates"),
-        (some(budget.drops), "losses"),
-        (some(budget.cuts), "cuts"),
-        (some(budget.resends), "resends"),
-        (some(budget.late), "late packets at once"),
-        (budget.restarts.map(usize::from), "restarts"),
-        (budget.actors, "nodes that act"),
-    ];
-    let counted = counted.into_iter();
-    parts.extend(counted.filter_map(|(count, what)| Some(format!("{} {what}", count?))));
+    parts.extend(
+        optional
+            .into_iter()
+            .filter_map(|(count, noun)| Some(counted(count?, noun))),
+    );
+
     if budget.silent_start {
-        parts.push("what is said at the start is lost".to_owned());
+        parts.push("startup messages dropped".to_owned());
     }
     if !budget.begin.is_empty() {
-        parts.push(format!("beginning with {}", budget.begin.join(", ")));
+        parts.push(format!("starting with {}", budget.begin.join(", ")));
     }
     if budget.in_order {
-        parts.push("links keep their order".to_owned());
+        parts.push("FIFO links".to_owned());
     }
     let grain = GRAINS.iter().find(|(_, grain, _)| *grain == budget.grain);
     parts.extend(grain.map(|(.., words)| (*words).to_owned()));
+
     let clients = budget.operations.iter();
     let clients: Vec<_> = clients.map(|client| client.join("; ")).collect();
-    parts.push(match clients.is_empty() {
-        true => "no clients".to_owned(),
-        false => format!("clients: {}", clients.join(" | ")),
+    parts.push(if clients.is_empty() {
+        "no clients".to_owned()
+    } else {
+        format!("clients: {}", clients.join(" | "))
     });
     parts.join(", ")
 }

@@ -13,219 +13,228 @@ use tribunal_protocols::world::SyncMode;
 use tribunal_simulator::explore::ExploreRequest;
 
 use super::bounds;
-use crate::cli::plan;
-use crate::cli::{Failure, MessageFormat, named, planted_bugs, seed};
+use crate::cli::answer::ReportArgs;
+use crate::cli::help::{Help, LIMITS, WithHelp};
+use crate::cli::values::{named, seconds};
+use crate::cli::{Failure, MessageFormat, plan, planted_bugs, seed};
 
-/// Model checking: visit every state of a small cluster within bounds
+const HELP: Help = Help {
+    examples: &[
+        (
+            "tribunal explore paxos",
+            "the small recommended searches, then the default one",
+        ),
+        (
+            "tribunal explore zab --budget 10m",
+            "all recommended searches, as far as ten minutes allow",
+        ),
+        (
+            "tribunal explore raft --terms 2 --grain exchanges --client 'write x 1'",
+            "your own bounds",
+        ),
+        (
+            "tribunal explore raft --bugs RF5 --crashes 1 --terms 1 --timeouts 2",
+            "find a planted bug",
+        ),
+        (
+            "tribunal explore --near target/tribunal/latest",
+            "the shortest trace to a known failure",
+        ),
+    ],
+    common: &[
+        "bugs", "search", "nodes", "client", "terms", "timeouts", "crashes", "budget", "expect",
+        "quiet", "verbose",
+    ],
+    notes: "Without bounds, the protocol's small searches run first, one for each of its features, and then its default \
+            search (see `tribunal list searches`).\n\n\
+            The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
+            unknown.",
+};
+
+/// Model-check a small cluster: visit every state within bounds
 #[derive(Clone, Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  tribunal explore paxos
-  tribunal explore all --grid
-  tribunal explore zab --budget 10m                     all searches of a protocol, as far as the time goes
-  tribunal explore raft --nodes 3 --terms 2 --grain exchanges --op 'write x 1'
-  tribunal explore raft --bugs RF5 --crashes 1 --terms 1 --timeouts 2
-  tribunal explore raft --strategy dfs --time 10m --memory 4GiB
-  tribunal explore raft --terms 2 --grain exchanges --op 'write x 1' --finally 'read x'
-                                                        from every state: would the cluster still answer?
-  tribunal explore --from target/tribunal/latest/failures/9c1e27/trace.full.jsonl
-                                                        the shortest way to that failure
-  tribunal explore raft --terms 2 --op 'write x 1' --serve
-
-Without bounds, the protocol's small searches come first, one for each thing that it does, and then its usual one
-(`tribunal list searches`).
-
-Bounds decide what is found. The answer is VALID only if every state within the bounds was visited; a search that
-was cut short is UNKNOWN, and says by what.")]
+#[command(with_help = HELP, next_help_heading = "What to search")]
 pub(crate) struct Args {
-    /// The protocol: see `tribunal list protocols`
+    /// The protocol (see `tribunal list protocols`)
     #[arg(value_name = "PROTOCOL", default_value = "raft")]
     pub(super) protocol: String,
 
-    /// Search near a failure for its shortest trace, with the same nodes, operations and faults
-    #[arg(long, value_name = "TRACE", conflicts_with_all = not_of_a_trace())]
-    pub(super) from: Option<PathBuf>,
+    /// Run this recommended search (see `tribunal list searches`)
+    #[arg(long, alias = "row", value_name = "NAME")]
+    pub(super) search: Option<String>,
 
-    /// Planted bugs to turn on, separated by commas: see `tribunal list bugs`
-    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    /// Run all large recommended searches of the protocol, or of every protocol with `all`
+    #[arg(long, alias = "grid", conflicts_with_all = ["search", "serve"])]
+    pub(super) all_searches: bool,
+
+    /// Search near a failure for its shortest trace, with the same nodes, operations and faults. Takes a trace or a run
+    /// folder
+    #[arg(long, alias = "from", value_name = "TRACE", conflicts_with_all = conflicts_of_near())]
+    pub(super) near: Option<PathBuf>,
+
+    /// Planted bugs to turn on, comma-separated (see `tribunal list bugs`)
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(super) bugs: Vec<String>,
 
-    /// Set a field of the protocol's configuration, for example pre_vote=false
+    /// Set a field of the protocol's configuration, such as pre_vote=false
     #[arg(long, value_name = "FIELD=VALUE", value_parser = plan::field)]
     pub(super) set: Vec<(String, String)>,
 
-    #[command(flatten)]
-    pub(super) bounds: Bounds,
-
-    /// The properties to judge, separated by commas; `-RI2` for all except RI2; `none` to judge only the clients'
-    /// history
-    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    /// Properties to check, comma-separated: `all`, `none` for only the clients' history, names, or `-NAME` for all
+    /// except that one
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[arg(allow_hyphen_values = true)]
     pub(super) properties: Vec<String>,
 
-    /// Also check liveness: in every state, would the cluster answer this operation if nothing else went wrong? It
-    /// violates `liveness` if it does not within 20 of its longest timeouts
+    /// Also check liveness: from every state, with no further faults, the cluster must complete this operation within 20
+    /// of its longest timeouts
     #[arg(long, value_name = "OPERATION")]
     pub(super) finally: Option<String>,
 
-    /// Reductions, which never change the answer: `all`, `none`, or some of nodes, absorb, moot, inert, history, order,
-    /// separated by commas; `-moot` for all except moot
-    #[arg(long, value_name = "WHICH", default_value = "all", value_parser = bounds::reductions, allow_hyphen_values = true)]
+    /// State-space reductions, which never change the verdict: `all`, `none`, a list of nodes, absorb, moot, inert,
+    /// history and order, or `-NAME` for all except that one
+    #[arg(long, value_name = "NAMES", default_value = "all", value_parser = bounds::reductions, allow_hyphen_values = true)]
     pub(super) reduce: Reductions,
 
-    /// The order of the search: breadth-first finds the shortest counterexample, depth-first needs little memory
-    #[arg(long, value_name = "ORDER", default_value = "bfs")]
+    /// Search strategy
+    #[arg(long, value_name = "NAME", default_value = "bfs")]
     pub(super) strategy: SearchOrder,
 
     /// The seed of `--strategy random`
     #[arg(long, value_name = "S", default_value = "0", value_parser = seed)]
     pub(super) seed: u64,
 
-    /// The most steps of a path, for breadth-first searches
-    #[arg(long, value_name = "N", help_heading = LIMITS)]
-    pub(super) depth: Option<usize>,
-
-    /// Stop after this many distinct states
-    #[arg(long, value_name = "N", help_heading = LIMITS)]
-    pub(super) states: Option<usize>,
-
-    /// Stop when the process uses this much memory
-    #[arg(long, value_name = "SIZE", default_value = "8GiB", value_parser = quantity::bytes, help_heading = LIMITS)]
-    pub(super) memory: usize,
-
-    /// Stop after this time
-    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = quantity::duration, help_heading = LIMITS)]
-    pub(super) time: Duration,
-
-    /// The number of threads. With one, a breadth-first search finds a shortest counterexample
-    #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u8).range(1..))]
-    pub(super) threads: u8,
-
-    /// The file for the trace of a counterexample. A `.jsonl` file also gets an HTML page next to it
-    #[arg(short, long, value_name = "FILE")]
-    #[arg(default_value = "target/tribunal/explore.jsonl")]
-    pub(super) output: PathBuf,
-
-    /// Run all recommended searches of the protocol, or of every protocol with `all`
-    #[arg(long, conflicts_with_all = ["from_row", "serve"])]
-    pub(super) grid: bool,
-
-    /// Spend this time on all recommended searches of the protocol. Those that cannot finish are sampled by random
-    /// walks, with wider bounds in each round
-    #[arg(long, value_name = "TIME", value_parser = quantity::duration, conflicts_with_all = ["grid", "from_row", "serve"])]
-    pub(super) budget: Option<Duration>,
-
-    /// Run the recommended search with this name [default: the first]: see `tribunal list searches`
-    #[arg(long = "row", id = "from_row", value_name = "NAME")]
-    pub(super) row: Option<String>,
-
-    /// Instead of searching, show the states in a browser, step by step. Port 0 takes any free port
+    /// Browse the states step by step in a web browser. Port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, default_missing_value = "127.0.0.1:3000")]
+    #[arg(conflicts_with = "junit")]
     pub(super) serve: Option<SocketAddr>,
 
-    /// Write a JUnit XML report for CI, with a test case for everything that was judged
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "serve"])]
-    pub(super) junit: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) bounds: Bounds,
 
-    /// Text for people, or a line of JSON
-    #[arg(long, value_name = "FORMAT", default_value = "human")]
-    pub(super) message_format: MessageFormat,
+    /// Stop after this much wall time [default: 2m per search]
+    ///
+    /// Unless bounds, --search or --near select one search, the time is divided among all recommended searches. Those
+    /// that cannot finish are sampled by random walks, with wider bounds in each round.
+    #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
+    pub(super) budget: Option<Duration>,
 
-    /// Print no progress
-    #[arg(short, long)]
-    pub(super) quiet: bool,
+    /// The predecessor of --budget, which applies to each search
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = seconds, hide = true)]
+    pub(super) time: Duration,
 
-    /// Print every step of a counterexample, and all counts
-    #[arg(short, long)]
-    pub(super) verbose: bool,
+    /// Maximum depth of a breadth-first search
+    #[arg(long, alias = "depth", value_name = "N", help_heading = LIMITS)]
+    pub(super) max_depth: Option<usize>,
+
+    /// Stop after this many distinct states
+    #[arg(long, alias = "states", value_name = "N", help_heading = LIMITS)]
+    pub(super) max_states: Option<usize>,
+
+    /// Stop when the process uses this much memory
+    #[arg(long, alias = "memory", value_name = "SIZE", default_value = "8GiB")]
+    #[arg(value_parser = quantity::bytes, help_heading = LIMITS)]
+    pub(super) max_memory: usize,
+
+    /// Number of threads. With one, a breadth-first search finds a shortest counterexample
+    #[arg(short, long, alias = "threads", value_name = "N", default_value = "1")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..), help_heading = LIMITS)]
+    pub(super) jobs: u16,
+
+    #[command(flatten)]
+    pub(super) report: ReportArgs,
+
+    /// Also write the trace of a counterexample to this file, with an HTML page beside it if the name ends in .jsonl
+    /// [default: explore.jsonl in --out-dir]
+    #[arg(short, long, value_name = "FILE")]
+    pub(super) output: Option<PathBuf>,
 }
 
-/// The bounds of a search.
+// The bounds of a search.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Bounds")]
 pub(super) struct Bounds {
-    /// The number of nodes
+    /// Number of nodes
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=15))]
     pub(super) nodes: u8,
 
-    /// The operations of a client, separated by semicolons. Repeat the flag for each client
-    #[arg(long = "op", value_name = "OPERATIONS")]
+    /// One client's operations, as in 'write x 1; read x'. Repeat the flag for more clients
+    #[arg(long = "client", alias = "op", value_name = "OPERATIONS")]
     pub(super) operations: Vec<String>,
 
-    /// Which nodes a client asks: any, or only its own
-    #[arg(long, value_name = "WHICH", default_value = "any", value_parser = bounds::asked)]
+    /// Whether a client may contact `any` node, or only its `own`
+    #[arg(long, value_name = "any|own", default_value = "any", value_parser = bounds::asked)]
     pub(super) asks: Asked,
 
-    /// Only this many nodes, the first ones, have timers and are asked by clients: for example proposers among
-    /// acceptors
+    /// Only the first N nodes have timers and take requests, such as the proposers among acceptors
     #[arg(long, value_name = "N")]
     pub(super) actors: Option<u8>,
 
-    /// The highest term, ballot or epoch that a node may reach
-    #[arg(long, visible_aliases = ["ballots", "epochs"], value_name = "N")]
+    /// Highest term, ballot or epoch that a node may reach
+    #[arg(long, aliases = ["ballots", "epochs"], value_name = "N")]
     pub(super) terms: Option<u64>,
 
-    /// How many timers may fire: altogether, or also by kind: `2`, `any`, `election=3,heartbeat=any,0`
+    /// Maximum timers that fire, in total or by kind: `2`, `any`, `election=3,heartbeat=any,0`
     #[arg(long, value_name = "N", default_value = "2", value_parser = bounds::timeouts)]
     pub(super) timeouts: Timeouts,
 
-    /// How many nodes may crash
+    /// Maximum node crashes
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) crashes: u8,
 
-    /// How many crashed nodes may restart [default: all]
+    /// Maximum restarts of crashed nodes [default: all may restart]
     #[arg(long, value_name = "N")]
     pub(super) restarts: Option<u8>,
 
-    /// Whether a node may crash in the middle of a step
+    /// Let a node crash in the middle of a step
     #[arg(long)]
     pub(super) crash_within_steps: bool,
 
-    /// How many packets may arrive twice
+    /// Maximum packets that are delivered twice
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) duplicates: u8,
 
-    /// How many packets may be lost, if packets must otherwise arrive: before later ones on the same link with `--order
-    /// fifo`, and answers within an exchange. Any other packet may be delayed for ever, which is the same as losing it
+    /// Maximum packets that are dropped although they must otherwise arrive: before later ones with `--delivery fifo`, or
+    /// as replies within an exchange. Any other packet may be delayed forever, which has the same effect
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) drops: u8,
 
-    /// How many times a link between two nodes may be cut. Each may be healed at any time
-    #[arg(long, visible_alias = "partitions", value_name = "N")]
+    /// Maximum times that a link between two nodes is blocked. It may heal at any time
+    #[arg(long = "partitions", alias = "cuts", value_name = "N")]
     #[arg(default_value = "0")]
     pub(super) cuts: u8,
 
-    /// How many times clients may repeat an operation
+    /// Maximum times that clients retry an operation
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) resends: u8,
 
-    /// The order in which packets of a link arrive: any, or as they were sent
-    #[arg(long, value_name = "ORDER", default_value = "any")]
-    pub(super) order: ArrivalOrder,
+    /// The order in which the packets of a link are delivered
+    #[arg(long, alias = "order", value_name = "ORDER", default_value = "any")]
+    pub(super) delivery: ArrivalOrder,
 
-    /// How much happens in one step: a packet arrives; with its answers; or a whole election; or a whole exchange, with
-    /// all messages that follow from a node's first one
+    /// What counts as one step: a packet (`packets`), a packet and its replies (`answers`), a whole election
+    /// (`elections`), all messages that follow from a node's first one (`exchanges`), or a round (`rounds`)
     #[arg(long, value_name = "GRAIN", default_value = "packets", value_parser = bounds::grain)]
     pub(super) grain: Atomicity,
 
-    /// With how many other nodes a node exchanges messages at most: 2 of 5 nodes means exact quorums
+    /// Maximum peers that a node exchanges messages with. In a cluster of 5, 2 gives exact quorums
     #[arg(long, value_name = "N")]
     pub(super) contacts: Option<u8>,
 
-    /// How many packets at a time may arrive after the end of their exchange
+    /// Maximum packets in flight after their exchange has ended
     #[arg(long, value_name = "N", default_value = "0")]
     pub(super) late: u8,
 
-    /// Whether to lose the messages that nodes send when they start, before anything else happens
+    /// Drop the messages that nodes send at startup
     #[arg(long)]
     pub(super) silent_start: bool,
 
-    /// Take this step, with everything that follows, before the search: `fire n1 election` begins with n1 as the
-    /// leader. Repeat the flag for several steps. Only the bound on terms counts them
+    /// Take this step and its consequences before searching: `fire n1 election` starts with n1 as leader. Repeat the flag
+    /// for more steps. They count only towards --terms
     #[arg(long, value_name = "STEP")]
     pub(super) begin: Vec<String>,
 
-    /// Whether writes reach disks at once, or in separate steps
+    /// Whether writes reach the disk immediately, or in separate steps
     #[arg(long, value_name = "WHEN", default_value = "immediate", value_parser = named(SYNC_MODES))]
     pub(super) sync: SyncMode,
 }
@@ -233,12 +242,10 @@ pub(super) struct Bounds {
 /// The default number of nodes.
 const NODES: u8 = 3;
 
-const LIMITS: &str = "Limits";
-
 /// Returns the flags that cannot be combined with a failure's trace: all bounds, and everything else that determines
 /// what is searched and how.
-fn not_of_a_trace() -> Vec<clap::Id> {
-    let others = "grid budget from_row serve protocol bugs set properties finally reduce strategy depth threads";
+fn conflicts_of_near() -> Vec<clap::Id> {
+    let others = "all_searches search serve protocol bugs set properties finally reduce strategy max_depth jobs";
     let bounds = Bounds::augment_args(clap::Command::new("explore"));
     let bounds = bounds.get_arguments().map(|flag| flag.get_id().clone());
     bounds
@@ -261,11 +268,11 @@ pub(super) enum ArrivalOrder {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum SearchOrder {
-    /// Breadth-first
+    /// Breadth-first, which finds a shortest counterexample
     Bfs,
-    /// Depth-first
+    /// Depth-first, which needs little memory
     Dfs,
-    /// Random walks until the time is up
+    /// Random walks until the time limit
     Random,
 }
 
@@ -290,27 +297,44 @@ impl Args {
     }
 
     pub(super) fn is_quiet(&self) -> bool {
-        self.quiet || self.message_format == MessageFormat::Json
+        self.report.quiet || self.report.message_format == MessageFormat::Json
+    }
+
+    /// Returns the operations of all clients.
+    pub(super) fn operations(&self) -> impl Iterator<Item = &str> {
+        let operations = self
+            .bounds
+            .operations
+            .iter()
+            .flat_map(|client| client.split(';'));
+        operations
+            .map(str::trim)
+            .filter(|operation| !operation.is_empty())
     }
 
     /// Returns these arguments with the bounds, options and properties of a recommended search.
-    pub(super) fn with_row(&self, protocol: &str, row: &SearchPreset) -> Result<Self, Failure> {
-        let row = Self::of_words(protocol, row.flags)?;
+    pub(super) fn with_preset(
+        &self,
+        protocol: &str,
+        preset: &SearchPreset,
+    ) -> Result<Self, Failure> {
+        let preset = Self::of_words(protocol, preset.flags)?;
         Ok(Self {
-            protocol: row.protocol,
-            set: row.set,
-            bounds: row.bounds,
-            properties: match self.properties.is_empty() {
-                true => row.properties,
-                false => self.properties.clone(),
+            protocol: preset.protocol,
+            set: preset.set,
+            bounds: preset.bounds,
+            properties: if self.properties.is_empty() {
+                preset.properties
+            } else {
+                self.properties.clone()
             },
             strategy: match self.strategy {
-                SearchOrder::Bfs => row.strategy,
+                SearchOrder::Bfs => preset.strategy,
                 other => other,
             },
-            finally: self.finally.clone().or(row.finally),
-            depth: self.depth.or(row.depth),
-            states: self.states.or(row.states),
+            finally: self.finally.clone().or(preset.finally),
+            max_depth: self.max_depth.or(preset.max_depth),
+            max_states: self.max_states.or(preset.max_states),
             ..self.clone()
         })
     }
@@ -318,8 +342,8 @@ impl Args {
     /// Returns these arguments with wider bounds: `by` more terms and timers, and, from the second time on, a crash.
     pub(super) fn widened(&self, by: u8) -> Self {
         let mut wider = self.clone();
-        wider.depth = None;
-        wider.states = None;
+        wider.max_depth = None;
+        wider.max_states = None;
         let bounds = &mut wider.bounds;
         bounds.terms = bounds.terms.map(|terms| terms + u64::from(by));
         let named = bounds.timeouts.named.iter_mut().map(|(_, count)| count);
@@ -333,10 +357,9 @@ impl Args {
     }
 
     pub(crate) fn request(&self, protocol: &'static Protocol) -> Result<ExploreRequest, Failure> {
-        if self.depth.is_some() && self.strategy != SearchOrder::Bfs {
+        if self.max_depth.is_some() && self.strategy != SearchOrder::Bfs {
             return Err(Failure::usage(
-                "--depth needs --strategy bfs: depth-first, a state that was first reached deep would not be looked at \
-                 again when it is reached early, and states would be missed",
+                "--max-depth needs `--strategy bfs`, because other strategies would miss states within that depth",
             ));
         }
 
@@ -351,13 +374,14 @@ impl Args {
             reductions: self.reduce,
             properties: match &properties[..] {
                 [] => None,
-                [none] if none == "none" => Some(Vec::new()),
+                [all] if all == "all" || all == "on" => None,
+                [none] if none == "none" || none == "off" => Some(Vec::new()),
                 _ => Some(properties),
             },
             limits: Limits {
-                depth: self.depth,
-                states: self.states,
-                memory_bytes: Some(self.memory),
+                depth: self.max_depth,
+                states: self.max_states,
+                memory_bytes: Some(self.max_memory),
                 time: Some(self.time),
             },
             strategy: match self.strategy {
@@ -365,7 +389,7 @@ impl Args {
                 SearchOrder::Dfs => Strategy::DepthFirst,
                 SearchOrder::Random => Strategy::RandomWalks { seed: self.seed },
             },
-            threads: usize::from(self.threads),
+            threads: usize::from(self.jobs),
         })
     }
 
@@ -391,7 +415,7 @@ impl Args {
             duplicates: bounds.duplicates,
             drops: bounds.drops,
             cuts: bounds.cuts,
-            in_order: bounds.order == ArrivalOrder::Fifo,
+            in_order: bounds.delivery == ArrivalOrder::Fifo,
             grain: bounds.grain,
             contacts: bounds.contacts,
             late: bounds.late,

@@ -1,107 +1,134 @@
-//! `tribunal explore`: visits every run of a small cluster within bounds.
+//! `tribunal explore`: visits every state of a small cluster within bounds.
 
-mod answer;
+mod all;
 mod bounds;
-mod brief;
-pub(crate) mod flags;
-pub(crate) mod from;
-mod grid;
-mod junit;
+mod budget;
+mod flags;
+pub(crate) mod near;
+mod report;
 mod searched;
 mod serve;
-mod spread;
-mod text;
 mod watch;
 mod wider;
 
 pub(crate) use bounds::reductions;
 pub(crate) use flags::Args;
+pub(crate) use watch::Watcher;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::spelling;
 use tribunal_exploration::Cut;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::Fact;
 use tribunal_simulator::explore::{Exploration, why_cut};
 use tribunal_simulator::runner::runner;
 
-use super::{Exit, Failure, interrupt, interrupted, protocol_named, unless_interrupted};
-use answer::finish;
+use super::{Exit, Failure, Resolved, interrupt, interrupted, protocol_named, shown_name};
+use report::Reporter;
 use searched::FinishedSearch;
-pub(crate) use watch::Watcher;
 
-pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
-    if let Some(trace) = &args.from {
-        return from::run(args, trace);
+pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
+    let mut args = args.clone();
+    // The default of `--output` does not follow the environment or a profile, because scripts expect the file there.
+    if args.output.is_none() && resolved.is_typed("out-dir") {
+        args.output = Some(args.report.out.join("explore.jsonl"));
     }
-    if args.grid {
-        return grid::run(args);
+    let is_one_search = args.near.is_some()
+        || args.search.is_some()
+        || args.serve.is_some()
+        || !args.has_no_bounds();
+    if is_one_search && resolved.is_default("time") {
+        args.time = args.budget.unwrap_or(args.time);
     }
+    let args = &args;
 
+    if let Some(path) = &args.near {
+        return near::run(args, resolved, path);
+    }
+    if args.all_searches && !resolved.is_typed("budget") {
+        return all::run(args, resolved);
+    }
     let protocol = protocol_named(&args.protocol)?;
-    if let Some(budget) = args.budget {
-        return spread::run(args, protocol, budget);
+    check_operations(args, protocol)?;
+    if let Some(budget) = args.budget.filter(|_| args.all_searches || !is_one_search) {
+        return budget::run(args, resolved, protocol, budget);
     }
 
-    let usual = match row_of(args, protocol)? {
-        Some(row) => &args.with_row(protocol.name, row)?,
+    let main = match preset_of(args, protocol)? {
+        Some(preset) => &args.with_preset(protocol.name, preset)?,
         None => args,
     };
     if let Some(address) = args.serve {
-        return serve::run(usual, protocol, address);
+        return serve::run(main, protocol, address);
     }
 
-    interrupt::listen()?;
-
-    // `tribunal explore raft` without further flags makes a few small searches first. Each is for something that the
-    // default search does not reach.
-    let presets = match args.row.is_none() && args.has_no_bounds() {
-        true => runner(protocol).quick(),
-        false => &[],
+    // Without bounds, a few small searches come first. Each reaches something that the default search does not.
+    let small = if is_one_search {
+        &[]
+    } else {
+        runner(protocol).quick()
     };
-    let mut small = Vec::new();
-    for (place, preset) in (1..).zip(presets) {
-        let args = args.with_row(protocol.name, preset)?;
-        let searched = FinishedSearch::of(&args, protocol)?;
-        if searched.answer() == Answer::Invalid {
-            let (name, about, all) = (preset.name, preset.about, presets.len());
-            let text = format!(
-                "search    {name} ({about}), the {} of {all}",
-                ordinal(place)
-            );
-            finish(&args, &searched, Some(&text));
-            return Ok(unless_interrupted(Exit::Invalid));
-        }
-        small.push((preset.name, searched.explored));
-        if interrupted() {
-            break;
-        }
-    }
-
-    let mut searched = FinishedSearch::of(usual, protocol)?;
-    let mut before = (!small.is_empty()).then(|| add(small, protocol, &mut searched.explored));
-    if let Some(before) = &mut before
-        && searched.answer() != Answer::Invalid
-    {
-        let widened = wider::search(args, protocol, presets)?;
-        if let Some((args, searched, text)) = &widened.violated {
-            finish(args, searched, Some(text));
-            return Ok(unless_interrupted(Exit::Invalid));
-        }
-        *before += &widened.line(protocol.name);
-    }
-    finish(usual, &searched, before.as_deref());
-    Ok(unless_interrupted(searched.answer()))
+    main.request(protocol)?;
+    interrupt::listen()?;
+    search(
+        Reporter::begin(args, resolved, &[]),
+        args,
+        main,
+        protocol,
+        small,
+    )
 }
 
-/// Adds the results of the small searches to the default one: probes that were hit, properties that were tested, and
-/// why a search ended before it was complete. Returns a line about them.
-fn add(small: Vec<(&str, Exploration)>, protocol: &Protocol, usual: &mut Exploration) -> String {
-    let (mut states, mut walks, mut bounded) = (0, 0, 0);
+/// Runs the small searches, the main one, and then those around the small ones, until one finds a violation.
+fn search(
+    reporter: Reporter<'_>,
+    args: &Args,
+    main: &Args,
+    protocol: &'static Protocol,
+    presets: &[SearchPreset],
+) -> anyhow::Result<Exit> {
+    let label = |number: usize| format!("search {number}/{}: ", presets.len() + 1);
+    let mut small = Vec::new();
+    for (number, preset) in (1..).zip(presets).take_while(|_| !interrupted()) {
+        let searched = FinishedSearch::of(
+            &args.with_preset(protocol.name, preset)?,
+            protocol,
+            label(number),
+        )?;
+        if searched.answer() == Answer::Invalid {
+            return reporter.finish(&searched, vec![report::preset(preset)]);
+        }
+        small.push((preset.name, searched.explored));
+    }
+    if small.is_empty() {
+        return reporter.finish(
+            &FinishedSearch::of(main, protocol, String::new())?,
+            Vec::new(),
+        );
+    }
+
+    let mut searched = FinishedSearch::of(main, protocol, label(presets.len() + 1))?;
+    let mut facts = vec![merge(small, &mut searched.explored)];
+    if searched.answer() != Answer::Invalid {
+        let widened = wider::search(args, protocol, presets)?;
+        if let Some((searched, fact)) = widened.violated {
+            return reporter.finish(&searched, vec![fact]);
+        }
+        facts.push(widened.fact());
+    }
+    reporter.finish(&searched, facts)
+}
+
+/// Adds the results of the small searches to the main one: probes that were hit, properties that were exercised, and why
+/// a search ended early. Returns a summary of them.
+fn merge(small: Vec<(&str, Exploration)>, main: &mut Exploration) -> Fact {
+    let (count, mut states, mut walks, mut bounded) = (small.len(), 0, 0, 0);
     for (name, explored) in small {
         states += explored.progress.distinct;
-        usual.probes.extend(explored.probes);
-        usual.tested.extend(explored.tested);
+        main.probes.extend(explored.probes);
+        main.tested.extend(explored.tested);
         match explored.cut {
             None | Some(Cut::Unjudged) => continue,
             Some(Cut::RandomWalks) => walks += 1,
@@ -112,55 +139,68 @@ fn add(small: Vec<(&str, Exploration)>, protocol: &Protocol, usual: &mut Explora
             Some(cut @ Cut::Unanswered(_)) => why_cut(&cut),
             _ => continue,
         };
-        if usual.counterexample.is_none() {
-            let why = format!("{why} in the search `{name}`");
-            usual.cut.get_or_insert(Cut::Stopped(why));
+        if main.counterexample.is_none() {
+            main.cut
+                .get_or_insert(Cut::Stopped(format!("{why} in search `{name}`")));
         }
     }
 
-    for seen in [&mut usual.probes, &mut usual.tested] {
+    for seen in [&mut main.probes, &mut main.tested] {
         seen.sort_unstable();
         seen.dedup();
     }
-
-    let ends = match bounded {
-        0 => String::new(),
-        bounded => format!(", {bounded} not to their end"),
-    };
-    format!(
-        "before    {} small searches of what else the protocol does, {walks} of them random walks{ends}: \
-         nothing wrong in {} states",
-        runner(protocol).quick().len(),
-        grouped(states as u64),
+    let complete = grouped((count - walks - bounded) as u64);
+    let states = counted(states as u64, "state");
+    Fact::new(
+        "small searches",
+        format!(
+            "no violation in {states} ({complete} complete, {bounded} bounded, {walks} random)"
+        ),
     )
 }
 
-/// Returns `1st`, `2nd`, `11th`.
-fn ordinal(number: usize) -> String {
-    let ending = match (number % 100, number % 10) {
-        (11..=13, _) => "th",
-        (_, 1) => "st",
-        (_, 2) => "nd",
-        (_, 3) => "rd",
-        _ => "th",
+/// Returns the recommended search that the user named, or the default one if the user gave no bounds.
+fn preset_of(args: &Args, protocol: &Protocol) -> Result<Option<&'static SearchPreset>, Failure> {
+    let (large, small) = (runner(protocol).grid(), runner(protocol).quick());
+    let Some(name) = &args.search else {
+        return Ok(large.first().filter(|_| args.has_no_bounds()));
     };
-    format!("{number}{ending}")
+    let all = || large.iter().chain(small);
+    let found = all().find(|preset| preset.name == name);
+    let unknown = || {
+        Failure::usage(spelling::unknown(
+            "search ",
+            name,
+            all().map(|preset| preset.name),
+        ))
+    };
+    found.map(Some).ok_or_else(unknown)
 }
 
-/// Returns the recommended search that the user named, or the first one if the user gave no bounds.
-fn row_of(args: &Args, protocol: &Protocol) -> Result<Option<&'static SearchPreset>, Failure> {
-    let (grid, quick) = (runner(protocol).grid(), runner(protocol).quick());
-    let Some(name) = &args.row else {
-        return Ok(grid.first().filter(|_| args.has_no_bounds()));
+/// Rejects operations that the protocol does not have, with examples of those that it has.
+fn check_operations(args: &Args, protocol: &'static Protocol) -> Result<(), Failure> {
+    let steps = runner(protocol).stepped().map_err(Failure::usage)?;
+    let mut given = args.operations().chain(args.finally.as_deref());
+    let Some(unknown) = given.find(|operation| steps.request(operation).is_none()) else {
+        return Ok(());
     };
-    let mut all = grid.iter().chain(quick);
-    let names: Vec<_> = all.clone().map(|row| row.name).collect();
-    let found = all.find(|row| row.name == name);
-    found.map(Some).ok_or_else(|| {
-        Failure::usage(format!(
-            "{} has no recommended search `{name}`; it has: {}",
-            protocol.name,
-            names.join(", ")
-        ))
-    })
+
+    let presets = runner(protocol)
+        .quick()
+        .iter()
+        .chain(runner(protocol).grid());
+    let presets = presets.filter_map(|preset| args.with_preset(protocol.name, preset).ok());
+    let mut examples: Vec<_> = wider::requests(&presets.collect::<Vec<_>>())
+        .into_values()
+        .collect();
+    examples.retain(|example| steps.request(example).is_some());
+    let name = shown_name(protocol.name);
+    Err(Failure::usage(if examples.is_empty() {
+        format!("{name} has no operation `{unknown}`")
+    } else {
+        format!(
+            "{name} has no operation `{unknown}`; it accepts operations such as `{}`",
+            examples.join("`, `")
+        )
+    }))
 }

@@ -14,7 +14,6 @@ use super::flags::Args;
 use super::watch::Watcher;
 use crate::cli::Failure;
 
-/// See the [module](self).
 pub(super) struct FinishedSearch {
     pub(super) protocol: &'static Protocol,
     pub(super) steps: &'static dyn Implementation,
@@ -27,10 +26,16 @@ pub(super) struct FinishedSearch {
 }
 
 impl FinishedSearch {
-    pub(super) fn of(args: &Args, protocol: &'static Protocol) -> anyhow::Result<Self> {
+    /// Runs a search. `label` begins its lines of progress.
+    pub(super) fn of(
+        args: &Args,
+        protocol: &'static Protocol,
+        label: String,
+    ) -> anyhow::Result<Self> {
         let request = args.request(protocol)?;
         let cpu = cpu_time();
-        let mut watcher = Watcher::new(args.is_quiet(), args.time, args.memory);
+        let mut watcher = Watcher::new(args.is_quiet(), args.time, args.max_memory);
+        watcher.label = label;
         let steps = runner(protocol).stepped().map_err(Failure::usage)?;
         let explored = explore_protocol(steps, &request, &mut |progress| watcher.look(progress))
             .map_err(Failure::usage)?;

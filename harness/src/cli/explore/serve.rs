@@ -12,8 +12,10 @@ use tribunal_report::progress::note;
 use tribunal_simulator::explore::{self, explore_protocol};
 use tribunal_simulator::runner::runner;
 
-use super::{Args, Watcher};
-use crate::cli::{Exit, Failure};
+use super::flags::Args;
+use super::watch::Watcher;
+use crate::cli::traces::property_label;
+use crate::cli::{Exit, Failure, shown_name};
 
 /// Shows states to a browser, and searches in the meantime. If the search finds a violation, the user is told where.
 pub(super) fn run(
@@ -22,23 +24,24 @@ pub(super) fn run(
     address: SocketAddr,
 ) -> anyhow::Result<Exit> {
     let request = args.request(protocol)?;
-    let address = free(address).map_err(|error| {
+    let address = available(address).map_err(|error| {
         Failure::unavailable(format!(
-            "cannot listen at {address}: {error}; name another with --serve ADDRESS"
+            "cannot listen on {address}: {error}; choose another address with `--serve ADDRESS`"
         ))
     })?;
     note(&format!(
-        "exploring {} at http://{address}/; end with Ctrl-C",
-        protocol.name
+        "exploring {} at http://{address}/ (Ctrl-C to stop)",
+        shown_name(protocol.name)
     ));
     let steps = runner(protocol).stepped().map_err(Failure::usage)?;
 
     // The search ends with the process, and its progress is not shown.
-    let mut watcher = Watcher::new(true, args.time, args.memory);
-    let beside = request.clone();
+    let mut watcher = Watcher::new(true, args.time, args.max_memory);
+    let background = request.clone();
     thread::spawn(move || {
         // The server reports errors in the request.
-        let Ok(found) = explore_protocol(steps, &beside, &mut |progress| watcher.look(progress))
+        let Ok(found) =
+            explore_protocol(steps, &background, &mut |progress| watcher.look(progress))
         else {
             return;
         };
@@ -47,12 +50,13 @@ pub(super) fn run(
             Some(violated) => {
                 let places: Vec<_> = found.places.iter().map(usize::to_string).collect();
                 let path = places.join("/");
-                format!("{violated} is violated: http://{address}/#/steps/{path}")
+                let property = property_label(protocol.name, &violated);
+                format!("{property} is violated: http://{address}/#/steps/{path}")
             }
             None if found.cut.is_some() => {
-                format!("nothing is violated in the first {states} distinct states")
+                format!("no violation in the first {states} distinct states")
             }
-            None => format!("nothing is violated in all {states} distinct states"),
+            None => format!("no violation in all {states} distinct states"),
         });
     });
 
@@ -64,7 +68,7 @@ pub(super) fn run(
 ///
 /// stateright's server panics when the port is taken, so the port is tried first. The socket never listens: a browser
 /// that is too early is refused, and tries again, instead of losing a connection that was accepted.
-fn free(address: SocketAddr) -> io::Result<SocketAddr> {
+fn available(address: SocketAddr) -> io::Result<SocketAddr> {
     let family = match address {
         SocketAddr::V4(_) => AddressFamily::INET,
         SocketAddr::V6(_) => AddressFamily::INET6,

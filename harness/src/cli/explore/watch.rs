@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::{counted, grouped, size};
 use tribunal_report::progress::now;
 
 use crate::cli::interrupted;
@@ -21,6 +21,8 @@ pub(crate) struct Watcher {
     memory: usize,
     /// The most memory that the process has used since the search began.
     pub(super) peak_bytes: usize,
+    /// The beginning of each line of progress: `search 12/39: `.
+    pub(super) label: String,
 }
 
 impl Watcher {
@@ -31,6 +33,7 @@ impl Watcher {
             time,
             memory,
             peak_bytes: 0,
+            label: String::new(),
         }
     }
 
@@ -38,30 +41,38 @@ impl Watcher {
     pub(crate) fn look(&mut self, search: &tribunal_exploration::Progress) -> Option<String> {
         #[expect(
             clippy::disallowed_methods,
-            reason = "the search has threads of its own; this one only looks on"
+            reason = "the search runs on other threads, which this one polls"
         )]
         thread::sleep(TICK);
         let elapsed = self.began.elapsed();
         let rate = search.generated as f64 / elapsed.as_secs_f64().max(0.001);
         self.progress.tick(&format!(
-            "{} distinct states, {} generated, {} to go on from, depth {}, {} a second",
-            grouped(search.distinct as u64),
-            grouped(search.generated as u64),
+            "{}{}, {} queued, depth {}, {} states/s",
+            self.label,
+            counted(search.distinct as u64, "state"),
             grouped(search.frontier as u64),
             search.depth,
             grouped(rate as u64),
         ));
         if interrupted() {
-            return Some("interrupted".to_owned());
+            return Some("the search was interrupted".to_owned());
         }
 
         if elapsed >= self.time {
-            return Some(format!("{} s have passed", self.time.as_secs()));
+            return Some(format!(
+                "the time limit of {:.0?} was reached (--budget)",
+                self.time
+            ));
         }
         // If the operating system does not report the memory, there is no limit.
         let held = resident_bytes()?;
         self.peak_bytes = self.peak_bytes.max(held);
-        (held >= self.memory).then(|| format!("{} MiB of memory are held", held >> 20))
+        (held >= self.memory).then(|| {
+            format!(
+                "the memory limit of {} was reached (--max-memory)",
+                size(self.memory as u64)
+            )
+        })
     }
 
     /// Ends the watch. Returns how long the search took.

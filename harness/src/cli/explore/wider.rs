@@ -5,19 +5,19 @@
 //!
 //! | changed | bounds |
 //! |---|---|
-//! | a node more | 4 nodes, 2 terms, 2 elections |
-//! | a term more | 3 nodes, 3 terms, 3 elections |
-//! | a crash more | the same as before, and a crash |
-//! | another client | the same as before, and a client that asks for `remove-node n2` |
+//! | one more node | 4 nodes, 2 terms, 2 elections |
+//! | one more term | 3 nodes, 3 terms, 3 elections |
+//! | one more crash | the same as before, and a crash |
+//! | another client | the same as before, and a client that requests `remove-node n2` |
 //!
-//! Somebody chose the bounds of the small searches so that they find the bugs that were known then. Others often lie one
-//! step outside.
+//! The bounds of the small searches were chosen to find known bugs. Unknown ones often lie one step outside.
 
 use tribunal_checkers::Answer;
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::counted;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::Fact;
 use tribunal_simulator::explore::config_of;
 use tribunal_simulator::runner::runner;
 
@@ -28,25 +28,27 @@ use crate::cli::{Failure, interrupted};
 /// The most distinct states of a wider search. One that has more is given up, so that all together take seconds.
 const STATES: usize = 5_000;
 
-/// What the wider searches of a protocol have shown.
+/// The results of the wider searches of a protocol.
 #[derive(Default)]
 pub(super) struct Widened {
     pub(super) exhausted: usize,
     pub(super) given_up: usize,
     pub(super) states: usize,
-    /// The first violation, and the search that found it.
-    pub(super) violated: Option<(Args, FinishedSearch, String)>,
+    /// The search that found a violation, and its description.
+    pub(super) violated: Option<(FinishedSearch, Fact)>,
 }
 
 impl Widened {
-    /// Returns the line about these searches in the answer, and what to try next.
-    pub(super) fn line(&self, protocol: &str) -> String {
-        format!(
-            "\n  around    {} searches one step wider than those, and nothing wrong in {} states; {} more were too \
-             large\n  wider     tribunal explore {protocol} --budget 10m",
+    /// Summarises searches that found no violation.
+    pub(super) fn fact(&self) -> Fact {
+        let (states, complete, too_large) = (
+            counted(self.states as u64, "state"),
             self.exhausted,
-            grouped(self.states as u64),
             self.given_up,
+        );
+        Fact::new(
+            "wider searches",
+            format!("no violation in {states} ({complete} complete, {too_large} too large)"),
         )
     }
 }
@@ -59,7 +61,7 @@ pub(super) fn search(
 ) -> anyhow::Result<Widened> {
     let rows = presets
         .iter()
-        .map(|preset| args.with_row(protocol.name, preset));
+        .map(|preset| args.with_preset(protocol.name, preset));
     let rows: Vec<_> = rows.collect::<Result<_, _>>()?;
     let requests = requests(&rows);
     let mut widened = Widened::default();
@@ -76,8 +78,8 @@ pub(super) fn search(
                 Answer::Valid => widened.exhausted += 1,
                 Answer::Unknown => widened.given_up += 1,
                 Answer::Invalid => {
-                    let text = format!("search    {} ({}), with {what}", preset.name, preset.about);
-                    widened.violated = Some((next, searched, text));
+                    let text = format!("{} ({}), with {what}", preset.name, preset.about);
+                    widened.violated = Some((searched, Fact::new("search", text)));
                     return Ok(widened);
                 }
             }
@@ -96,18 +98,15 @@ fn attempt(
     // Not every protocol can have any number of nodes.
     let trusts_clocks = config_of(steps, &request).map(|config| config.trusts_clocks());
     match trusts_clocks {
-        Ok(false) => FinishedSearch::of(args, protocol).map(Some),
+        Ok(false) => FinishedSearch::of(args, protocol, "wider search: ".to_owned()).map(Some),
         Ok(true) | Err(_) => Ok(None),
     }
 }
 
 /// Returns an example of each kind of request that the small searches have: `write x 1`.
-fn requests(rows: &[Args]) -> SortedMap<String, String> {
-    let clients = rows.iter().flat_map(|row| &row.bounds.operations);
-    let operations = clients.flat_map(|client| client.split(';')).map(str::trim);
-    let operations = operations.filter(|operation| !operation.is_empty());
+pub(super) fn requests(rows: &[Args]) -> SortedMap<String, String> {
     let mut requests = SortedMap::new();
-    for operation in operations {
+    for operation in rows.iter().flat_map(Args::operations) {
         let kind = operation.split(' ').next().unwrap_or_default();
         requests
             .entry(kind.to_owned())
@@ -116,46 +115,40 @@ fn requests(rows: &[Args]) -> SortedMap<String, String> {
     requests
 }
 
-/// Returns the searches next to this one, each with what it has more.
+/// Returns the searches next to this one, each with a description of the change.
 fn neighbours(row: &Args, requests: &SortedMap<String, String>) -> Vec<(String, Args)> {
     // Random walks have no bounds that matter, and a search that ends at a depth is too large already.
-    if row.strategy == SearchOrder::Random || row.depth.is_some() {
+    if row.strategy == SearchOrder::Random || row.max_depth.is_some() {
         return Vec::new();
     }
     let mut found = Vec::new();
     let mut add = |what: &str, change: &dyn Fn(&mut Args)| {
         let mut next = row.clone();
         change(&mut next);
-        next.states = Some(STATES);
+        next.max_states = Some(STATES);
         found.push((what.to_owned(), next));
     };
 
-    add("a node more", &|next| next.bounds.nodes += 1);
+    add("one more node", &|next| next.bounds.nodes += 1);
     if row.bounds.terms.is_some() {
-        add("a term more", &|next| *next = next.widened(1));
+        add("one more term", &|next| *next = next.widened(1));
     }
     if let Some(actors) = row.bounds.actors {
-        add("one more node that acts", &|next| {
+        add("one more active node", &|next| {
             next.bounds.actors = Some(actors + 1)
         });
     }
-    add("a crash more", &|next| next.bounds.crashes += 1);
-    add("one more packet that arrives twice", &|next| {
+    add("one more crash", &|next| next.bounds.crashes += 1);
+    add("one more duplicate packet", &|next| {
         next.bounds.duplicates += 1
     });
 
     let has = |kind: &str| {
-        let operations = row
-            .bounds
-            .operations
-            .iter()
-            .flat_map(|client| client.split(';'));
-        operations
-            .map(str::trim)
+        row.operations()
             .any(|operation| operation.starts_with(kind))
     };
     for (_, request) in requests.iter().filter(|(kind, _)| !has(kind)) {
-        add(&format!("a client that asks for `{request}`"), &|next| {
+        add(&format!("a client that requests `{request}`"), &|next| {
             next.bounds.operations.push(request.clone());
         });
     }
@@ -168,20 +161,21 @@ mod tests {
 
     #[test]
     fn each_bound_is_widened_by_itself() {
-        let row = Args::of_words("raft", "--terms 2 --actors 1 --op 'write x 1; read x'").unwrap();
-        let other = Args::of_words("raft", "--op 'remove-node n2; read y'").unwrap();
+        let row =
+            Args::of_words("raft", "--terms 2 --actors 1 --client 'write x 1; read x'").unwrap();
+        let other = Args::of_words("raft", "--client 'remove-node n2; read y'").unwrap();
         let requests = requests(&[row.clone(), other]);
         let found = neighbours(&row, &requests);
         let names: Vec<_> = found.iter().map(|(name, _)| &**name).collect();
         assert_eq!(
             names,
             [
-                "a node more",
-                "a term more",
-                "one more node that acts",
-                "a crash more",
-                "one more packet that arrives twice",
-                "a client that asks for `remove-node n2`",
+                "one more node",
+                "one more term",
+                "one more active node",
+                "one more crash",
+                "one more duplicate packet",
+                "a client that requests `remove-node n2`",
             ]
         );
         let nodes: Vec<_> = found.iter().map(|(_, args)| args.bounds.nodes).collect();

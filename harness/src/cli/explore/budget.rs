@@ -9,19 +9,19 @@ use std::time::Duration;
 
 use serde_json::json;
 use tribunal_checkers::Answer;
-use tribunal_engine::quantity::grouped;
+use tribunal_engine::quantity::counted;
 use tribunal_histories::SortedSet;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
+use tribunal_report::{Fact, Report};
 use tribunal_simulator::explore::config_of;
 use tribunal_simulator::runner::runner;
 
-use super::answer::finish;
 use super::flags::{Args, SearchOrder};
-use super::junit;
+use super::report::{self, Reporter, not_reached};
 use super::searched::FinishedSearch;
-use super::text::not_seen;
-use crate::cli::{Exit, interrupt, interrupted, unless_interrupted};
+use crate::cli::publish::test_case;
+use crate::cli::{Exit, Resolved, interrupt, interrupted, unless_interrupted};
 
 /// One part in this many of the time is reserved for random walks.
 const WALKS: u32 = 4;
@@ -42,7 +42,6 @@ struct SearchRow {
 struct SearchBudget {
     protocol: &'static Protocol,
     left: Duration,
-    spent: Duration,
     probes: SortedSet<&'static str>,
     /// The number of distinct states in complete searches, and of states in random walks.
     exhausted: usize,
@@ -52,28 +51,36 @@ struct SearchBudget {
 /// Divides the time among the searches of a protocol, until one finds a violation.
 pub(super) fn run(
     args: &Args,
+    resolved: &Resolved,
     protocol: &'static Protocol,
-    budget: Duration,
+    total: Duration,
 ) -> anyhow::Result<Exit> {
+    args.request(protocol)?;
     interrupt::listen()?;
-    let mut spread = SearchBudget {
+    let reporter = Reporter::begin(args, resolved, &[]);
+    let mut budget = SearchBudget {
         protocol,
-        left: budget,
-        spent: Duration::ZERO,
+        left: total,
         probes: SortedSet::new(),
         exhausted: 0,
         walked: 0,
     };
+
     let presets = runner(protocol).quick().iter();
     let presets: Vec<_> = presets.chain(runner(protocol).grid()).collect();
     let mut rows = Vec::new();
     for (index, preset) in presets.iter().enumerate() {
-        let args = args.with_row(protocol.name, preset)?;
+        let args = args.with_preset(protocol.name, preset)?;
         let rest = u32::try_from(presets.len() - index).unwrap_or(u32::MAX);
-        let share = spread.left.saturating_sub(budget / WALKS) / rest;
-        let Some((searched, _)) = spread.search(&args, preset, share)? else {
-            return Ok(Exit::Invalid);
-        };
+        let share = budget.left.saturating_sub(total / WALKS) / rest;
+        let searched = budget.search(
+            &args,
+            share,
+            format!("search {}/{}: ", index + 1, presets.len()),
+        )?;
+        if searched.answer() == Answer::Invalid {
+            return reporter.finish(&searched, vec![report::preset(preset)]);
+        }
         rows.push(SearchRow {
             preset,
             is_exhausted: searched.explored.cut.is_none(),
@@ -82,10 +89,10 @@ pub(super) fn run(
         });
     }
 
-    let mut next: VecDeque<_> = { rows.iter() }.map(|row| (row, 0)).collect();
+    let mut next: VecDeque<_> = rows.iter().map(|row| (row, 0)).collect();
     let is_last = |row: &SearchRow| row.is_exhausted || row.args.strategy == SearchOrder::Random;
     next.make_contiguous().sort_by_key(|(row, _)| is_last(row));
-    while !spread.left.is_zero()
+    while !budget.left.is_zero()
         && !interrupted()
         && let Some((row, width)) = next.pop_front()
     {
@@ -93,74 +100,84 @@ pub(super) fn run(
         let mut args = row.args.widened(if row.trusts_clocks { 0 } else { width });
         args.strategy = SearchOrder::Random;
         args.seed = args.seed.wrapping_add(u64::from(width) + 1);
-        let Some((_, is_new)) = spread.search(&args, row.preset, TURN)? else {
-            return Ok(Exit::Invalid);
-        };
+        let known = budget.probes.len();
+        let searched = budget.search(
+            &args,
+            TURN,
+            format!("random walks in {}: ", row.preset.name),
+        )?;
+        if searched.answer() == Answer::Invalid {
+            return reporter.finish(&searched, vec![report::preset(row.preset)]);
+        }
+
         // A search that has just hit a new probe continues at once.
-        match is_new {
-            true => next.push_front((row, width + 1)),
-            false => next.push_back((row, width + 1)),
+        if budget.probes.len() > known {
+            next.push_front((row, width + 1));
+        } else {
+            next.push_back((row, width + 1));
         }
     }
-    Ok(spread.end(args, &rows))
+    Ok(budget.finish(reporter, args, &rows))
 }
 
 impl SearchBudget {
-    /// Makes a search for a limited time. Returns whether it hit new probes. Returns `None` if it found a violation,
-    /// which it also reports.
+    /// Runs a search for at most this time.
     fn search(
         &mut self,
         args: &Args,
-        preset: &SearchPreset,
         time: Duration,
-    ) -> anyhow::Result<Option<(FinishedSearch, bool)>> {
+        label: String,
+    ) -> anyhow::Result<FinishedSearch> {
         let args = &Args {
             time: time.min(self.left),
             ..args.clone()
         };
-        let searched = FinishedSearch::of(args, self.protocol)?;
+        let searched = FinishedSearch::of(args, self.protocol, label)?;
         self.left = self.left.saturating_sub(searched.elapsed);
-        self.spent += searched.elapsed;
-        if searched.answer() == Answer::Invalid {
-            let text = format!("search    {} ({})", preset.name, preset.about);
-            finish(args, &searched, Some(&text));
-            return Ok(None);
-        }
-
         match args.strategy {
             SearchOrder::Random => self.walked += searched.explored.progress.distinct,
             _ => self.exhausted += searched.explored.progress.distinct,
         }
-
-        let known = self.probes.len();
         self.probes.extend(searched.explored.probes.iter().copied());
-        Ok(Some((searched, self.probes.len() > known)))
+        Ok(searched)
     }
 
     /// Reports what was searched completely, and what was only sampled.
-    fn end(&self, args: &Args, rows: &[SearchRow]) -> Exit {
-        let mut searches: Vec<_> = rows.iter().collect();
-        searches.retain(|row| row.args.strategy != SearchOrder::Random);
-        let count = searches.len();
-        searches.retain(|row| !row.is_exhausted);
-        let open: Vec<_> = searches.iter().map(|row| row.preset.name).collect();
-        let names = open.join(", ");
-        let mut lines = vec![match open.len() {
-            0 => format!("VALID  each of the {count} recommended searches was exhausted"),
-            some => format!(
-                "UNKNOWN  nothing wrong so far, but {some} of {count} recommended searches were not exhausted: {names}"
-            ),
-        }];
+    fn finish(&self, reporter: Reporter<'_>, args: &Args, rows: &[SearchRow]) -> Exit {
+        let searches = rows
+            .iter()
+            .filter(|row| row.args.strategy != SearchOrder::Random);
+        let count = searches.clone().count();
+        let open: Vec<_> = searches
+            .filter(|row| !row.is_exhausted)
+            .map(|row| row.preset.name)
+            .collect();
+        let verdict = if open.is_empty() {
+            Answer::Valid
+        } else {
+            Answer::Unknown
+        };
+        let headline = format!(
+            "no violation found; recommended searches completed: {} of {count}",
+            count - open.len()
+        );
 
-        let [searched, walked] = [self.exhausted, self.walked].map(|count| grouped(count as u64));
-        lines.push(format!("  searched  {searched} distinct states"));
-        lines.push(format!(
-            "  sampled   {walked} states, on random walks within these bounds and wider ones"
+        let mut report = Report::new(reporter.title, verdict, headline);
+        if !open.is_empty() {
+            report.facts.push(Fact::new("incomplete", open.join(", ")));
+        }
+        let sampled = counted(self.walked as u64, "state")
+            + " on random walks, within these bounds and wider ones";
+        report.facts.push(Fact::new(
+            "searched",
+            counted(self.exhausted as u64, "distinct state"),
         ));
-        let hit: Vec<_> = self.probes.iter().copied().collect();
-        let not_seen = not_seen(self.protocol, &hit);
-        lines.extend(not_seen.map(|line| format!("  {line}")));
-        let text = lines.join("\n");
+        report.facts.push(Fact::new("sampled", sampled));
+        report.facts.extend(not_reached(
+            self.protocol,
+            &Vec::from_iter(self.probes.iter().copied()),
+        ));
+
         let json = json!({
             "protocol": self.protocol.name,
             "searches": count,
@@ -169,17 +186,10 @@ impl SearchBudget {
             "sampled": self.walked,
             "probes": self.probes,
         });
-
-        args.message_format.print(&text, &json);
-        let answer = match open.len() {
-            0 => Answer::Valid,
-            _ => Answer::Unknown,
-        };
-
-        let why = format!("not exhausted: {names}");
-        let mut case = tribunal_report::junit::judged(self.protocol.name, answer, &why, &text);
-        case.set_time(self.spent);
-        junit::write(args, vec![case]);
-        unless_interrupted(answer)
+        let mut publisher = reporter.publisher;
+        publisher.runs = rows.len() as u64;
+        publisher.json = Some(vec![json.to_string()]);
+        publisher.cases = Some(vec![test_case(&args.report, self.protocol.name, &report)]);
+        publisher.finish(report, unless_interrupted(verdict))
     }
 }

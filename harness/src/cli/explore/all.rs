@@ -1,0 +1,127 @@
+//! `--all-searches`: runs the large recommended searches one after another.
+
+use tribunal_checkers::Answer;
+use tribunal_engine::quantity::grouped;
+use tribunal_protocols::registry::PROTOCOLS;
+use tribunal_report::Report;
+use tribunal_report::progress::note;
+use tribunal_report::terminal::print;
+use tribunal_simulator::runner::runner;
+
+use super::flags::Args;
+use super::report::{Reporter, summary};
+use super::searched::FinishedSearch;
+use crate::cli::publish::test_case;
+use crate::cli::traces::Replay;
+use crate::cli::{
+    Exit, MessageFormat, Resolved, interrupt, interrupted, protocol_named, shown_name,
+    unless_interrupted,
+};
+
+const HEADING: &str =
+    "verdict  search                               distinct      generated  depth    CPU s     MiB";
+
+pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
+    let protocols = match &*args.protocol {
+        "all" => PROTOCOLS.iter().collect(),
+        name => vec![protocol_named(name)?],
+    };
+    let presets_of = |protocol| {
+        runner(protocol)
+            .grid()
+            .iter()
+            .map(move |preset| (protocol, preset))
+    };
+    let presets: Vec<_> = protocols.into_iter().flat_map(presets_of).collect();
+    interrupt::listen()?;
+    let mut reporter = Reporter::begin(args, resolved, &[]);
+
+    let (mut searches, mut cases, mut rows) = (Vec::new(), Vec::new(), vec![HEADING.to_owned()]);
+    for (number, (protocol, preset)) in (1..).zip(&presets).take_while(|_| !interrupted()) {
+        let label = format!("search {number}/{}: ", presets.len());
+        let searched = FinishedSearch::of(
+            &args.with_preset(protocol.name, preset)?,
+            protocol,
+            label.clone(),
+        )?;
+        let name = format!("{}/{}", protocol.name, preset.name);
+        if args.report.message_format == MessageFormat::Json {
+            let mut json = searched.json();
+            json["row"] = preset.name.into();
+            print(&json.to_string());
+        } else if !args.report.quiet {
+            note(&format!(
+                "{label}{} is {}",
+                shown_name(&name),
+                searched.answer().name()
+            ));
+        }
+
+        rows.push(row(&name, &searched));
+        cases.push(test_case(&args.report, &name, &summary(&name, &searched)));
+        searches.push(searched);
+    }
+
+    // Searches that violate the same property of a protocol are one failure.
+    let mut failed: Vec<_> = searches
+        .iter()
+        .filter(|searched| searched.violated().is_some())
+        .collect();
+    failed.sort_by_key(|searched| (searched.protocol.name, searched.violated()));
+    failed.dedup_by_key(|searched| (searched.protocol.name, searched.violated()));
+    let traces = failed
+        .iter()
+        .filter_map(|searched| searched.explored.counterexample.as_ref());
+    let replays = traces.map(Replay::of).collect::<Result<Vec<_>, _>>()?;
+
+    let count = |verdict| {
+        searches
+            .iter()
+            .filter(|searched| searched.answer() == verdict)
+            .count()
+    };
+    let (complete, all) = (count(Answer::Valid), presets.len());
+    let verdict = if complete == all && all > 0 {
+        Answer::Valid
+    } else {
+        Answer::Unknown
+    };
+    let headline = format!("no violation found; searches completed: {complete} of {all}");
+    let mut report = Report::new(&reporter.title, verdict, headline);
+    for (replay, searched) in replays.iter().zip(&failed) {
+        let failure = reporter.counterexample_in_folder(replay, &searched.explored.because);
+        if report.failures.is_empty() {
+            report = Report::of_failure(&reporter.title, failure);
+        } else {
+            report.failures.push(failure);
+        }
+    }
+    if let Some(last) = replays.last() {
+        reporter.copy_to_output(last);
+    }
+    report.table = rows;
+
+    let mut publisher = reporter.publisher;
+    (publisher.runs, publisher.cases, publisher.json) =
+        (searches.len() as u64, Some(cases), Some(Vec::new()));
+    let exit = if all == 0 {
+        Exit::NothingRan
+    } else {
+        report.status.answer().into()
+    };
+    Ok(publisher.finish(report, unless_interrupted(exit)))
+}
+
+fn row(name: &str, searched: &FinishedSearch) -> String {
+    let progress = &searched.explored.progress;
+    format!(
+        "{:8} {:32} {:>12} {:>14} {:>6} {:>8.1} {:>7}",
+        searched.answer().name(),
+        shown_name(name),
+        grouped(progress.distinct as u64),
+        grouped(progress.generated as u64),
+        progress.depth,
+        searched.cpu.as_secs_f64(),
+        searched.peak_bytes >> 20,
+    )
+}

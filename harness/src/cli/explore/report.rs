@@ -1,0 +1,297 @@
+//! The report on a search.
+
+use std::path::PathBuf;
+
+use tribunal_engine::command::{self, program};
+use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::verdict::Status;
+use tribunal_exploration::Cut;
+use tribunal_protocols::explored::SearchPreset;
+use tribunal_protocols::registry::Protocol;
+use tribunal_report::directory::kept;
+use tribunal_report::explain::labelled;
+use tribunal_report::explanation::Explanation;
+use tribunal_report::folder::write_trace;
+use tribunal_report::{Checked, Fact, Report};
+use tribunal_simulator::explore::why_cut;
+
+use super::bounds;
+use super::flags::Args;
+use super::searched::FinishedSearch;
+use crate::cli::publish::Publisher;
+use crate::cli::traces::{Replay, property_label};
+use crate::cli::{Exit, Resolved, interrupted, shown_name, unless_interrupted};
+
+/// Reports the result of `tribunal explore`.
+pub(super) struct Reporter<'a> {
+    pub(super) publisher: Publisher<'a>,
+    /// The name of the report, and of its JUnit suite.
+    pub(super) title: String,
+    /// The file that gets a copy of a counterexample's trace.
+    output: PathBuf,
+}
+
+impl<'a> Reporter<'a> {
+    pub(super) fn begin(args: &'a Args, resolved: &Resolved, inputs: &[PathBuf]) -> Self {
+        let name = if inputs.is_empty() {
+            &args.protocol
+        } else {
+            "near"
+        };
+        let default = || PathBuf::from("target/tribunal/explore.jsonl");
+        Self {
+            publisher: Publisher::begin(&args.report, &format!("explore-{name}"), resolved, inputs),
+            title: format!("explore.{name}"),
+            output: args.output.clone().unwrap_or_else(default),
+        }
+    }
+
+    /// Explains a counterexample, and stores it in the run folder and in `--output`. `because` are the sentences of the
+    /// search about it.
+    pub(super) fn counterexample<'r>(
+        &mut self,
+        replay: &'r Replay<'_>,
+        because: &[String],
+    ) -> Explanation<'r> {
+        let files = self.copy_to_output(replay);
+        let mut failure = self.counterexample_in_folder(replay, because);
+        failure.more_links.extend(files);
+        failure
+    }
+
+    /// Explains a counterexample, and stores it only in the run folder.
+    pub(super) fn counterexample_in_folder<'r>(
+        &mut self,
+        replay: &'r Replay<'_>,
+        because: &[String],
+    ) -> Explanation<'r> {
+        let mut failure = replay.explain();
+        let is_new = |sentence: &&String| {
+            !failure.reasons.contains(sentence) && !failure.details.contains(sentence)
+        };
+        let more: Vec<_> = because.iter().skip(1).filter(is_new).cloned().collect();
+        failure.reasons.extend(more);
+
+        let folder = self.publisher.add_failure(&failure);
+        failure
+            .links
+            .extend(folder.map(|folder| Fact::new("reproduce", command::of_trace(&folder))));
+        self.publisher
+            .write_failure(&mut failure, Some(&replay.run.history), Some(replay.trace));
+        failure
+    }
+
+    /// Writes a trace to `--output`, with a page beside it. Returns the files that were written.
+    pub(super) fn copy_to_output(&self, replay: &Replay<'_>) -> Vec<Fact> {
+        let trace = kept(write_trace(&self.output, replay.trace))
+            .map(|()| Fact::new("trace", self.output.display()));
+        // A device such as /dev/null gets no page.
+        let has_page = self.output.extension().is_some_and(|name| name == "jsonl");
+        let page = Some(self.output.with_extension("html"))
+            .filter(|page| has_page && kept(replay.draw(page)).is_some());
+        trace
+            .into_iter()
+            .chain(page.map(|page| Fact::new("page", page.display())))
+            .collect()
+    }
+
+    /// Reports a search. `facts` say which search it is, or what ran before it.
+    pub(super) fn finish(
+        mut self,
+        searched: &FinishedSearch,
+        facts: Vec<Fact>,
+    ) -> anyhow::Result<Exit> {
+        let explored = &searched.explored;
+        let replay = explored
+            .counterexample
+            .as_ref()
+            .map(Replay::of)
+            .transpose()?;
+        let mut report = summary(&self.title, searched);
+        report.facts.extend(facts);
+
+        if let Some(replay) = &replay {
+            let failure = self.counterexample(replay, &explored.because);
+            failure.headline().clone_into(&mut report.headline);
+            report.failures.push(failure);
+        } else {
+            let protocol = shown_name(searched.protocol.name);
+            report.links.push(Fact::new(
+                "next",
+                format!("{} explore {protocol} --budget 10m", program()),
+            ));
+            if interrupted() {
+                report.status = Status::Unknown;
+                "no violation found so far".clone_into(&mut report.headline);
+            }
+        }
+        self.publisher.json = Some(vec![searched.json().to_string()]);
+        Ok(self
+            .publisher
+            .finish(report, unless_interrupted(searched.answer())))
+    }
+}
+
+/// Returns the report on a search, without its counterexample.
+pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> {
+    let (request, explored) = (&searched.request, &searched.explored);
+    let headline = match (searched.violated(), &explored.cut) {
+        (Some(id), _) => format!("{} is violated", property_label(searched.protocol.name, id)),
+        (None, Some(cut)) => format!("no violation found, but {}", why_incomplete(cut)),
+        (None, None) => "complete: every state within the bounds was visited".to_owned(),
+    };
+    let mut report = Report::new(title, searched.answer(), headline);
+    report.elapsed = searched.elapsed;
+    report.checked = checked(searched);
+
+    let bugs = searched.protocol.bugs_in(request.bugs);
+    let bugs: String = bugs
+        .map(|bug| format!(", planted bug {}", labelled(bug.name, bug.id)))
+        .collect();
+    let (protocol, nodes) = (
+        shown_name(searched.protocol.name),
+        counted(request.nodes as u64, "node"),
+    );
+    let (states, depth) = (
+        counted(explored.progress.distinct as u64, "distinct state"),
+        explored.progress.depth,
+    );
+    report.facts = vec![
+        Fact::new(
+            "ran",
+            format!(
+                "{protocol}, {nodes}{bugs}; {}",
+                bounds::describe(&request.budget)
+            ),
+        ),
+        Fact::new(
+            "covered",
+            format!(
+                "{states}, depth {depth}, in {:.1} s",
+                searched.elapsed.as_secs_f64()
+            ),
+        ),
+    ];
+    report.statistics = statistics(searched);
+
+    // Missing coverage matters most if it may be why the verdict is unknown.
+    let is_unknown = explored.counterexample.is_none() && explored.cut.is_some();
+    let list = if is_unknown {
+        &mut report.facts
+    } else {
+        &mut report.statistics
+    };
+    list.extend(coverage(searched));
+    report
+}
+
+/// Names the recommended search that found a violation.
+pub(super) fn preset(preset: &SearchPreset) -> Fact {
+    Fact::new("search", format!("{} ({})", preset.name, preset.about))
+}
+
+fn statistics(searched: &FinishedSearch) -> Vec<Fact> {
+    let explored = &searched.explored;
+    let (generated, cpu) = (
+        explored.progress.generated as u64,
+        searched.cpu.as_secs_f64(),
+    );
+    let rate = grouped((generated as f64 / cpu.max(0.001)) as u64);
+    let steps = explored
+        .steps
+        .iter()
+        .map(|(kind, count)| format!("{kind} {}", grouped(*count)));
+    vec![
+        Fact::new(
+            "generated",
+            format!(
+                "{} in {cpu:.1} s of CPU time ({rate} states/s)",
+                counted(generated, "state")
+            ),
+        ),
+        Fact::new("memory", format!("{} MiB", searched.peak_bytes >> 20)),
+        Fact::new(
+            "reductions",
+            bounds::describe_reductions(&searched.request, explored.renamings),
+        ),
+        Fact::new(
+            "collisions",
+            format!(
+                "probability that a hash collision hid a state: {:.1e}",
+                explored.collision_chance
+            ),
+        ),
+        Fact::new("steps", steps.collect::<Vec<_>>().join(", ")),
+    ]
+}
+
+/// Lists the probes of a protocol that were never hit, if there are any.
+pub(super) fn not_reached(protocol: &Protocol, hit: &[&str]) -> Option<Fact> {
+    let mut probes = protocol.probes.to_vec();
+    probes.retain(|probe| !hit.contains(probe));
+    (!probes.is_empty()).then(|| Fact::new("not reached", probes.join("; ")))
+}
+
+fn coverage(searched: &FinishedSearch) -> Vec<Fact> {
+    let explored = &searched.explored;
+    let mut facts = Vec::from_iter(not_reached(searched.protocol, &explored.probes));
+    if let Some(operation) = &searched.request.budget.finally {
+        let states = counted(explored.healed as u64, "state");
+        facts.push(Fact::new(
+            "liveness",
+            format!("`{operation}` was tried from {states}"),
+        ));
+    }
+
+    let untested = searched
+        .properties()
+        .iter()
+        .filter(|info| !explored.tested.contains(&info.id));
+    let untested: Vec<_> = untested.map(|info| labelled(info.name, info.id)).collect();
+    if !untested.is_empty() {
+        facts.push(Fact::new("untested", untested.join(", ")));
+    }
+    facts
+}
+
+/// Lists the properties that a search has checked.
+fn checked(searched: &FinishedSearch) -> Vec<Checked> {
+    let was_checked =
+        |id: &str| searched.explored.tested.contains(&id) || searched.violated() == Some(id);
+    let properties = searched
+        .properties()
+        .iter()
+        .filter(|info| was_checked(info.id));
+    let properties = properties.map(|info| (info.id, format!("{} {}", info.id, info.name)));
+
+    let budget = &searched.request.budget;
+    let others = [
+        (LINEARIZABILITY, !budget.operations.is_empty()),
+        (LIVENESS, budget.finally.is_some()),
+    ];
+    let others = others
+        .into_iter()
+        .filter(|(_, is_checked)| *is_checked)
+        .map(|(id, _)| (id, id.to_owned()));
+    properties
+        .chain(others)
+        .map(|(id, name)| Checked {
+            id: id.to_owned(),
+            name,
+        })
+        .collect()
+}
+
+/// Says why a search was not complete, and what to do about it.
+pub(super) fn why_incomplete(cut: &Cut) -> String {
+    let advice = match cut {
+        Cut::Stopped(why) => return why.clone(),
+        Cut::Unjudged => "; add a client (--client) or timers (--timeouts)",
+        Cut::Unanswered(_) => "; allow more timeouts (--timeouts) or retries (--resends)",
+        Cut::States => " (--max-states)",
+        Cut::Depth(_) => " (--max-depth)",
+        _ => "",
+    };
+    why_cut(cut) + advice
+}

@@ -1,0 +1,199 @@
+//! Stores and prints the report of a command that is not a sweep: `check`, `explore`, `replay` and others.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use maud::Markup;
+use quick_junit::TestCase;
+use serde_json::{Value, json};
+use tribunal_checkers::Answer;
+use tribunal_engine::command::program;
+use tribunal_engine::verdict::Status;
+use tribunal_histories::{History, Trace};
+use tribunal_report::directory::{kept, link_latest, new_directory, write_text};
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_report::explanation::Explanation;
+use tribunal_report::folder::{Ending, RunFolder};
+use tribunal_report::progress::now;
+use tribunal_report::terminal::{Detail, plain, print, print_report};
+use tribunal_report::{Report, junit};
+
+use super::answer::{MessageFormat, ReportArgs};
+use super::profile::Resolved;
+
+/// The run folder of a command, and the flags that say how to report.
+pub(crate) struct Publisher<'a> {
+    args: &'a ReportArgs,
+    /// `None` if it cannot be created. That causes a warning, and the command goes on.
+    folder: Option<RunFolder>,
+    started: Instant,
+    /// The failures so far, for `verdict.json`.
+    findings: Vec<Value>,
+    /// The number of runs, searches or files, for the list of `tribunal serve`.
+    pub(crate) runs: u64,
+    /// The JUnit test cases, if there should not be one for each property.
+    pub(crate) cases: Option<Vec<TestCase>>,
+    /// Further parts of the page.
+    pub(crate) extra: Markup,
+    /// The lines for `--message-format json`, if the command has its own. The default is the content of `verdict.json`.
+    pub(crate) json: Option<Vec<String>>,
+}
+
+impl<'a> Publisher<'a> {
+    /// Creates the run folder. If one of the command's inputs is in the latest run, that run stays the latest, so that
+    /// `tribunal replay` and then `tribunal shrink` refer to the same failure.
+    pub(crate) fn begin(
+        args: &'a ReportArgs,
+        name: &str,
+        resolved: &Resolved,
+        inputs: &[PathBuf],
+    ) -> Self {
+        let latest = fs::canonicalize(args.out.join("latest"));
+        let is_in_latest = |input: &PathBuf| match (&latest, fs::canonicalize(input)) {
+            (Ok(latest), Ok(input)) => input.starts_with(latest),
+            _ => false,
+        };
+        let keeps_latest = inputs.iter().any(is_in_latest);
+
+        let folder = new_directory(&args.out, name).map(|path| {
+            if !keeps_latest {
+                link_latest(&args.out, &path);
+            }
+            RunFolder::at(&args.out, path, json!(resolved))
+        });
+        Self {
+            args,
+            folder,
+            started: now(),
+            findings: Vec::new(),
+            runs: 1,
+            cases: None,
+            extra: Markup::default(),
+            json: None,
+        }
+    }
+
+    /// Returns the run folder.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        self.folder.as_ref().map(RunFolder::path)
+    }
+
+    /// Lists a failure in `verdict.json`, and creates its folder with a `replay.sh`. The caller must store there what
+    /// `tribunal replay` needs.
+    pub(crate) fn add_failure(&mut self, failure: &Explanation<'_>) -> Option<PathBuf> {
+        self.findings.push(json!({
+            "fingerprint": failure.id,
+            "violated": failure.property,
+            "headline": failure.headline(),
+            "sentence": failure.headline(),
+            "because": failure.reasons,
+        }));
+
+        let folder = self.folder.as_ref()?.failure_path(&failure.id);
+        kept(fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder)))?;
+        let script = format!(
+            "#!/bin/sh\n# TRIBUNAL=path/to/tribunal sh replay.sh\nexec \"${{TRIBUNAL:-{}}}\" replay \"$(dirname \"$0\")\" \"$@\"\n",
+            program()
+        );
+        kept(write_text(&folder.join("replay.sh"), &script))?;
+        Some(folder)
+    }
+
+    /// Writes the text and the pictures of a failure that was added, and these recordings of it.
+    pub(crate) fn write_failure(
+        &self,
+        failure: &mut Explanation<'_>,
+        history: Option<&History>,
+        trace: Option<&Trace>,
+    ) {
+        if let Some(folder) = &self.folder {
+            folder.write_failure(failure, history, trace);
+        }
+    }
+
+    /// Adds a failure that has a trace, and writes all its files.
+    pub(crate) fn store_trace(&mut self, failure: &mut Explanation<'_>, trace: &Trace) {
+        self.add_failure(failure);
+        self.write_failure(failure, Some(failure.history), Some(trace));
+    }
+
+    /// Stores and prints the report. Returns the exit code, after `--expect` and `--fail-on`.
+    pub(crate) fn finish(self, mut report: Report<'_>, exit: Exit) -> Exit {
+        let (args, exit) = (self.args, self.args.exit_code(exit));
+        self.store(&mut report, exit);
+        show(args, &report);
+        exit
+    }
+
+    /// Completes the report and stores it with this exit code. Prints it only if JSON is wanted.
+    pub(crate) fn store(self, report: &mut Report<'_>, exit: Exit) {
+        if exit == Exit::Interrupted {
+            report.mark_interrupted();
+        }
+        report.elapsed = self.started.elapsed();
+        report
+            .facts
+            .extend(self.args.expectation(report.status.answer()));
+
+        let is_unknown = report.status.answer() == Answer::Unknown;
+        let verdict = json!({
+            "conclusion": {
+                "answer": report.status.answer(),
+                "headline": report.headline,
+                "what": format!("{}: {}", report.title, report.headline),
+                "reasons": Vec::from_iter(is_unknown.then_some(&report.headline)),
+                "nondeterministic": report.status == Status::Nondeterministic,
+                "interrupted": exit == Exit::Interrupted,
+                "elapsed_ms": u64::try_from(report.elapsed.as_millis()).unwrap_or(u64::MAX),
+            },
+            "findings": self.findings,
+            "exit_code": exit.code(),
+        });
+        let ending = Ending {
+            verdict: &verdict,
+            extra: self.extra,
+            runs: self.runs,
+            exit,
+            junit: self.args.junit.as_deref(),
+            cases: self.cases,
+        };
+        match (self.folder, ending.junit) {
+            (Some(folder), _) => folder.finish(report, &ending),
+            (None, Some(file)) => {
+                kept(write_text(file, &ending.junit_xml(report)));
+            }
+            (None, None) => {}
+        }
+
+        if self.args.message_format == MessageFormat::Json {
+            let lines = self.json.unwrap_or_else(|| vec![verdict.to_string()]);
+            lines.iter().for_each(|line| print(line));
+        }
+    }
+}
+
+/// Prints a report, unless JSON is wanted.
+pub(crate) fn show(args: &ReportArgs, report: &Report<'_>) {
+    if args.message_format == MessageFormat::Human {
+        print_report(report, args.detail());
+    }
+}
+
+/// Returns the JUnit test case for one of several things that a command checks. It passes if its own exit code would be
+/// 0.
+pub(crate) fn test_case(args: &ReportArgs, name: &str, report: &Report<'_>) -> TestCase {
+    let verdict = match report.status.answer() {
+        verdict if args.exit_code(verdict.into()) == Exit::Valid => Answer::Valid,
+        Answer::Unknown => Answer::Unknown,
+        _ => Answer::Invalid,
+    };
+    let mut case = junit::judged(
+        name,
+        verdict,
+        &report.headline,
+        &plain(report, Detail::Verbose),
+    );
+    case.set_time(report.elapsed);
+    case
+}

@@ -1,0 +1,188 @@
+//! Finds what `replay`, `shrink` and `explore --near` work on.
+//!
+//! | argument | recording |
+//! |---|---|
+//! | `trace.jsonl`, `S-R6` | that trace or scenario |
+//! | `latest/failures/705ee0` | its `trace.jsonl`, the world of its seed, or its checked history |
+//! | `latest/nodes/7` | the world in it |
+//! | `latest` | its first failure, or else the run that it kept |
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+use tribunal_engine::command::{program, quoted};
+use tribunal_report::exit::Failure;
+use tribunal_report::progress::note;
+
+/// The file that says how a stored history was checked.
+pub(super) const CHECK_FILE: &str = "check.json";
+/// The file that says how a run in virtual time is repeated.
+pub(super) const WORLD_FILE: &str = "world.json";
+pub(super) const TRACE_FILE: &str = "trace.jsonl";
+
+/// Something that can be repeated.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Recording {
+    /// The file of a trace, or the name of a scenario.
+    Trace(PathBuf),
+    /// The folder of an audit's run in virtual time.
+    World(PathBuf),
+    /// A folder in which `tribunal check` has stored a history.
+    Check(PathBuf),
+}
+
+impl Recording {
+    /// Finds the recording that an argument names. The default is the latest run in `out`.
+    pub(super) fn find(argument: Option<&Path>, out: &Path) -> Result<Self, Failure> {
+        let latest = out.join("latest");
+        let path = argument.unwrap_or(&latest);
+        if path.is_dir() {
+            return in_run(path);
+        }
+        if argument.is_none() {
+            return Err(Failure::usage(format!(
+                "there is no run in {}; name a trace or a run folder, or start with `{} simulate`",
+                out.display(),
+                program()
+            )));
+        }
+        Ok(Self::Trace(path.to_owned()))
+    }
+}
+
+fn in_run(folder: &Path) -> Result<Recording, Failure> {
+    let mut failures = subfolders(&folder.join("failures"));
+    let verdict = read_json(&folder.join("verdict.json"));
+    let first = verdict["findings"][0]["fingerprint"].as_str();
+    failures.sort_by_key(|failure| !first.is_some_and(|first| failure.ends_with(first)));
+    if let [failure, others @ ..] = &failures[..] {
+        if !others.is_empty() {
+            note(&format!(
+                "note: the run has {} failures; using {}",
+                failures.len(),
+                failure.display()
+            ));
+        }
+        return in_folder(failure).ok_or_else(|| not_recorded(failure));
+    }
+
+    let mut seeds = subfolders(&folder.join("nodes")).into_iter();
+    let world = seeds.find(|seed| seed.join(WORLD_FILE).is_file());
+    let found = world.map(Recording::World).or_else(|| in_folder(folder));
+    found.ok_or_else(|| not_recorded(folder))
+}
+
+/// Returns the recording of a failure's folder, or one that is directly in any other folder.
+fn in_folder(folder: &Path) -> Option<Recording> {
+    let has = |folder: &Path, name: &str| folder.join(name).is_file();
+    let seed = read_json(&folder.join("counterexample.json"))[0]["seed"].as_u64();
+    let world =
+        seed.and_then(|seed| fs::canonicalize(folder.join(format!("../../nodes/{seed}"))).ok());
+
+    if has(folder, WORLD_FILE) {
+        Some(Recording::World(folder.to_owned()))
+    } else if let Some(world) = world.filter(|world| has(world, WORLD_FILE)) {
+        Some(Recording::World(world))
+    } else if has(folder, TRACE_FILE) {
+        Some(Recording::Trace(folder.join(TRACE_FILE)))
+    } else {
+        has(folder, CHECK_FILE).then(|| Recording::Check(folder.to_owned()))
+    }
+}
+
+/// Explains why a folder has no recording, and what to do instead.
+fn not_recorded(folder: &Path) -> Failure {
+    let finding = &read_json(&folder.join("counterexample.json"))[0];
+    let run = read_json(&folder.join("run.json"));
+    let why = if let Some(again) = finding["seed_command"].as_str() {
+        let check = finding["replay_command"].as_str();
+        let check = check.map(|command| format!("\n  to check its history again: {command}"));
+        format!(
+            "this failure was not recorded, because a run in real time cannot be repeated exactly{}\n  \
+             to run its seed again: {again}",
+            check.unwrap_or_default()
+        )
+    } else if let Some(words) = run["command"].as_array() {
+        let words = words.iter().skip(1).filter_map(Json::as_str).map(quoted);
+        let words: Vec<_> = words.collect();
+        format!(
+            "this run has no recorded failure; name another run folder or a trace, or run it again: {} {}",
+            program(),
+            words.join(" ")
+        )
+    } else if folder.join("replay.sh").is_file() {
+        "the history of this failure was not stored; run `check` on the original input again"
+            .to_owned()
+    } else {
+        "this folder has no recorded run; name a trace, a run folder, or one of its `failures/*`"
+            .to_owned()
+    };
+    Failure::usage(format!("{}: {why}", folder.display()))
+}
+
+/// Lists the subfolders of a folder, numbers in numerical order.
+fn subfolders(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut paths: Vec<_> = entries
+        .map(|entry| entry.path())
+        .filter(|path| path.is_dir())
+        .collect();
+    paths.sort_by_key(|path| (path.as_os_str().len(), path.clone()));
+    paths
+}
+
+/// Reads a JSON file. One that is missing or damaged is `null`.
+pub(super) fn read_json(path: &Path) -> Json {
+    serde_json::from_slice(&fs::read(path).unwrap_or_default()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run_with(files: &[(&str, &str)]) -> (tempfile::TempDir, PathBuf) {
+        let out = tempfile::tempdir().unwrap();
+        let run = fs::canonicalize(out.path()).unwrap().join("latest");
+        for (name, content) in files {
+            fs::create_dir_all(run.join(name).parent().unwrap()).unwrap();
+            fs::write(run.join(name), content).unwrap();
+        }
+        (out, run)
+    }
+
+    #[test]
+    fn a_run_stands_for_the_first_failure_of_its_report() {
+        let (_out, run) = run_with(&[
+            ("verdict.json", r#"{"findings": [{"fingerprint": "b"}]}"#),
+            ("failures/a/trace.jsonl", ""),
+            ("failures/b/trace.jsonl", ""),
+        ]);
+        let found = Recording::find(None, run.parent().unwrap()).unwrap();
+        assert_eq!(found, Recording::Trace(run.join("failures/b/trace.jsonl")));
+    }
+
+    #[test]
+    fn a_failure_in_virtual_time_stands_for_the_world_of_its_seed() {
+        let (_out, run) = run_with(&[
+            ("failures/a/counterexample.json", r#"[{"seed": 7}]"#),
+            ("nodes/0/world.json", ""),
+            ("nodes/7/world.json", ""),
+        ]);
+        for path in [run.clone(), run.join("failures/a")] {
+            let found = Recording::find(Some(&path), &run).unwrap();
+            assert_eq!(found, Recording::World(run.join("nodes/7")));
+        }
+    }
+
+    #[test]
+    fn a_failure_in_real_time_names_the_command_of_its_seed() {
+        let finding = r#"[{"seed": 7, "seed_command": "tribunal audit etcd --seed 7"}]"#;
+        let (_out, run) = run_with(&[("failures/a/counterexample.json", finding)]);
+        let message = Recording::find(Some(&run), &run).unwrap_err().message;
+        assert!(
+            message.contains("real time") && message.ends_with("etcd --seed 7"),
+            "{message}"
+        );
+    }
+}
