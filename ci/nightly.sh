@@ -16,6 +16,7 @@ step cargo build --release --quiet
 step target/release/tribunal simulate --workload register,kv,append --seeds "0..$seeds"
 step target/release/tribunal simulate --workload any --seeds "0..$((seeds / 10))"
 step target/release/tribunal bugs
+step target/release/tribunal spread --quiet --nodes 8,16,64 --trials 100
 step ci/bench/learning.sh
 step target/release/tribunal bugs --by searches --quiet || true # a score, not a test
 step ci/tests/exploration.sh target/release/tribunal

@@ -43,9 +43,9 @@ fn a_read_that_fails_says_nothing_of_the_key() {
     assert!(!ended.out.contains("INVALID"), "{}", ended.out);
 }
 
+#[needs(ptrace)]
 #[test]
-fn programs_that_live_by_the_clock_run_in_worlds_or_in_real_time() {
-    let has_worlds = Place::new().run("world").code == Some(0);
+fn programs_with_timers_run_in_virtual_time() {
     for (workload, program) in [
         ("echo", "uses-a-timer"),
         ("echo", "echo-that-polls"),
@@ -57,12 +57,8 @@ fn programs_that_live_by_the_clock_run_in_worlds_or_in_real_time() {
             program,
         )
         .with(0);
-        let (time, told) = match has_worlds {
-            true => ("virtual time", HAS_TIMERS),
-            false => ("real time (", "cannot run in virtual time"),
-        };
-        says(&ended.out, &["   VALID  ", time]);
-        says(&ended.err, &[told]);
+        says(&ended.out, &["   VALID  ", "virtual time"]);
+        says(&ended.err, &[HAS_TIMERS]);
     }
 }
 

@@ -7,18 +7,22 @@ pub(crate) fn shown(address: &str) -> String {
     shown_in(false, address)
 }
 
-/// Shows a page in a frame of this size, because Chromium has no window as narrow as a phone. The result contains what
-/// the page adds to its parent.
-pub(crate) fn shown_in_frame((width, height): (u32, u32), page: &str) -> String {
+/// Shows a page in a frame of each size, because Chromium has no window as narrow as a phone. Returns what the pages
+/// add to their parent.
+pub(crate) fn shown_in_frames(sizes: &[(u32, u32)], page: &str) -> String {
     let page = page.replace('&', "&amp;").replace('"', "&quot;");
-    let frame = format!(
-        "<!DOCTYPE html><body style='margin:0'><iframe style='border:0;width:{width}px;height:{height}px' \
-         srcdoc=\"{page}\"></iframe></body>"
-    );
+    let mut frames = String::from("<!DOCTYPE html><body style='margin:0'>");
+    for (width, height) in sizes {
+        let style = format!("position:absolute;border:0;width:{width}px;height:{height}px");
+        frames += &format!("<iframe style='{style}' srcdoc=\"{page}\"></iframe>");
+    }
+
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("frame.html");
-    std::fs::write(&path, frame).unwrap();
-    shown(&format!("file://{}", path.display()))
+    std::fs::write(&path, frames).unwrap();
+    let parent = shown(&format!("file://{}", path.display()));
+    let (_, added) = parent.rsplit_once("</iframe>").expect("the frames exist");
+    added.to_owned()
 }
 
 /// Returns the same as [`shown`], with dark colours if requested.

@@ -213,7 +213,7 @@ fn the_histories_of_the_corpus_are_judged_as_expected() {
         let [file, model, initial, expected] = fields[..] else {
             panic!("{row}")
         };
-        let mut command = place.command("check --quiet");
+        let mut command = place.command("check --quiet --torn allow");
         command.arg(corpus.join(file)).args(["--model", model]);
         if initial != "-" {
             command.args(["--initial", initial]);

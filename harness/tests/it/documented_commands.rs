@@ -23,6 +23,8 @@ fn usage_error(place: &Place, arguments: &str) -> Option<String> {
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(output);
+    // An audit then finds no server to start.
+    command.env("PATH", "/nonexistent");
     let mut child = command.spawn().unwrap();
     let process = Process::new(child.id().try_into().unwrap()).unwrap();
 
@@ -49,8 +51,6 @@ fn the_tool_accepts_every_command_of_the_pages() {
     }
     write_files(SERVERS, place.path());
     place.write("FILE", place.read("history.edn"));
-    // Without a run folder, an audit stops before it starts a server.
-    place.write("target", "");
 
     for wrong in [
         "simulate nonsense",

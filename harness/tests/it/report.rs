@@ -7,7 +7,7 @@ use std::process::Command;
 
 use tribunal_test_needs::needs;
 
-use crate::browser::{shown_in, shown_in_frame};
+use crate::browser::{shown_in, shown_in_frames};
 use crate::invocation::Place;
 use crate::simulation::on_two_threads;
 
@@ -50,7 +50,7 @@ answers["Escape closes panels"] = seen(".detail, .states").length === 0;
 document.querySelector(".to-hit").dispatchEvent(new MouseEvent("click", { bubbles: true }));
 answers["a message can be clicked"] = seen(".states").length === 1;
 const told = document.createElement("pre");
-told.textContent = Object.entries(answers).map(([name, holds]) => `${holds ? "yes" : "NO"}: ${name}`).join("\n") + "\nall was asked";
+told.textContent = `width ${innerWidth}\n` + Object.entries(answers).map(([name, holds]) => `${holds ? "yes" : "NO"}: ${name}`).join("\n") + "\nall was asked";
 parent.document.body.append(told);
 "#;
 
@@ -74,15 +74,10 @@ fn a_report_shows_what_is_wrong_at_once() {
         let place = Place::new();
         place.run(&format!("simulate --quiet {failure}")).with(1);
         let page = place.file("index.html").replace("</body>", &script);
-        for size in SIZES {
-            let shown = shown_in_frame(size, &page);
-            let (_, told) = shown.rsplit_once("<pre>").expect("the script ran");
-            assert!(
-                told.contains("all was asked"),
-                "{failure}, {size:?}: {told}"
-            );
-            assert!(!told.contains("NO: "), "{failure}, {size:?}: {told}");
-        }
+        let told = shown_in_frames(&SIZES, &page);
+        let finished = told.matches("all was asked").count();
+        assert_eq!(finished, SIZES.len(), "{failure}: {told}");
+        assert!(!told.contains("NO: "), "{failure}: {told}");
     });
 }
 
