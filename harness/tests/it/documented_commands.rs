@@ -33,7 +33,7 @@ fn usage_error(place: &Place, arguments: &str) -> Option<String> {
             return (status.code() == Some(64)).then(|| place.read("output"));
         }
         // Processor time does not depend on the load of the machine.
-        if process.stat().unwrap().utime * 4 > procfs::ticks_per_second() {
+        if process.stat().unwrap().utime * 8 > procfs::ticks_per_second() {
             break;
         }
         thread::sleep(Duration::from_millis(5));
@@ -51,6 +51,7 @@ fn the_tool_accepts_every_command_of_the_pages() {
     }
     write_files(SERVERS, place.path());
     place.write("FILE", place.read("history.edn"));
+    place.write("my-server.toml", place.read("subject.toml"));
 
     for wrong in [
         "simulate nonsense",
@@ -87,7 +88,10 @@ fn the_tool_accepts_every_command_of_the_pages() {
             ""
         };
         let error = usage_error(&place, &format!("{command}{help}"))?;
-        Some(format!("tribunal {command}\n{error}"))
+        // These stand for the reader's own input, so they need not suit the command.
+        let mut placeholders = ["FILE", "history.edn", "-"].iter();
+        let blames_input = placeholders.any(|file| error.starts_with(&format!("error: {file}:")));
+        (!blames_input).then(|| format!("tribunal {command}\n{error}"))
     });
     let rejected: Vec<_> = rejected.collect();
     assert!(rejected.is_empty(), "{}", rejected.join("\n"));

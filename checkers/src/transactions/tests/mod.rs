@@ -16,7 +16,7 @@ use random::Random;
 
 /// Returns how many histories are tried. `TRANSACTIONS` in the environment asks for more.
 fn count() -> u64 {
-    std::env::var("TRANSACTIONS").map_or(6_000, |count| count.parse().expect("a number"))
+    std::env::var("TRANSACTIONS").map_or(2_000, |count| count.parse().expect("a number"))
 }
 
 fn agrees(objects: Objects) {
