@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# How long a build takes, and what is built: in a fresh clone, the time to the first verdict and to one on a change of Raft,
-# with and without optimising; the size of the program; lines of source and packages for each crate. The figures are in
-# docs/speed.md.
+# Measures, in a fresh clone and one after the other, the first verdict, the tests and the release build. Then prints the
+# size of the program, and the lines of source and the packages of each crate. The figures are in docs/speed.md.
 # usage: ci/bench/build.sh [COMMIT]      (default HEAD)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-unset RUSTFLAGS CARGO_TARGET_DIR
+unset RUSTFLAGS CARGO_TARGET_DIR CARGO_INCREMENTAL
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 git clone --quiet . "$place"
@@ -13,21 +12,15 @@ cd "$place"
 git checkout --quiet "${1:-HEAD}"
 
 timed() {
-    local start=$SECONDS
-    "${@:2}" >/dev/null 2>&1
-    printf '%-28s %s s\n' "$1" $((SECONDS - start))
+    local TIMEFORMAT="$*: %0U s user, %0S s system, %0R s elapsed"
+    time "$@" >/dev/null 2>&1
 }
 
-changed() { sed -i '0,/^    fn /s//    #[inline(never)]\n    fn /' protocols/src/raft/mod.rs; }
-
-timed 'optimised: first verdict' cargo run --release -- simulate
+timed cargo run -- simulate
+timed cargo test --workspace --no-run
+timed cargo test --workspace
+timed cargo build --release
 printf '%-28s %s MB\n' program $(($(stat -c %s target/release/tribunal) / 1000000))
-changed
-timed 'optimised: on a change' cargo run --release -- simulate
-timed 'first verdict' cargo run -- simulate
-changed
-timed 'on a change' cargo run -- simulate
-git checkout --quiet .
 cargo metadata --no-deps --format-version 1 | tr '{' '\n' | grep -o '"manifest_path":"[^"]*' | cut -d'"' -f4 | while read -r manifest; do
     crate=$(sed -n 's/^name = "\(.*\)"/\1/p' "$manifest" | head -1)
     lines=$(find "$(dirname "$manifest")/src" -name '*.rs' -exec cat {} + | wc -l)
