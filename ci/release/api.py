@@ -172,7 +172,11 @@ class Printer:
         if item and item.kind == "type_alias" and not item.inner["generics"]["params"]:
             return Printer(self.library, item.crate).type(item.inner["type"])
         name = self.library.names.get(item) if item else None
-        return (name or foreign_name(self.crate, path["id"])) + self.arguments(path["args"])
+        name, arguments = name or foreign_name(self.crate, path["id"]), self.arguments(path["args"])
+        if name == "anyhow::Result":  # an alias, which rustdoc does not expand
+            has_error = len(path["args"]["angle_bracketed"]["args"]) == 2
+            return "result::Result" + (arguments if has_error else f"{arguments[:-1]}, anyhow::Error>")
+        return name + arguments
 
     def arguments(self, arguments: Json | None) -> str:
         if not arguments:
