@@ -38,6 +38,7 @@ mod simulate;
 mod simulation;
 mod spread;
 mod standstills;
+mod structure;
 mod terminal;
 mod transcripts;
 mod virtual_time;
