@@ -9,7 +9,7 @@ use crate::linearizability::{self, Describe, describe};
 use crate::model::Model;
 use crate::model::any::AnyModel;
 use crate::request::nothing_to_check;
-use crate::verdict::{Core, Counterexample, Judgement, Verdict, guarded};
+use crate::verdict::{Answer, Core, Counterexample, Judgement, Verdict, guarded};
 
 pub use crate::entry::CheckerEntry;
 pub use crate::request::{CheckError, CheckRequest, Limits, Stop};
@@ -175,10 +175,24 @@ pub fn check_with<M: Model + 'static>(
 #[track_caller]
 pub fn assert_linearizable(history: &History, model: &str) {
     let verdict = match check_history(history, &CheckRequest::new(model), &|| false) {
-        Ok(verdict) => verdict,
+        Ok(verdict) => unless_idle(history, verdict),
         Err(error) => panic!("{error}"),
     };
     assert_valid(history, &verdict, &|operation| describe(history, operation));
+}
+
+/// Makes a valid verdict Unknown if no operation has succeeded, so that a test which never reached its system fails.
+pub(crate) fn unless_idle(history: &History, verdict: Verdict) -> Verdict {
+    let has_success = || {
+        history
+            .operations()
+            .any(|operation| operation.outcome == Outcome::Ok)
+    };
+    if verdict.answer() != Answer::Valid || has_success() {
+        return verdict;
+    }
+    Verdict::unknown(verdict.checker, "no operation succeeded", Vec::new())
+        .with_statistics(verdict.statistics)
 }
 
 /// Panics unless a verdict is valid: with its sentences, and the operations of its core.

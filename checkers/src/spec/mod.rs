@@ -66,7 +66,7 @@ mod typed;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use tribunal_histories::Value;
+pub use tribunal_histories::Value;
 
 pub use crate::model::ObjectKind;
 pub use effect::Effect;

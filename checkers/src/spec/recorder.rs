@@ -8,7 +8,7 @@ use tribunal_histories::{
 
 use super::Spec;
 use super::typed::{CALL, OP, RET, TablesOf, Typed};
-use crate::check::assert_valid;
+use crate::check::{assert_valid, unless_idle};
 use crate::linearizability::judge_described;
 use crate::model::any::AnyModel;
 use crate::request::{CheckRequest, nothing_to_check};
@@ -60,10 +60,11 @@ impl<S: Spec> Recorder<S> {
         self.recorder.note(kind, what);
     }
 
-    /// Judges whether the operations are linearizable. `stop` ends the search.
+    /// Judges whether the operations are linearizable. `stop` ends the search. If no operation has succeeded, the verdict
+    /// is Unknown.
     pub fn check(&self, stop: &dyn Fn() -> bool) -> Verdict {
         let (history, tables) = (self.history(), Arc::new(lock(&self.tables).clone()));
-        judged::<S>(&history, &tables, stop)
+        unless_idle(&history, judged::<S>(&history, &tables, stop))
     }
 
     /// Panics unless the operations are linearizable.
@@ -153,12 +154,19 @@ impl<S: Spec> Client<S> {
         ret
     }
 
-    /// Records an operation of asynchronous code. If the future is dropped, it may or may not have taken effect.
-    pub async fn call_async(&self, op: S::Op, does: impl Future<Output = S::Ret>) -> S::Ret {
+    /// Records an operation of asynchronous code. It begins now, not at the first poll, because some futures start their
+    /// work when they are made. If the future is dropped, it may or may not have taken effect.
+    pub fn call_async(
+        &self,
+        op: S::Op,
+        does: impl Future<Output = S::Ret>,
+    ) -> impl Future<Output = S::Ret> {
         let begun = self.begin(op);
-        let ret = does.await;
-        begun.returned(ret.clone());
-        ret
+        async move {
+            let ret = does.await;
+            begun.returned(ret.clone());
+            ret
+        }
     }
 
     /// Records that an operation begins. Call this before the operation can have any effect.

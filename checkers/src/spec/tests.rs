@@ -102,3 +102,24 @@ fn a_wrong_result_fails_the_test() {
     recorder.client().call(Op::Get("x"), || Some(5));
     recorder.assert_linearizable();
 }
+
+#[test]
+#[should_panic(expected = "no operation succeeded")]
+fn a_history_without_a_success_fails_the_test() {
+    let recorder = Recorder::<Store<false>>::new();
+    recorder.client().begin(Op::Put("x", 1)).failed();
+    drop(recorder.client().begin(Op::Put("x", 2)));
+    recorder.assert_linearizable();
+}
+
+#[test]
+fn an_asynchronous_operation_begins_before_its_first_poll() {
+    let recorder = Recorder::<Store<false>>::new();
+    let writer = recorder.client();
+    let put = writer.call_async(Op::Put("x", 1), std::future::ready(None));
+    recorder.client().call(Op::Get("x"), || Some(1));
+
+    let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+    assert!(std::pin::pin!(put).poll(&mut context).is_ready());
+    recorder.assert_linearizable();
+}
