@@ -300,6 +300,8 @@ impl<'a> CoreStory<'a> {
     /// Returns the value that an operation found: the result of a read, or what a compare-and-set expected.
     fn seen(&self, operation: &Operation) -> Option<Value> {
         match self.history.function(operation.function) {
+            // The response to a structured request, as in etcd's reports, is more than a value.
+            _ if matches!(self.history.value(operation.input), Value::Map(_)) => None,
             "read" | "r" | "get" | "dequeue" => Some(self.history.value(operation.output)),
             "cas" => Some(
                 self.history

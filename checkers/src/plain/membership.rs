@@ -356,11 +356,7 @@ fn wrong_about(
                 "{who} joined (incarnation {joined}), but the final tables list it {shown}. Every member must learn \
                  of a join."
             );
-            return Some(wrong(
-                member,
-                "joined but is missing from the final tables",
-                because,
-            ));
+            return Some(wrong(member, "joined but is not a member", because));
         }
         if ended > 0
             && !seen.knows(member, ended, true)

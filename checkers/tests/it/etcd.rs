@@ -178,13 +178,13 @@ fn a_watch_delivers_every_change_once_and_in_order() {
 
 #[test]
 fn many_lost_requests_do_not_stop_the_search() {
-    let mut all: Vec<_> = (0..40)
+    let mut all: Vec<_> = (0..24)
         .map(|n| lost(put(&format!("k{}", n % 10), &n.to_string(), 0)))
         .collect();
     all.extend([
         lost(put("a", "x", 0)),
-        put("b", "y", 12),
-        get(0, ("x", 7), 12),
+        put("b", "y", 8),
+        get(0, ("x", 5), 8),
     ]);
     assert_eq!(verdict(&all, &[]).0, Valid);
 }

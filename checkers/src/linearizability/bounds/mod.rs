@@ -24,10 +24,17 @@ const BOUNDS: [Bound; 3] = [containers::violated, registers::violated, sums::vio
 
 /// Returns the position of a return that no order explains, if some bound shows that.
 pub(super) fn violated(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<usize> {
+    // Only a reduced model knows that an addition which returns its argument says nothing about the sum.
+    let mut calls = calls.clone();
+    let model = if model.has_sums() {
+        &model.reduce(&mut calls)
+    } else {
+        model
+    };
     let moments = moments(calls.as_slice());
     BOUNDS
         .iter()
-        .find_map(|bound| bound(model, calls, &moments))
+        .find_map(|bound| bound(model, &calls, &moments))
 }
 
 /// The invocation or the return of a call.

@@ -107,6 +107,9 @@ fn of_sums() {
     let read = ("read", nothing(), numbers(-8..9));
     let counter = [("add", numbers(-2..3), nothing()), read.clone(), read];
     refutes_only_invalid_histories::<LinearizableCounter>(&Value::Nil, &counter);
+    // As in Jepsen, additions return their arguments.
+    let echoing = [("add", numbers(2..3), numbers(2..3)), counter[1].clone()];
+    refutes_only_invalid_histories::<LinearizableCounter>(&Value::Nil, &echoing);
 
     let transfer = |from: i64, amount: i64| {
         Value::map(

@@ -89,7 +89,7 @@ impl Watch {
             let before = parsed.events.last().map(|event| event.revision);
             for event in items(response, "Events").iter().map(WatchEvent::of) {
                 let (key, revision) = (&event.key, event.revision);
-                let last = parsed.events.last().map_or(0, |last| last.revision);
+                let last = parsed.last_event();
                 let first = *first.get_or_insert(revision);
                 let (guarantee, how) = if !parsed.matches(key) {
                     ("filtered", "for a key that it does not watch".to_owned())
@@ -126,11 +126,7 @@ impl Watch {
 
             if is_set(response, "IsProgressNotify") {
                 let revision = number(response, "Revision");
-                let last = parsed
-                    .events
-                    .last()
-                    .map_or(0, |last| last.revision)
-                    .max(progress);
+                let last = parsed.last_event().max(progress);
                 if revision < last {
                     return Err(format!(
                         "is not bookmarkable: it reported progress to revision {revision} after revision {last}"
@@ -141,11 +137,7 @@ impl Watch {
             }
         }
 
-        let last = parsed
-            .events
-            .last()
-            .map_or(0, |last| last.revision)
-            .max(progress);
+        let last = parsed.last_event().max(progress);
         parsed.revisions = first.unwrap_or(1)..=last;
         Ok(parsed)
     }
