@@ -10,6 +10,9 @@ use crate::wording::{capitalized, count, listed, short};
 /// The most real-time relations that a sentence lists.
 const RELATIONS_MAX: usize = 6;
 
+/// The most failed operations that a sentence names.
+const CULPRITS_MAX: usize = 3;
+
 /// Writes an operation with its argument and its result, as [`describe`] does.
 pub(crate) type Describe<'a> = &'a dyn Fn(&Operation) -> String;
 
@@ -52,10 +55,17 @@ pub(crate) fn blame(culprits: &[Operation], describe: Describe<'_>) -> Option<St
         1 => "it",
         _ => "they",
     };
-    let names = listed(culprits.iter().map(|one| name(one, describe)));
+    let mut names: Vec<_> = culprits
+        .iter()
+        .take(CULPRITS_MAX)
+        .map(|one| name(one, describe))
+        .collect();
+    if culprits.len() > CULPRITS_MAX {
+        names.push(count(culprits.len() - CULPRITS_MAX, "other operation"));
+    }
     Some(format!(
         "{} ended in `fail`. Had {pronoun} taken effect, a linearization would exist.",
-        capitalized(names)
+        capitalized(listed(names))
     ))
 }
 
@@ -200,17 +210,13 @@ impl<'a> CoreStory<'a> {
         )
     }
 
-    /// Names the failed operations that the last one saw, if that explains its result.
+    /// Names the failed operation that the last one saw, if a single one explains its result.
     fn aborted(&self) -> Option<String> {
-        let names = self.culprits.iter().map(|culprit| self.name(culprit));
-        let names: Vec<_> = names.collect();
-        (!names.is_empty()).then(|| {
-            format!(
-                "{} observed {}, which had failed",
-                self.name(&self.last),
-                names.join(" and ")
-            )
-        })
+        let [culprit] = self.culprits else {
+            return None;
+        };
+        let (last, culprit) = (self.name(&self.last), self.name(culprit));
+        Some(format!("{last} observed {culprit}, which had failed"))
     }
 
     /// Finds an operation that stored a value and for which `place` is true, in the core or outside it.

@@ -32,6 +32,9 @@ const WINDOW_FIRST: usize = 64;
 /// The most steps of the brute force that confirms a core.
 pub(super) const BRUTE_FORCE_STEPS_MAX: usize = 1_000_000;
 
+/// Below this many calls, a core gets all of these steps.
+const BRUTE_FORCE_CALLS: usize = 50;
+
 /// Finds the core of a partition that has no linearization.
 pub(super) struct Minimizer<'a> {
     model: &'a AnyModel,
@@ -189,7 +192,9 @@ impl<'a> Minimizer<'a> {
         let core: Vec<_> = strict.iter().map(|call| calls.as_slice()[*call]).collect();
 
         // If brute force finds an order of the core, the search has a bug.
-        let tried = try_every_order(self.model, &calls.with(core.clone()), BRUTE_FORCE_STEPS_MAX);
+        // Its steps take longer the more calls there are, so a large core gets fewer of them.
+        let steps_max = BRUTE_FORCE_STEPS_MAX / (core.len() / BRUTE_FORCE_CALLS + 1).pow(2);
+        let tried = try_every_order(self.model, &calls.with(core.clone()), steps_max);
         let impossible = core.iter().find(|call| call.returned() == Some(end));
         let core = Core {
             key: key.clone(),

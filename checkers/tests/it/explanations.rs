@@ -128,3 +128,14 @@ fn the_state_of_an_object_is_shown_as_people_write_it() {
         .collect();
     assert!(shown("list-append", &appends.join("; ")).len() < 3_000);
 }
+
+#[test]
+fn many_failed_operations_are_counted_and_stay_out_of_the_headline() {
+    let script = "add 1 -> fail; ".repeat(12) + "1 read -> 12";
+    insta::assert_snapshot!(sentences("linearizable-counter", script), @"
+    not linearizable: client 1's read returned 12, which no earlier operation can have produced
+    No linearization includes this operation.
+    Client 0's add 1, client 0's add 1, client 0's add 1 and 9 other operations ended in `fail`. Had they taken effect, a linearization would exist.
+    This operation alone is a counterexample.
+    ");
+}
