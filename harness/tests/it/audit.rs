@@ -55,7 +55,7 @@ fn passes(workload: &str, program: &str, seeds: u32) {
     let flags =
         format!("--workload {workload} --faults swarm --seeds 0..{seeds} --check-determinism 3");
     let ended = audit(&Place::new(), &flags, program).with(0);
-    says(&ended.out, &["   VALID  ", "run twice: identical"]);
+    says(&ended.out, &["✓ VALID  ", "run twice: identical"]);
 }
 
 #[test]
@@ -83,22 +83,20 @@ fn correct_programs_in_python_pass_for_every_workload() {
     }
 }
 
-/// Requires that a broken program fails with this explanation, and that the failure can be replayed and shrunk. The
-/// correct program must pass under the same faults.
+/// Requires that a broken program fails with this explanation, and that the failure replays after as much shrinking
+/// as there was time for. The correct program must pass under the same faults.
 fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
     let flags = format!(
         "--workload {workload} --faults {faults} --seeds 0..6 --check-determinism 0 --shrink-budget 4s"
     );
     let place = Place::new();
     let control = audit(&place, &flags, &rust(workload)).with(0);
-    says(&control.out, &["   VALID  "]);
+    says(&control.out, &["✓ VALID  "]);
     let found = audit(&place, &format!("{flags} --expect invalid"), &rust(broken)).with(0);
     says(&found.out, &[" INVALID  ", because]);
     let finding = &place.json("verdict.json")["findings"][0];
     assert_eq!(finding["replays"], true, "{finding}");
-    let steps = |name: &str| finding["shrinking"][name].as_u64().expect("it was shrunk");
-    // The final size depends on how much can be tried in the available time.
-    assert!(steps("to") <= steps("from"), "{finding}");
+
     let command = finding["replay_command"].as_str().expect("it replays");
     let command = command.trim_start_matches("tribunal ");
     let replayed = place.run(&format!("{command} -v")).with(1);
@@ -112,18 +110,29 @@ fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
 fn broken_programs_are_found_and_explained() {
     // The workload, the faults, the program, and a part of the explanation.
     let broken = "\
-        lin-kv none kv-from-local-memory: no order of the two explains both
-        broadcast partition broadcast-that-forgets: before this read at the end began
-        unique-ids kill ids-that-repeat: an identifier is given once
-        pn-counter none counter-that-loses: which no choice of additions comes to
-        g-set none set-that-duplicates: Property: set-full.
-        kafka none kafka-of-its-own: Property: kafka.
-        txn-list-append none transactions-that-lose: came before itself";
+        lin-kv none kv-from-local-memory: stale read
+        broadcast partition broadcast-that-forgets: lost element
+        unique-ids kill ids-that-repeat: was generated twice
+        pn-counter none counter-that-loses: not a possible sum of the additions
+        g-set none set-that-duplicates: more than once
+        kafka none kafka-of-its-own: violates kafka
+        txn-list-append none transactions-that-lose: not strict-serializable";
     for line in broken.lines() {
         let (program, because) = line.split_once(": ").unwrap();
         let words: Vec<_> = program.split_whitespace().collect();
         fails(words[0], words[1], words[2], because);
     }
+}
+
+#[test]
+fn a_failure_is_shrunk_to_a_few_steps() {
+    let place = Place::new();
+    let flags = "--workload kv --faults none --nodes 2 --ops 40 --seed 0 --shrink-budget 20m";
+    audit(&place, flags, &rust("kv-from-local-memory")).with(1);
+
+    let shrinking = &place.json("verdict.json")["findings"][0]["shrinking"];
+    let steps = |name: &str| shrinking[name].as_u64().expect("it was shrunk");
+    assert!(steps("to") < steps("from") / 4, "{shrinking}");
 }
 
 /// Programs that violate the protocol, and parts of the reports about them.
@@ -140,7 +149,7 @@ fn breaks_the_protocol(flags: &str, program: &str, parts: &[&str]) {
         format!("--workload echo --faults none --nodes 2 --seeds 0..3 --shrink off {flags}");
     let ended = audit(&Place::new(), &flags, &rust(program)).with(1);
     says(&ended.out, parts);
-    says(&ended.out, &["Property: maelstrom-protocol."]);
+    says(&ended.out, &["violates maelstrom-protocol"]);
 }
 
 #[test]
@@ -196,8 +205,11 @@ fn a_program_that_is_not_deterministic_is_told_where_it_parts() {
     let flags =
         "--workload unique-ids --faults none --nodes 2 --seeds 0..2 --ops 20 --check-determinism 1";
     let ended = audit(&place, flags, &rust("is-not-deterministic")).with(3);
-    let parts = " NONDETERMINISTIC  seed 0 gave two different runs; they part in line";
-    says(&ended.out, &[parts]);
+    let parts = [
+        "NONDETERMINISTIC  two runs of the same seed differ",
+        "seed 0, line ",
+    ];
+    says(&ended.out, &parts);
     let parting = place.json("parting.json");
     assert_ne!(parting["lines"][0], parting["lines"][1], "{parting}");
 }
@@ -209,10 +221,13 @@ fn real_time_has_the_same_faults() {
     let ended = audit(&Place::new(), flags, &rust("lin-kv")).with(0);
     let faults = ["kill ", "packet ", "partition ", "pause "];
     says(&ended.out, &faults);
-    says(&ended.out, &["real time does not replay"]);
+    says(&ended.out, &["runs in real time cannot be repeated"]);
     let flags = format!("{flags} --expect invalid");
     let found = audit(&Place::new(), &flags, &rust("kv-from-local-memory"));
-    says(&found.with(0).out, &["\n  Because "]);
+    says(
+        &found.with(0).out,
+        &["not linearizable", "This run used real time"],
+    );
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn what_the_protocol_allows_is_valid() {
     ] {
         let flags = format!("--workload {workload} --seeds 0..2");
         let ended = judged(&flags, program).with(0);
-        says(&ended.out, &["   VALID  "]);
+        says(&ended.out, &["✓ VALID  "]);
         assert!(!ended.err.contains(HAS_TIMERS), "{program}: {}", ended.err);
         says(&ended.err, &["add `--faults swarm`"]);
     }
@@ -57,7 +57,7 @@ fn programs_with_timers_run_in_virtual_time() {
             program,
         )
         .with(0);
-        says(&ended.out, &["   VALID  ", "virtual time"]);
+        says(&ended.out, &["✓ VALID  ", "virtual time"]);
         says(&ended.err, &[HAS_TIMERS]);
     }
 }

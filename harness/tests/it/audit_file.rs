@@ -62,10 +62,10 @@ fn a_correct_store_passes_under_every_fault() {
     let flags = "--faults all --time-limit 8 --workload register,kv --real-time";
     let ended = audit(&place, &file("", ""), flags).with(0);
     let plan = "tiny (subject.toml), 3 nodes, workload register,kv, faults all, real time";
-    says(&ended.out, &["   VALID  linearizable", plan]);
+    says(&ended.out, &["✓ VALID  linearizable", plan]);
     let faults = ["kill ", "packet ", "partition ", "pause "];
     says(&ended.out, &faults);
-    says(&ended.out, &["real time does not replay"]);
+    says(&ended.out, &["runs in real time cannot be repeated"]);
     says(&place.file("live/0/history.jsonl"), &["\"partition\""]);
 }
 
@@ -94,7 +94,7 @@ fn nodes_may_have_addresses_of_their_own() {
     let flags = "--network namespaces --faults partition --time-limit 4";
     let ended = audit(&place, &tried, flags).with(0);
     let parts = ["3 nodes in network namespaces", "partition "];
-    says(&ended.says("   VALID  linearizable").out, &parts);
+    says(&ended.says("✓ VALID  linearizable").out, &parts);
 }
 
 #[test]
@@ -111,17 +111,17 @@ fn fails(fault: &str, nemesis: &str) {
         "--faults {nemesis} --time-limit 3 --rate 100 --seeds 0..5 --expect invalid --real-time"
     );
     let found = audit(&place, &file(fault, ""), &flags).with(0);
-    says(&found.out, &[" INVALID  not linearizable", "  Because "]);
-    says(&found.out, &["Time was real: another run of the seed"]);
-    let another = "another  tribunal audit file subject.toml --workload register";
-    says(&found.out, &[another]);
+    says(&found.out, &["✗ INVALID  ", "not linearizable"]);
+    says(&found.out, &["This run used real time"]);
+    let all_flags = "all flags  tribunal audit file subject.toml --workload register --nodes 3";
+    says(&found.out, &[all_flags]);
     let finding = &place.json("verdict.json")["findings"][0];
     let command = finding["replay_command"].as_str();
     let command = command.and_then(|command| command.strip_prefix("tribunal "));
     place.run(command.expect("a command of ours")).with(1);
     let files = "history.html history.jsonl history.edn seeds.txt replay.sh";
     let (folder, text) = kept(&place, finding, files);
-    assert!(text.starts_with(" INVALID  not linearizable"), "{text}");
+    assert!(text.starts_with("✗ INVALID  "), "{text}");
     let page = place.file("index.html");
     for name in files.split(' ') {
         says(&page, &[&format!("<a href=\"{folder}/{name}\">")]);
@@ -210,21 +210,29 @@ fn a_node_that_ends_by_itself_is_a_finding() {
     let ended = audit(&Place::new(), &file("ends", ""), flags).with(1);
     says(&ended.out, &["n1 exited unexpectedly (exit status: 7)"]);
     says(&ended.out, &["No fault killed it"]);
-    says(&ended.out, &["    panic: twenty is enough"]);
-    says(&ended.out, &["Property: processes."]);
+    says(
+        &ended.out,
+        &["Last lines of n1.log:", "    panic: twenty is enough"],
+    );
+    says(&ended.out, &["violates processes"]);
 }
 
 #[test]
 fn what_a_node_lost_comes_before_its_end() {
-    let flags = "--faults none --time-limit 5 --real-time";
-    let ended = audit(&Place::new(), &file("forgets-and-ends", ""), flags).with(1);
-    says(&ended.out, &[" INVALID  not linearizable", "  Because "]);
+    // The run ends when the node exits, after 60 operations, however slow the machine is.
+    let flags = "--faults none --time-limit 120 --real-time";
+    let place = Place::new();
+    let ended = audit(&place, &file("forgets-and-ends", ""), flags).with(1);
+    says(&ended.out, &["✗ INVALID  ", "not linearizable"]);
     says(
         &ended.out,
         &["In addition, n1 exited unexpectedly (exit status: 7)."],
     );
     says(&ended.out, &["    panic: where has it all gone?"]);
-    says(&ended.out, &["Property: linearizability."]);
+    assert_eq!(
+        place.json("verdict.json")["findings"][0]["violated"],
+        "linearizability"
+    );
 }
 
 #[test]
@@ -235,7 +243,7 @@ fn a_read_of_what_was_answered_fail_names_that_write() {
         &ended.out,
         &[" INVALID  not linearizable", "which had failed"],
     );
-    says(&ended.out, &["was answered `fail`. Had it taken effect"]);
+    says(&ended.out, &["ended in `fail`. Had it taken effect"]);
 }
 
 #[test]

@@ -36,8 +36,8 @@ fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
 
     let flags = format!("{flags} --accept-untested nodes,leaders");
     let ended = audit(&Place::new(), &unreached(), &flags).with(0);
-    let accepted = "; untested, as accepted: nodes ";
-    let parts = ["   VALID  linearizable", accepted, "untested    ", what];
+    let accepted = "; accepted as untested: nodes";
+    let parts = ["✓ VALID  linearizable", accepted, "untested  ", what];
     says(&ended.out, &parts);
 }
 
@@ -45,7 +45,7 @@ fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
 fn faults_for_leaders_need_somebody_who_knows_them() {
     let flags = "--faults pause:primaries --time-limit 3";
     let ended = audit(&Place::new(), &file("", ""), flags).with(2);
-    let text = "faults were for the leader, and nobody knew who leads: a program of [leader] tells";
+    let text = "faults were aimed at the leader, but no leader was known: add a [leader] command";
     says(&ended.out, &[text]);
 }
 
@@ -53,5 +53,8 @@ fn faults_for_leaders_need_somebody_who_knows_them() {
 fn a_program_without_compare_and_set_has_not_been_tested() {
     let flags = "--workload lin-kv --faults none --seeds 0..2";
     let ended = audit_program(&Place::new(), flags, &rust("kv-without-cas")).with(2);
-    says(&ended.out, &["no cas of lin-kv succeeded", "failed"]);
+    says(
+        &ended.out,
+        &["no cas succeeded, so workload lin-kv", "failed"],
+    );
 }

@@ -34,7 +34,7 @@ fn the_worst_answer_of_all_checkers_counts() {
     let told = [
         " INVALID  I do not like line 2",
         "Line 2: {",
-        "Property: mine.",
+        "violates mine",
     ];
     says(&wrong.out, &told);
 
@@ -61,7 +61,7 @@ fn clients_do_what_the_users_program_says() {
     for mistake in ["strict=no", "keeps=no"] {
         let flags = format!("--time-limit 3 --shrink off --set {mistake}");
         let bad = place.run(&format!("audit file {LOCKS} {flags}")).with(1);
-        says(&bad.out, &["✗ INVALID  acquire by client"]);
+        says(&bad.out, &["✗ INVALID  not linearizable", "acquire"]);
     }
 }
 
@@ -93,7 +93,7 @@ fn faults_of_the_file_are_drawn_like_others() {
     };
     let flags = "--faults move --time-limit 4";
     let ended = audit(&place, &fault("echo $0 moves"), flags);
-    says(&ended.with(0).out, &["faults move", "faults      move "]);
+    says(&ended.with(0).out, &["faults move", "  move "]);
     let history = place.file("live/0/history.jsonl");
     says(&history, &["\"move n", "\"end move"]);
     says(&place.file("nodes/0/move.log"), &[" moves"]);

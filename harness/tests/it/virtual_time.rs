@@ -18,11 +18,11 @@ fn a_program_with_a_timer_replays() {
     let ended = audit(&place, flags, &rust("uses-a-timer")).with(0);
     says(
         &ended.out,
-        &["   VALID  ", "virtual time", "1 seed run twice: identical"],
+        &["✓ VALID  ", "virtual time", "1 seed run twice: identical"],
     );
 
     let again = place.run("replay target/tribunal/latest/nodes/3").with(0);
-    says(&again.out, &["   VALID  ", "identical: ", " system calls"]);
+    says(&again.out, &["VALID  ", "identical: ", " system calls"]);
 }
 
 #[needs(ptrace, etcd)]
@@ -35,17 +35,21 @@ fn a_stale_read_of_etcd_is_found_and_replays() {
         "audit etcd/serializable -v --virtual-time {flags}"
     ));
     let ended = ended.with(0);
-    says(&ended.out, &["not linearizable: read → ", "  partition "]);
+    says(&ended.out, &["✗ INVALID  stale read", "  partition "]);
 
     let page = place.file("index.html");
     says(
         &page,
-        &["Step by step", "→n2 MsgVote, term", "held back by the cut"],
+        &[
+            "Step by step",
+            "→n2 MsgVote, term",
+            "blocked by the partition",
+        ],
     );
 
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     let again = place.run(&format!("replay target/tribunal/latest/nodes/{seed}"));
-    let told = ["not linearizable: read → ", "identical: "];
+    let told = ["not linearizable", "identical: "];
     says(&again.with(1).out, &told);
 }
 
@@ -76,10 +80,10 @@ fn a_server_that_forgets_is_found_and_replays() {
     let flags = "--faults kill --time-limit 3 --rate 100 --seeds 0..5";
     let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
     let told = [
-        " INVALID  not linearizable",
-        " → 1 faults, ",
+        "✗ INVALID  lost write",
+        " to 1 fault in ",
         "  kill n1",
-        "smaller  tribunal replay ",
+        "shrunk     tribunal replay ",
     ];
     says(&ended.out, &told);
     says(&place.file("summary.md"), &["  fault     kill n1"]);
@@ -88,7 +92,7 @@ fn a_server_that_forgets_is_found_and_replays() {
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     for run in [seed.to_string(), format!("{seed}-smaller")] {
         let again = place.run(&format!("replay target/tribunal/latest/nodes/{run}"));
-        says(&again.with(1).out, &["not linearizable: ", "identical: "]);
+        says(&again.with(1).out, &["not linearizable", "identical: "]);
     }
 }
 
@@ -100,15 +104,15 @@ fn a_power_failure_takes_back_what_was_not_synced() {
     let sound = store(&place, "syncs", flags).with(0);
     says(
         &sound.out,
-        &["   VALID  linearizable", "virtual time", "kill "],
+        &["✓ VALID  linearizable", "virtual time", "kill "],
     );
 
     let ended = store(&place, "", &format!("{flags} {TO_THE_END}")).with(0);
-    says(&ended.out, &[" INVALID  not linearizable", " → 1 faults, "]);
+    says(&ended.out, &["not linearizable", " to 1 fault in "]);
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     for run in [seed.to_string(), format!("{seed}-smaller")] {
         let again = place.run(&format!("replay target/tribunal/latest/nodes/{run}"));
-        says(&again.with(1).out, &["not linearizable: ", "identical: "]);
+        says(&again.with(1).out, &["not linearizable", "identical: "]);
     }
 }
 
@@ -122,7 +126,7 @@ fn nodes_with_addresses_of_their_own_replay() {
     let parts = ["3 nodes in network namespaces", "partition "];
     says(&ended.out, &parts);
     let again = place.run("replay target/tribunal/latest/nodes/2").with(0);
-    says(&again.out, &["   VALID  ", "identical: "]);
+    says(&again.out, &["VALID  ", "identical: "]);
 }
 
 /// Returns the number of processes whose working directory is this one.

@@ -28,7 +28,7 @@ impl Clock {
 
     /// Returns real time, because the user asked for it.
     pub(super) fn real_as_asked() -> Self {
-        Self::Real("--real-time".to_owned())
+        Self::Real("as requested".to_owned())
     }
 
     pub(super) fn time(&self) -> Time {

@@ -56,16 +56,24 @@ pub(crate) fn health_check_failed(
 pub(crate) struct Crash {
     node: NodeId,
     status: String,
-    /// The tail of its log at that moment, and where to find the rest.
-    log: Vec<String>,
+    /// The tail of its log at that moment. It names no folder, because that of a shrunk run is moved afterwards.
+    log: String,
 }
 
 impl Crash {
     pub(crate) fn new(node: NodeId, status: ExitStatus, log: &Path) -> Self {
+        let (name, tail) = (
+            log.file_name().unwrap_or_default().display(),
+            end_of_log(log),
+        );
         Self {
             node,
             status: status.to_string(),
-            log: with_log(Vec::new(), log),
+            log: if tail.is_empty() {
+                format!("Its log, {name}, is empty.")
+            } else {
+                format!("Last lines of {name}:{tail}")
+            },
         }
     }
 
@@ -75,14 +83,19 @@ impl Crash {
 
     pub(crate) fn verdict(&self) -> Verdict {
         let reason = "No fault killed it, so it should have kept running.".to_owned();
-        let sentences = [self.summary(), reason].into_iter().chain(self.log.clone());
-        invalid(PROCESSES, vec![self.node], sentences.collect())
+        invalid(
+            PROCESSES,
+            vec![self.node],
+            vec![self.summary(), reason, self.log.clone()],
+        )
     }
 
     /// Describes the crash for a verdict that is about another failure.
-    pub(crate) fn aside(&self) -> impl Iterator<Item = String> {
-        let summary = format!("In addition, {}.", self.summary());
-        [summary].into_iter().chain(self.log.clone())
+    pub(crate) fn aside(&self) -> [String; 2] {
+        [
+            format!("In addition, {}.", self.summary()),
+            self.log.clone(),
+        ]
     }
 }
 
