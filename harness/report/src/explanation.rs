@@ -91,6 +91,9 @@ impl<'a> Explanation<'a> {
             .first()
             .and_then(|first| first.split_once('\n'));
         reasons.splice(0..0, rest.map(|(_, rest)| rest.to_owned()));
+        // The verdict on a whole run may add context to that of its decisive part, such as a node's crash.
+        let context = verdict.sentences.get(decisive.sentences.len()..);
+        reasons.extend_from_slice(context.unwrap_or_default());
 
         let violated =
             Some(glance.headline.violated.clone()).filter(|violated| !violated.is_empty());

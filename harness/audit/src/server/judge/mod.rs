@@ -150,7 +150,7 @@ impl Judge<'_> {
         (verdict, violated, exercised)
     }
 
-    /// Adds the end of a node and any power failures to a verdict about something else.
+    /// Appends a node's crash and any power failures to a verdict about something else.
     fn add_context(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
         if let Some(crashed) = self.run.crashed.as_ref().filter(|_| is_wrong) {
             verdict.sentences.extend(crashed.aside());
@@ -160,10 +160,9 @@ impl Judge<'_> {
         if violated == PROCESSES
             && let Some(damage) = &self.run.damage
         {
-            let place = verdict.sentences.len().min(1);
             verdict
                 .sentences
-                .insert(place, format!("Earlier in the run: {damage}."));
+                .push(format!("Earlier in the run: {damage}."));
         }
     }
 
