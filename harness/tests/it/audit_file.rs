@@ -331,7 +331,7 @@ fn a_missing_subject_is_explained() {
 
 #[test]
 fn former_names_of_flags_keep_their_meaning() {
-    let place = Place::with("subject.toml", &file("", ""));
+    let place = Place::with("subject.toml", file("", ""));
     place.write(
         "tribunal.toml",
         "[profile.default]\nnemesis = 'none'\njobs = 4\n",
