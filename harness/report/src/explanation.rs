@@ -84,7 +84,14 @@ impl<'a> Explanation<'a> {
                 counterexample: Counterexample::Core(_)
             }
         );
-        let details = if is_core { reasons.pop() } else { None };
+        let mut details = Vec::from_iter(reasons.pop_if(|_| is_core));
+        // Below a list of steps, there is room only for the transactions of a cycle and for their order.
+        if let Judgement::Invalid { counterexample } = &decisive.judgement
+            && counterexample.anomaly_name().is_some()
+            && story.is_some()
+        {
+            details.extend(reasons.drain(reasons.len().min(2)..));
+        }
         // The headline has only the first line of a message, such as that of a panic.
         let rest = decisive
             .sentences
@@ -103,7 +110,7 @@ impl<'a> Explanation<'a> {
             context: Vec::from_iter(violated),
             glance,
             reasons,
-            details: Vec::from_iter(details),
+            details,
             table: story.map(table::of_story).unwrap_or_default(),
             links: Vec::new(),
             more_links: Vec::new(),

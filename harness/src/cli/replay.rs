@@ -235,8 +235,8 @@ impl Comparison {
         match self {
             Self::Same(fact) => report.facts.push(fact),
             Self::Different { headline, detail } => {
-                let result = std::mem::replace(&mut report.headline, headline);
-                report.status = Status::Nondeterministic;
+                let result = format!("{}: {}", report.status, report.headline);
+                (report.status, report.headline) = (Status::Nondeterministic, headline);
                 report.facts.push(Fact::new("difference", detail));
                 report.facts.push(Fact::new("result", result));
             }

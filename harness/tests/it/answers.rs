@@ -46,7 +46,7 @@ fn a_verdict_outlives_a_full_disk() {
     let place = place();
     for command in INVALID {
         let full = File::options().write(true).open("/dev/full").unwrap();
-        let why = "error: cannot write to standard output: No space left on device";
+        let why = "warning: cannot write to standard output (No space left on device";
         unread(&place, command, full.into()).with(1).says(why);
     }
 }
@@ -72,6 +72,6 @@ fn a_port_in_use_is_told() {
     let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let address = taken.local_addr().unwrap();
     let command = format!("explore two_phase_commit --serve {address}");
-    let why = format!("cannot listen at {address}: Address already in use");
+    let why = format!("cannot listen on {address}: Address already in use");
     Place::new().run(&command).with(69).says(&why);
 }

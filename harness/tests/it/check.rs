@@ -44,10 +44,10 @@ fn what_is_no_history_gets_an_error_and_no_verdict() {
          64 check --model register empty => error: empty:
          64 check --model register binary => error: binary:
          64 check --model register binary --from jsonl => line 1
-         64 check --model register blank --from jsonl => not one whole event
-         64 check --model register twice => error: twice: line 3: process 0 completes `write` (ok) with no operation in flight
-         64 check --model register misfit => error: misfit: line 3: event 3: process 1's `enqueue`
-         64 check --model register torn => error: torn: line 2: the file ends inside the event",
+         64 check --model register blank --from jsonl => no complete event
+         64 check --model register twice => error: twice: line 3: client 0 completes `write`
+         64 check --model register misfit => error: misfit: line 3: event 3: model register does not support client 1's `enqueue`
+         64 check --model register torn => error: torn: line 2: ",
     );
 }
 
@@ -69,10 +69,10 @@ fn what_cannot_be_read_is_another_error() {
 fn questions_that_make_no_sense_are_mistakes_of_usage() {
     Place::with("history", WRITE).run_all(
         r#"64 check history => --model
-           64 check history --model register --initial a => a text needs quotes
-           64 check history --model counter --initial '"a"' => counter cannot begin with "a"
-           64 check history --model register --time-limit 60 => as in 60s
-           64 check history --model register --from xls => the formats are jsonl, edn"#,
+           64 check history --model register --initial a => a string needs its own quotes
+           64 check history --model counter --initial '"a"' => counter does not accept the initial value "a"
+           64 check history --model register --budget soon => such as 30 (seconds)
+           64 check history --model register --from xls => jsonl, edn"#,
     );
 }
 
@@ -158,10 +158,10 @@ const HARD: &str = "--model cas-register --states-max 1000000000000 --memory-max
 fn a_search_that_is_cut_short_is_unknown() {
     let place = Place::with("history", hard());
     let bounded = place.run("check history --model cas-register --states-max 1000");
-    let bounded = bounded.with(2).says("not searched: the object");
+    let bounded = bounded.with(2).says("not searched  the object");
     bounded.says("the search reached its limit of 1000 states");
-    let timed = place.run(&format!("check history {HARD} --time-limit 50ms"));
-    timed.with(2).says("--time-limit was reached");
+    let timed = place.run(&format!("check history {HARD} --budget 50ms"));
+    timed.with(2).says("--budget 50ms (reached)");
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn a_checker_that_does_not_search_heeds_the_memory_limit() {
             "check history --model unique-ids --memory-max {most}"
         ))
     };
-    check("64KiB").with(2).says("--memory-max was reached");
+    check("64KiB").with(2).says(" (reached), no --budget");
     check("1GiB").with(0);
 }
 
@@ -200,7 +200,32 @@ fn ctrl_c_keeps_what_was_found() {
     let sent = kill.args(["-INT", &child.id().to_string()]).status();
     assert!(sent.unwrap().success());
     let ended = Ended::from(child.wait_with_output().unwrap());
-    ended.with(130).says("STOPPED");
+    ended.with(130).says("1 valid (interrupted)");
+}
+
+#[test]
+#[cfg(unix)]
+fn one_ctrl_c_ends_a_check_that_waits_for_input() {
+    let place = Place::with("first", WRITE);
+    let mut command = place.command("check first - --model register");
+    let command = command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    // The pipe stays open. Signals are handled once the first file is reported.
+    let _input = child.stdin.take();
+    child
+        .stdout
+        .as_mut()
+        .unwrap()
+        .read_exact(&mut [0; "✓".len()])
+        .unwrap();
+
+    let sent = Command::new("kill")
+        .args(["-INT", &child.id().to_string()])
+        .status();
+    assert!(sent.unwrap().success());
+    Ended::from(child.wait_with_output().unwrap())
+        .with(130)
+        .says("(interrupted)");
 }
 
 #[test]
@@ -238,7 +263,7 @@ fn isolation_levels_are_asked_of_transactions_only() {
          0 check skew.edn --model txn-list-append --level prefix,psi
          1 check skew.edn --model txn-list-append --level PL-3 --order none
          64 check skew.edn --model txn-list-append --level eventual
-         64 check skew.edn --model txn-list-append --level cursor-stability => lies between read-committed
+         64 check skew.edn --model txn-list-append --level cursor-stability => use the weaker read-committed
          64 check skew.edn --model fifo-queue --level si => has no isolation levels",
     );
 }

@@ -74,10 +74,10 @@ fn real_processes_take_the_steps_of_a_simulated_run() {
     place.run(run).with(0);
     let replay = "replay target/tribunal/latest/trace.jsonl --runtime";
     let same = place.run(&format!("{replay} live")).with(0).out;
-    says(&same, &["real processes: the same", "3 log files"]);
+    says(&same, &["real processes  identical: ", "3 log files"]);
     let same = place.run(&format!("{replay} madsim"));
     if cfg!(madsim) {
-        says(&same.with(0).out, &["madsim: the same"]);
+        says(&same.with(0).out, &["madsim  identical: "]);
     } else {
         same.with(69);
     }
@@ -92,7 +92,7 @@ fn real_processes_crash_and_start_again_where_the_explorer_says_so() {
     let trace = fs::read_to_string(place.path().join("found.jsonl")).unwrap();
     says(&trace, &["restart "]);
     let same = place.run("replay found.jsonl --runtime live").with(1).out;
-    says(&same, &["real processes: the same"]);
+    says(&same, &["real processes  identical: "]);
 }
 
 #[test]

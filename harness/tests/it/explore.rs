@@ -14,7 +14,7 @@ use super::serve::get;
 #[test]
 fn a_search_in_which_nothing_could_be_judged_is_no_pass() {
     Place::new().run_all(
-        "2 explore paxos --ballots 2 => --op
+        "2 explore paxos --ballots 2 => --client
          0 explore paxos --ballots 2 --op 'propose 1' --timeouts 0",
     );
 }
@@ -24,15 +24,15 @@ fn a_search_in_which_nothing_could_be_judged_is_no_pass() {
 fn a_search_in_which_nobody_was_answered_is_no_pass() {
     let place = Place::new();
     let ended = place.run("explore raft --timeouts 1 --op 'write x 1' --set lease_reads=true");
-    let told = "in no state was a client answered `write x 1`: allow more timeouts";
-    ended.with(2).says(told);
+    let told = "`write x 1`";
+    ended.with(2).says(told).says("; allow more timeouts");
 }
 
 /// A time limit is divided among all searches of a protocol, and ends with the first one that finds something.
 #[test]
 fn a_budget_goes_to_the_searches_one_after_another() {
     let ended = Place::new().run("explore gossip --budget 2m --bugs GD9");
-    let ended = ended.with(1).says("search    clocks (");
+    let ended = ended.with(1).says("  clocks (");
     ended.says("convergence · gossip");
 }
 
@@ -41,7 +41,7 @@ fn a_budget_goes_to_the_searches_one_after_another() {
 fn a_counterexample_is_shown_on_a_page() {
     let place = Place::new();
     place.run_all(
-        "1 explore gossip --bugs GD2 -o found.jsonl => report  found.html
+        "1 explore gossip --bugs GD2 -o found.jsonl -v => found.html
          1 replay found.jsonl --html again.html",
     );
     let drawn = place.read("found.html");

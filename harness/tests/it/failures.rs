@@ -23,9 +23,8 @@ fn found_replayed_and_small(bug: &str, violated: &[&str]) {
     let command =
         format!("simulate --runtime plain --bugs {bug} --seeds 0..40 --expect invalid -v");
     let text = &place.run(&command).with(0).out;
-    assert!(text.starts_with(" INVALID  "), "{text}");
-    let planted = format!("planted bugs are on: {bug}");
-    says(text, &[&planted, "\n  Because "]);
+    assert!(text.starts_with("✗ INVALID  "), "{text}");
+    says(text, &["planted bug ", &format!("({bug})")]);
     let finding = &place.json("verdict.json")["findings"][0];
     let property = finding["violated"].as_str().unwrap();
     assert!(violated.contains(&property), "{finding}");
@@ -35,9 +34,9 @@ fn found_replayed_and_small(bug: &str, violated: &[&str]) {
 
     let replay = printed(text, "replay ") + " -v --until 0";
     let replayed = place.run(&replay).with(1).out;
-    assert!(replayed.starts_with(" INVALID  "), "{replayed}");
-    says(&replayed, &["the same run as recorded"]);
-    let again = printed(text, "or ") + " --message-format json --shrink off";
+    assert!(replayed.starts_with("✗ INVALID  "), "{replayed}");
+    says(&replayed, &["identical: "]);
+    let again = printed(text, "all flags ") + " --message-format json --shrink off";
     let digest = format!("\"digest\":{}", finding["digest"]);
     says(&place.run(&again).with(1).out, &[&digest]);
 }
@@ -84,8 +83,11 @@ fn a_failure_is_told_in_the_same_words_everywhere() {
     let files = "trace.jsonl trace.full.jsonl history.jsonl history.edn counterexample.json";
     let (folder, text) = kept(&place, finding, files);
     let text = text.trim_end();
-    says(&found.with(1).out, &[text]);
-    says(&place.file("summary.md"), &[text]);
+    // The terminal mentions `-v`, and has the statistics before the last lines.
+    let (evidence, _) = text.rsplit_once("\n\n").unwrap();
+    let printed = found.with(1).out.replace("; -v shows more", "");
+    says(&printed, &[evidence]);
+    says(&place.file("summary.md"), &[text.lines().next().unwrap()]);
     says(&place.file("index.html"), &["<article id="]);
     let in_json = serde_json::to_string(text).unwrap();
     says(&place.file("events.jsonl"), &[&in_json]);

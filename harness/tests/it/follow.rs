@@ -29,10 +29,9 @@ fn piped(text: &str, flags: &str) -> Ended {
 #[test]
 fn a_pipe_is_judged_when_it_ends() {
     let valid = piped(&[WRITE, READ_1].concat(), "").with(0);
-    valid.says("VALID    -: linearizable");
+    valid.says("✓ VALID  linearizable");
     let wrong = [WRITE, READ_2].concat();
-    let sentence =
-        "not linearizable: when read → 2 (process 1) returned in line 4, no order was left";
+    let sentence = "no linearization includes client 1's read → 2, which returned in line 4";
     piped(&wrong, "").with(1).says(sentence);
     let line = &piped(&wrong, "--message-format json").json()[0];
     assert_eq!(line["tribunal"], "follow");
@@ -62,7 +61,9 @@ fn a_file_is_followed_while_it_grows() {
         file.unwrap().write_all(text.as_bytes()).unwrap();
     }
     // The file was judged again up to that event, with the same evidence as for a whole file.
-    ended(child).with(1).says("not linearizable: read → 2");
+    ended(child)
+        .with(1)
+        .says("read observed 2, which no client wrote");
     assert!(place.read("page.html").contains("\"impossible\":true"));
 }
 
@@ -70,7 +71,7 @@ fn a_file_is_followed_while_it_grows() {
 fn it_ends_when_nothing_comes() {
     let place = Place::with("growing.jsonl", [WRITE, READ_1].concat());
     let child = following(&place, "growing.jsonl --follow-idle 300ms");
-    assert!(ended(child).with(0).out.starts_with("VALID"));
+    assert!(ended(child).with(0).out.starts_with("✓ VALID"));
 }
 
 #[test]
@@ -79,7 +80,7 @@ fn a_long_history_is_followed_to_where_it_is_wrong() {
     let shape = "--ops 20000 --keys 20 --model kv --crashed 10 --invalid late";
     place.run_all(&format!(
         "0 generate -q -o history.jsonl {shape}
-         1 check history.jsonl --model kv --follow -q => not linearizable (key"
+         1 check history.jsonl --model kv --follow -q => observed -1, which no client wrote"
     ));
 }
 
@@ -87,9 +88,9 @@ fn a_long_history_is_followed_to_where_it_is_wrong() {
 fn what_cannot_be_followed_is_said() {
     piped(&[WRITE, "{\n"].concat(), "").with(64).says("line 3");
     let twice = piped(&WRITE.replace("\"ok\"", "\"invoke\""), "").with(64);
-    twice.says("line 2: process 0 invokes");
+    twice.says("line 2: client 0 invokes");
     Place::new().run_all(
-        "64 check - --model set --follow => judges whole histories only
+        "64 check - --model set --follow => checks only complete histories
          64 check a b --model kv --follow",
     );
 }

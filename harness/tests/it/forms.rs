@@ -33,16 +33,16 @@ fn logs_of_several_clients_may_stand_one_after_the_other() {
         ]
     };
     let text = |read| lines(&[&first[..], &second(read)].concat());
-    let message = "2 events earlier than one before (line 5 than line 4): put in the order of their times (--order time)";
+    let message = "sorted 2 events with an earlier time than a previous line (line 5 is earlier than line 4) (--sort time)";
     check(text("1"), "register").with(0).says(message);
     check(text("2"), "register -v").with(1).says("lines  time");
-    check(text("1"), "register --order file").with(1);
+    check(text("1"), "register --sort file").with(1);
     check(text("2"), "register --order file").with(0);
     // The newest line comes first.
     let forwards = lines(&[&first[..2], &second("1"), &first[2..]].concat());
     let backwards: Vec<&str> = forwards.lines().rev().collect();
     let ended = check(backwards.join("\n") + "\n", "register").with(0);
-    ended.says("put in the order of their times");
+    ended.says("(--sort time)");
 }
 
 #[test]
@@ -57,13 +57,13 @@ fn what_has_no_order_is_refused() {
     untimed.says("line 2 has no time, and line 3 is earlier than line 1");
     let both_zero = text.replace("\"process\":1", "\"process\":0");
     let both_zero = check(both_zero.replace("\"time\":20", "\"time\":55"), "register");
-    let why = "in the order of their times, because line 3 is earlier than line 2";
+    let why = "sorted by time, because line 3 is earlier than line 2";
     both_zero.with(64).says(why);
 }
 
 #[test]
 fn numbers_are_exact_and_have_one_spelling() {
-    let text = "this is why: \"7\" in line 4 is a text and no number";
+    let text = "\"7\" in line 4 is a string, not a number";
     let (large, larger) = ("123456789012345678901", "123456789012345678902");
     for (written, read, code, says) in [
         (large, large, 0, ""),
@@ -81,7 +81,7 @@ fn numbers_are_exact_and_have_one_spelling() {
             (0, 4, "ok", "read", read),
         ]);
         let ended = check(history, "register").with(code).says(says);
-        assert_eq!(ended.out.contains("this is why"), says == text, "{ended:?}");
+        assert_eq!(ended.out.contains("is a string"), says == text, "{ended:?}");
     }
 }
 
@@ -152,9 +152,13 @@ fn windows_writes_utf_16() {
         .chars()
         .map(|letter| u8::try_from(letter).unwrap())
         .collect();
-    check(&little, "register").with(1).says("read → \"é\"");
-    check(marked, "register").with(1).says("read → \"é\"");
-    let why = "line 2 has bytes that are not UTF-8";
+    check(&little, "register")
+        .with(1)
+        .says("read returned \"é\"");
+    check(marked, "register")
+        .with(1)
+        .says("read returned \"é\"");
+    let why = "line 2 is not valid UTF-8";
     check(latin, "register").with(64).says(why);
 }
 
@@ -162,7 +166,7 @@ fn windows_writes_utf_16() {
 fn tuples_of_independent_are_keys() {
     let text = "[[0 :invoke :write [\"a\" 1]] [0 :ok :write [\"a\" 1]] [1 :invoke :write [\"b\" 2]] [1 :ok :write [\"b\" 2]]\
                 [0 :invoke :read [\"a\" nil]] [0 :ok :read [\"a\" 1]] [0 :invoke :cas [\"a\" 1 3]] [0 :ok :cas [\"a\" 1 3]]]";
-    let message = "4 [key value] tuples: the keys tell objects apart (--partition-by tuple)";
+    let message = "4 [key value] tuples: each key is a separate object (--partition-by tuple)";
     check(text, "cas-register").with(0).says(message);
     check(text, "cas-register --follow --follow-idle 300ms").with(0);
     let one = text.replace("cas [\"a\" 1 3]", "cas [\"a\" [1 3]]");
@@ -219,10 +223,10 @@ fn what_is_converted_means_what_it_meant() {
 fn what_cannot_be_written_is_not() {
     let place = Place::with("h.edn", "[0 :invoke :write :x]\n[1 :invoke :write \"x\"]\n");
     for (name, says) in [
-        ("h.json", "jepsen-json is read and not written"),
-        ("h.csv", "table is read and not written"),
-        ("h.log", "jepsen-log is read and not written"),
-        ("h.jsonl", ":x and \"x\" are two values"),
+        ("h.json", "jepsen-json is a read-only format"),
+        ("h.csv", "table is a read-only format"),
+        ("h.log", "jepsen-log is a read-only format"),
+        ("h.jsonl", "cannot tell :x from \"x\""),
     ] {
         place
             .run(&format!("convert h.edn {name}"))

@@ -106,7 +106,7 @@ fn what_cannot_be_converted_is_said() {
     Place::new().run_all(&format!(
         "64 convert {corpus}/cas-register-torn.jsonl - => --torn allow
          0 convert {corpus}/cas-register-torn.jsonl - --torn allow
-         64 convert {corpus}/set-recovered.json - --to jepsen-json => is read and not written
+         64 convert {corpus}/set-recovered.json - --to jepsen-json => is a read-only format
          74 convert {corpus}/none -"
     ));
     if !cfg!(feature = "columnar") {

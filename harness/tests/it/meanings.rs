@@ -14,7 +14,9 @@ fn check(name: &str, text: &str, flags: &str) -> Ended {
 fn judged(ended: Ended, code: i32, line: &str) {
     let ended = ended.with(code);
     let meanings = ended.out.lines().filter(|line| line.contains(" (--"));
-    let lines: Vec<_> = meanings.map(str::trim).collect();
+    let lines: Vec<_> = meanings
+        .map(|line| line.trim().trim_start_matches("note").trim())
+        .collect();
     assert_eq!(lines.join("\n"), line, "{ended:?}");
 }
 
@@ -33,7 +35,7 @@ const NIL_READ_OF_KNOSSOS: &str = "{:process 0, :type :invoke, :f :write, :value
 #[test]
 fn a_read_of_nil_means_what_its_format_means() {
     let absent = "1 nil read: the object was absent (--nil-read absent)";
-    let anything = "1 nil read: nobody knows what was read (--nil-read unconstrained)";
+    let anything = "1 nil read: any value may have been read (--nil-read unconstrained)";
     let native = |flags| check("h.jsonl", NIL_READ, flags);
     let knossos = |flags| check("h.edn", NIL_READ_OF_KNOSSOS, flags);
     judged(native("register"), 1, absent);
@@ -54,9 +56,11 @@ fn a_failed_compare_and_set_has_seen_something_if_one_says_so() {
 {"process":0,"type":"invoke","f":"cas","value":[1,2]}
 {"process":0,"type":"fail","f":"cas","value":[1,2]}
 "#;
-    let nothing = "1 failed compare-and-set: nothing happened, and nothing was seen (--failed-cas did-not-happen)";
+    let nothing =
+        "1 failed CAS operation ignored as having no effect (--failed-cas did-not-happen)";
     judged(check("h.jsonl", text, "cas-register"), 0, nothing);
-    let other = "1 failed compare-and-set: another value was seen (--failed-cas observed-other)";
+    let other =
+        "1 failed CAS operation taken to have observed another value (--failed-cas observed-other)";
     let observed = check("h.jsonl", text, "cas-register --failed-cas observed-other");
     judged(observed, 1, other);
     // If a model has no compare-and-set that can fail, there is no choice to report.
@@ -85,7 +89,7 @@ fn events_of_one_time_are_ordered_or_not() {
     }
     let flags = "register --equal-times concurrent --follow";
     let follow = check("h.jsonl", text, flags);
-    follow.with(64).says("leave --follow away");
+    follow.with(64).says("remove --follow");
 }
 
 #[test]
@@ -101,13 +105,13 @@ fn a_process_that_goes_on_after_info_is_an_error_or_told() {
     let flags = "register --process-reuse allow --nil-read absent";
     let allowed = check("h.jsonl", text, flags).with(0);
     allowed
-        .says("2 process reuses: what had ended in info may still happen (--process-reuse allow)");
+        .says("2 client reuses after info: the earlier operation may still take effect (--process-reuse allow)");
 }
 
 #[test]
 fn the_first_value_is_told_where_one_was_given() {
     let text = NIL_READ.replace("null", "1");
-    let first = "first value: 0 (--initial 0)";
+    let first = "initial value is 0 (--initial 0)";
     judged(check("h.jsonl", &text, "register --initial 0"), 0, first);
     judged(check("h.jsonl", &text, "register"), 0, "");
 }

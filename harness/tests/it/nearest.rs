@@ -126,19 +126,15 @@ fn the_command_says_what_it_searched_and_refuses_what_does_not_fail() {
     )
     .unwrap();
     let explored = place
-        .run("explore --from found.jsonl -o short.jsonl --states 20000 -q")
+        .run("explore --near found.jsonl -o short.jsonl --max-states 20000")
         .with(1);
-    assert!(
-        explored.out.contains("the shortest with"),
-        "{}",
-        explored.out
-    );
+    assert!(explored.out.contains("is shorter"), "{}", explored.out);
     place.run("replay short.jsonl").with(1);
     let shrunk = place
-        .run("shrink found.jsonl -o small.jsonl --states 20000 -q")
+        .run("shrink found.jsonl -o small.jsonl --states 20000")
         .with(0);
     assert!(
-        shrunk.out.contains("no step can be left out"),
+        shrunk.out.contains("no step can be removed"),
         "{}",
         shrunk.out
     );

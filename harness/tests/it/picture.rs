@@ -40,13 +40,16 @@ fn a_long_history_is_one_small_page_that_shows_what_is_wrong() {
     }
 
     assert!(page.contains("not linearizable"), "no headline");
-    assert!(page.contains("<p>Because "), "no explanation");
+    assert!(page.contains("linearization"), "no explanation");
     let drawn = drawn(&place);
     assert!(count(&drawn, "class=\"lane-name\"") >= 6, "no lanes");
     assert!(count(&drawn, "class=\"operation ok") >= 10, "no operations");
     let impossible = [&drawn, &page].map(|page| count(page, " impossible"));
     assert_eq!(impossible[0], 1 + impossible[1]);
-    for part in ["class=\"order\" d=\"M", "It cannot be placed"] {
+    for part in [
+        "class=\"order\" d=\"M",
+        "No linearization includes this operation",
+    ] {
         assert!(drawn.contains(part), "no `{part}`");
     }
 }
@@ -80,8 +83,8 @@ fn all_of_a_long_history_is_reached() {
 #[test]
 fn a_valid_history_has_its_order_drawn_through_every_operation() {
     let (place, page) = with_page("none", 12);
-    assert!(page.contains("All 12 operations are drawn."));
-    assert!(page.contains("an order that explains all"));
+    assert!(page.contains("All 12 operations are shown."));
+    assert!(page.contains(">linearization</span>"));
     let drawn = drawn(&place);
     assert_eq!(count(&drawn, "data-operation="), 12);
     // Operations that took effect have a point. Crashed operations that did not have none.
@@ -98,7 +101,7 @@ fn a_report_leads_from_operations_to_steps_and_back() {
     let simulate = "simulate --quiet --bugs RD1 --properties off --seeds 0..30";
     place.run(simulate).with(1);
     let page = place.file("index.html");
-    let headline = "<h1><b>INVALID</b> An acknowledged write is gone: read x found nothing";
+    let headline = "<h1><b>INVALID</b> Stale read: ";
     assert!(page.contains(headline), "{page}");
     let whole = |script: &str| {
         let script = format!("<script>{script}</script></body>");
@@ -111,7 +114,10 @@ fn a_report_leads_from_operations_to_steps_and_back() {
     let (first, clicked) = (whole(""), whole(step));
     let operations = [&first, &page].map(|page| count(page, "data-operation="));
     assert_eq!(operations[0], 2 + operations[1]);
-    assert!(first.contains("It cannot be placed"), "{first}");
+    assert!(
+        first.contains("No linearization includes this operation"),
+        "{first}"
+    );
     let chosen = clicked.find("class=\"chosen\"").expect("a step is chosen");
     assert!(clicked[chosen..].contains("<b>1</b>"), "{clicked}");
     assert!(clicked.contains("<dt>n5</dt>"), "no node has a state");
@@ -176,8 +182,8 @@ fn a_cycle_of_transactions_is_drawn() {
     insta::assert_snapshot!(place.read("cycle.dot"), @r#"
     digraph cycle {
       node [shape=box, fontname="monospace"];
-      T1 [label="T1 · process 0\lr x → []\lappend y \"<b>\"\l"];
-      T2 [label="T2 · process 1\lr y → []\lappend x 1\l"];
+      T1 [label="T1 · client 0\lr x → []\lappend y \"<b>\"\l"];
+      T2 [label="T2 · client 1\lr y → []\lappend x 1\l"];
       T1 -> T2 [label="rw x"];
       T2 -> T1 [label="rw y"];
     }
@@ -185,7 +191,7 @@ fn a_cycle_of_transactions_is_drawn() {
     check("--cycle cycle.svg").with(1);
     let svg = place.read("cycle.svg");
     assert!(place.read("page.html").contains(&svg));
-    for part in ["rw x", "rw y", "&lt;b&gt;", "T1 · process 0"] {
+    for part in ["rw x", "rw y", "&lt;b&gt;", "T1 · client 0"] {
         assert!(svg.contains(part), "{part}: {svg}");
     }
     check("--follow --cycle none.svg").with(64);

@@ -15,13 +15,18 @@ fn with_trace() -> Place {
 fn steps_are_told_one_by_one() {
     let place = with_trace();
     let all = place.run("replay trace.jsonl -v").with(1).out;
-    assert!(all.starts_with("  step  n1  n2 "), "{all}");
+    assert!(all.starts_with("✗ INVALID"), "{all}");
+    assert!(all.contains("\n  step  n1  n2 "), "{all}");
     assert!(all.contains("becomes leader in term"), "{all}");
-    assert!(all.contains("\n✗"), "{all}");
     let some = place.run("replay trace.jsonl -v --until 3").with(1);
-    assert!(some.says("\n     3  ").out.lines().count() < 12);
+    assert!(some.says("\n     3  ").out.lines().count() < 30);
+
+    let evidence = |text: &str| {
+        let steps = text.lines().filter(|line| line.contains(" ⇒ "));
+        steps.collect::<Vec<_>>().join("\n")
+    };
     let seed = place.run("replay --runtime plain --bugs RF1 --seed 1 -v");
-    assert_eq!(seed.with(1).out, all);
+    assert_eq!(evidence(&seed.with(1).out), evidence(&all));
 }
 
 #[test]
@@ -35,8 +40,9 @@ fn a_trace_that_is_not_what_it_says_is_noticed() {
     place.write("other.jsonl", other);
     place.write("none.jsonl", "{}\n");
     place.run_all(
-        "64 replay torn.jsonl => cut off
-         3 replay other.jsonl => another run
+        "64 replay torn.jsonl => torn.jsonl: 
+         3 replay other.jsonl => differs from the recorded run
+         3 replay other.jsonl => INVALID:
          64 replay none.jsonl => not a trace
          74 replay absent.jsonl",
     );

@@ -60,9 +60,9 @@ fn a_run_that_goes_on_is_followed() {
     server.kill().unwrap();
     server.wait().unwrap();
 
-    assert!(progress.contains("a run goes on"), "{progress}");
-    assert!(progress.contains("seeds so far"), "{progress}");
-    assert!(shown.contains("seeds so far"), "{shown}");
+    assert!(progress.contains("Running"), "{progress}");
+    assert!(progress.contains(" so far, "), "{progress}");
+    assert!(shown.contains(" so far, "), "{shown}");
     assert!(list.contains("<img class=\"thumbnail\""), "{list}");
 
     // Runs the page's own script, and simulates typing.
@@ -109,5 +109,5 @@ fn runs_are_listed_opened_and_compared() {
     server.wait().unwrap();
 
     let cleaned = place.run("clean --keep 1 --out runs");
-    cleaned.with(0).says("1 run went, 1 stayed");
+    cleaned.with(0).says("removed 1 run, kept 1");
 }

@@ -14,8 +14,8 @@ fn a_correct_cluster_is_valid_and_says_what_was_tested() {
     let place = Place::new();
     let simulate = "simulate --seeds 0..60 --runtime plain --workload register,kv -v";
     let mut ended = place.run(simulate).with(0);
-    assert!(ended.out.starts_with("   VALID  linearizable and live"));
-    for part in ["ops ", "faults ", "probes ", "RI1 ", "report "] {
+    assert!(ended.out.starts_with("✓ VALID  linearizable and live"));
+    for part in ["operations ", "faults ", "probes ", "(RI1) ", "report "] {
         ended = ended.says(part);
     }
     ended

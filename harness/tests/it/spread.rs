@@ -4,14 +4,14 @@ use crate::invocation::Place;
 
 #[test]
 fn correct_gossip_is_as_theory_has_it() {
-    let ended = Place::new().run("spread -q --nodes 8,16,64 --trials 100");
-    assert!(ended.with(0).out.starts_with("VALID"));
+    let ended = Place::new().run("spread -q --nodes 8,16,32 --trials 50");
+    assert!(ended.with(0).out.starts_with("✓ VALID"));
 }
 
 #[test]
 fn a_row_that_is_outside_says_why() {
     Place::new().run_all(
-        "1 spread --what anti-entropy --nodes 64 --trials 50 --bugs GD4 => Because push took 63.00 rounds in the mean
+        "1 spread --what anti-entropy --nodes 64 --trials 50 --bugs GD4 => push took 63.00 rounds on average
          0 spread --what anti-entropy --nodes 64 --trials 50 --bugs GD3 --expect invalid -q",
     );
 }

@@ -31,7 +31,7 @@ fn a_standstill_is_told_by_who_waits_for_whom() {
         let headline = headline.strip_prefix("✗ INVALID  ").expect(headline);
         let steps = answer
             .lines()
-            .find_map(|line| line.split_once("; -v shows all"));
+            .find_map(|line| line.split_once("; -v shows more"));
         let (steps, _) = steps.expect(&answer);
         format!("{run}\n{steps}\n  {headline}\n")
     });

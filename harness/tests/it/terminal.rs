@@ -9,11 +9,11 @@ use crate::invocation::{Ended, Place};
 /// not depend on the time.
 const KINDS: [(&str, i32, &str); 10] = [
     ("valid", 0, "simulate --seeds 0..10"),
-    ("unknown", 2, "simulate --seeds 0..2 --events-max 100"),
+    ("unknown", 2, "simulate --seeds 0..2 --max-events 100"),
     (
-        "lost-write",
+        "stale-read",
         1,
-        "simulate --bugs RD1 --properties off --seeds 0..9",
+        "simulate --bugs RD1 --properties none --seeds 0..9",
     ),
     ("property", 1, "simulate --bugs RF1 --seeds 0..5 --nodes 3"),
     (
@@ -24,17 +24,17 @@ const KINDS: [(&str, i32, &str); 10] = [
     (
         "bank",
         1,
-        "simulate two_phase_commit --bugs TP12 --properties off --seeds 0..5 --shrink off",
+        "simulate two-phase-commit --bugs TP12 --properties none --seeds 0..5 --shrink off --ops 20 --faults none --clients 3",
     ),
     (
         "convergence",
         1,
-        "simulate gossip --bugs GD1 --properties off --seeds 0..9",
+        "simulate gossip --bugs GD1 --properties none --seeds 0..9",
     ),
     (
         "liveness",
         1,
-        "simulate zab --bugs ZB7 --nodes 3 --seeds 0..1 --events-max 5000 --shrink off",
+        "simulate zab --bugs ZB7 --nodes 3 --seeds 0..1 --max-events 5000 --shrink off",
     ),
     ("explored", 1, "explore raft --bugs RF1"),
     ("replayed", 1, "replay S-R5-3-RF4"),
@@ -46,11 +46,22 @@ fn told(place: &Place, command: &str, code: i32) -> String {
     let output = command.env("COLUMNS", "80").output().unwrap();
     let answer = Ended::from(output).with(code).out;
     let lines = answer.lines().map(|line| match line.split_once(" in ") {
-        Some((before, after)) if after.contains(" s") && line.contains("ran ") => {
+        Some((before, after))
+            if after.contains(" s") && (line.contains("ran ") || line.contains("covered ")) =>
+        {
             let (_, rest) = after.split_once(" s").unwrap();
             format!("{before} in … s{rest}\n")
         }
-        _ => format!("{line}\n"),
+        // The name of a run folder begins with the time.
+        _ => match (
+            line.split_once("target/tribunal/2"),
+            line.find("/failures/"),
+        ) {
+            (Some((before, _)), Some(end)) => {
+                format!("{before}target/tribunal/…{}\n", &line[end..])
+            }
+            _ => format!("{line}\n"),
+        },
     });
     lines.collect()
 }
@@ -65,7 +76,7 @@ fn an_answer_fits_a_terminal() {
         assert!(answer.lines().count() <= 24, "{answer}");
         for line in answer.lines().skip(1) {
             // Commands and paths are not wrapped, so that people can copy them.
-            let is_copied = ["  again ", "  next ", "  report "]
+            let is_copied = ["  reproduce ", "  next ", "  report "]
                 .iter()
                 .any(|label| line.starts_with(label));
             assert!(is_copied || line.chars().count() <= 80, "{line}");

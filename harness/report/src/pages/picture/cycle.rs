@@ -53,7 +53,7 @@ impl<'a> Cycles<'a> {
         format!("T{}", index.map_or(0, |index| index + 1))
     }
 
-    /// Returns the lines for a transaction: its name with its process, and then its steps with their results.
+    /// Returns the lines for a transaction: its name with its client, and then its steps with their results.
     fn lines(&self, invoked: usize) -> Vec<String> {
         let Some(operation) = self.history.operation(invoked) else {
             return vec![self.name(invoked)];
@@ -62,7 +62,7 @@ impl<'a> Cycles<'a> {
             Value::Nil => self.history.value(operation.input),
             output => output,
         };
-        let first = format!("{} · process {}", self.name(invoked), operation.process);
+        let first = format!("{} · client {}", self.name(invoked), operation.process);
         let steps = steps.as_items().unwrap_or_default().iter().map(step);
         std::iter::once(first).chain(steps).collect()
     }

@@ -1,0 +1,72 @@
+//! Every command that reaches a verdict writes a run folder, which `replay` and `shrink` accept.
+
+use std::fs;
+
+use crate::check::{READ_2, WRITE};
+use crate::invocation::Place;
+
+#[test]
+fn the_latest_failure_is_replayed_and_shrunk_and_stays_the_latest() {
+    for command in [
+        "simulate --bugs RD1 --seed 4 --shrink off",
+        "explore raft --bugs RF5 --crashes 1 --terms 1 --timeouts 2 --set pre_vote=false",
+    ] {
+        let place = Place::new();
+        place.run(command).with(1);
+        let latest = fs::read_link(place.latest()).unwrap();
+        place.run_all(
+            "1 replay => identical
+             0 shrink --search off => shrunk
+             1 replay target/tribunal/latest",
+        );
+        assert_eq!(fs::read_link(place.latest()).unwrap(), latest);
+    }
+}
+
+#[test]
+fn a_check_is_replayed_with_its_flags_and_without_its_file() {
+    let place = Place::with("h.jsonl", [WRITE, READ_2].concat().replace("read", "get"));
+    let checked = place
+        .run("check h.jsonl -m register --rename get=read -q")
+        .with(1);
+    fs::remove_file(place.path().join("h.jsonl")).unwrap();
+
+    assert_eq!(place.run("replay -q").with(1).out, checked.out);
+    place.run("shrink").with(64).says("has no steps to remove");
+}
+
+#[test]
+fn a_run_without_a_recording_says_what_to_do() {
+    Place::new().run_all(
+        "64 replay => there is no run in target/tribunal
+         0 simulate --seeds 0..2
+         64 replay => no recorded failure
+         74 shrink gone => no such trace",
+    );
+}
+
+#[test]
+fn a_check_needs_no_folder_for_its_verdict() {
+    let place = Place::with("h.jsonl", WRITE);
+    place.write("target", "");
+    let ended = place.run("check h.jsonl -m register --junit j.xml").with(0);
+    assert!(
+        ended.err.contains("--out-dir") && !ended.out.contains("index.html"),
+        "{ended:?}"
+    );
+    assert!(place.read("j.xml").contains("h.jsonl"));
+}
+
+#[test]
+fn a_file_name_cannot_control_the_terminal() {
+    let name = "a\u{1b}]0;b\u{7}.jsonl";
+    let place = Place::with(name, [WRITE, READ_2].concat());
+    for files in [name.to_owned(), format!("{name} {name}.gone")] {
+        let ended = place.run(&format!("check {files} -m register -v --color always"));
+        assert!(
+            !format!("{}{}", ended.out, ended.err).contains("\u{1b}]"),
+            "{ended:?}"
+        );
+        ended.with(1).says("a\\u001b]0;b");
+    }
+}
