@@ -73,6 +73,7 @@ fn a_violation_is_linked() {
     let line = lines.find(|line| line.contains("violated: "));
     let line = line.expect("something is violated");
     let (property, link) = line.split_once(" is violated: ").unwrap();
+    let (_, property) = property.trim_end_matches(')').split_once(" (").unwrap();
     let page = shown(link);
     explorer.kill().unwrap();
     explorer.wait().unwrap();
