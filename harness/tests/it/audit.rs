@@ -100,10 +100,7 @@ fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
     let command = finding["replay_command"].as_str().expect("it replays");
     let command = command.trim_start_matches("tribunal ");
     let replayed = place.run(&format!("{command} -v")).with(1);
-    says(
-        &replayed.out,
-        &["the same run as recorded", "  step  n0  n1 "],
-    );
+    says(&replayed.out, &["identical: ", "  step  n0  n1 "]);
 }
 
 #[test]
