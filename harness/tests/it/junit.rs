@@ -72,7 +72,7 @@ fn check_and_explore_write_reports_too() {
     let names = ["good.jsonl", "bad.jsonl", "none.jsonl"];
     assert_eq!(cases(&checked), (names.to_vec(), 2));
     assert!(checked.contains("classname=\"tribunal.check.register\""));
-    assert!(checked.contains("<failure message=\"not linearizable"));
+    assert!(checked.contains("<failure message=\"bad.jsonl: "));
     let followed = "check bad.jsonl --model register --follow --follow-idle 1ms";
     assert_eq!(cases(&report(followed, 1)), (vec!["bad.jsonl"], 1));
     let explored = report("explore raft --terms 1 --timeouts 1 --grain exchanges", 0);

@@ -126,7 +126,7 @@ fn the_page_has_an_example_of_every_format() {
 fn the_profile_on_the_page_is_one() {
     let folder = tempfile::tempdir().unwrap();
     write_files(TESTING, folder.path());
-    let command = "tribunal simulate --profile ci --message-format json";
+    let command = "tribunal simulate --profile ci --quiet --message-format json";
     let lines = printed(command, folder.path());
     let lines = lines
         .lines()

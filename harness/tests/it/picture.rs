@@ -101,7 +101,7 @@ fn a_report_leads_from_operations_to_steps_and_back() {
     let simulate = "simulate --quiet --bugs RD1 --properties off --seeds 0..30";
     place.run(simulate).with(1);
     let page = place.file("index.html");
-    let headline = "<h1><b>INVALID</b> Stale read: ";
+    let headline = "<h1><b>INVALID</b> Lost write: read x returned nil";
     assert!(page.contains(headline), "{page}");
     let whole = |script: &str| {
         let script = format!("<script>{script}</script></body>");

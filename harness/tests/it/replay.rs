@@ -51,7 +51,7 @@ fn a_trace_that_is_not_what_it_says_is_noticed() {
 #[test]
 fn a_trace_is_made_smaller_and_still_fails() {
     let place = with_trace();
-    let ended = place.run("shrink trace.jsonl -o small.jsonl --budget 5s");
+    let ended = place.run("shrink trace.jsonl -o small.jsonl --search off");
     ended.with(0).says("shrunk ");
     let size = |name: &str| place.read(name).lines().count();
     assert!(size("small.jsonl") < 100.min(size("trace.jsonl")));

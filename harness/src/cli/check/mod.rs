@@ -234,7 +234,9 @@ impl Checker<'_> {
         let case = if was_checked {
             test_case(&self.args.report, &name, report)
         } else {
-            junit::judged(&name, Answer::Unknown, &report.headline, "")
+            let mut case = junit::judged(&name, Answer::Unknown, &report.headline, "");
+            case.set_time(report.elapsed);
+            case
         };
         self.publisher.cases.get_or_insert_default().push(case);
     }
