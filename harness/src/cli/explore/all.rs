@@ -62,32 +62,14 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         searches.push(searched);
     }
 
-    // Searches that violate the same property of a protocol are one failure.
-    let mut failed: Vec<_> = searches
-        .iter()
-        .filter(|searched| searched.violated().is_some())
-        .collect();
-    failed.sort_by_key(|searched| (searched.protocol.name, searched.violated()));
-    failed.dedup_by_key(|searched| (searched.protocol.name, searched.violated()));
+    let failed = distinct_failures(&searches);
     let traces = failed
         .iter()
         .filter_map(|searched| searched.explored.counterexample.as_ref());
     let replays = traces.map(Replay::of).collect::<Result<Vec<_>, _>>()?;
 
-    let count = |verdict| {
-        searches
-            .iter()
-            .filter(|searched| searched.answer() == verdict)
-            .count()
-    };
-    let (complete, all) = (count(Answer::Valid), presets.len());
-    let verdict = if complete == all && all > 0 {
-        Answer::Valid
-    } else {
-        Answer::Unknown
-    };
-    let headline = format!("no violation found; searches completed: {complete} of {all}");
-    let mut report = Report::new(&reporter.title, verdict, headline);
+    let all = presets.len();
+    let mut report = without_failures(&reporter.title, &searches, all);
     for (replay, searched) in replays.iter().zip(&failed) {
         let failure = reporter.counterexample_in_folder(replay, &searched.explored.because);
         if report.failures.is_empty() {
@@ -110,6 +92,30 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         report.status.answer().into()
     };
     Ok(publisher.finish(report, unless_interrupted(exit)))
+}
+
+/// Returns one search for each property of a protocol that is violated.
+fn distinct_failures(searches: &[FinishedSearch]) -> Vec<&FinishedSearch> {
+    let mut failed: Vec<_> = searches
+        .iter()
+        .filter(|searched| searched.violated().is_some())
+        .collect();
+    failed.sort_by_key(|searched| (searched.protocol.name, searched.violated()));
+    failed.dedup_by_key(|searched| (searched.protocol.name, searched.violated()));
+    failed
+}
+
+/// Returns the report if none of the searches has found a violation. `all` is the number that should have run.
+fn without_failures<'a>(title: &str, searches: &[FinishedSearch], all: usize) -> Report<'a> {
+    let is_complete = |searched: &&FinishedSearch| searched.answer() == Answer::Valid;
+    let complete = searches.iter().filter(is_complete).count();
+    let verdict = if complete == all && all > 0 {
+        Answer::Valid
+    } else {
+        Answer::Unknown
+    };
+    let headline = format!("no violation found; searches completed: {complete} of {all}");
+    Report::new(title, verdict, headline)
 }
 
 fn row(name: &str, searched: &FinishedSearch) -> String {
