@@ -61,6 +61,7 @@ mod covered;
 mod disk;
 #[cfg(madsim)]
 pub mod fs;
+mod liveness;
 mod plan;
 mod subject;
 #[cfg(all(test, madsim))]

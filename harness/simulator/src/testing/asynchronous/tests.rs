@@ -149,6 +149,49 @@ fn a_service_that_does_not_come_back_is_not_live() {
 }
 
 #[test]
+fn a_service_whose_writes_stop_working_is_not_live() {
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    struct Nothing;
+
+    impl Spec for Nothing {
+        type Op = Option<u64>;
+        type Ret = ();
+
+        fn apply(&mut self, _: &Option<u64>) {}
+    }
+
+    let writes_until = |last: u64| {
+        let call = move |_, op: Option<u64>| async move {
+            if op.is_some_and(|number| number > last) {
+                Err(Failed::maybe("stuck"))
+            } else {
+                Ok(())
+            }
+        };
+        let test = simulate_async::<Nothing>()
+            .nodes(1, |_| std::future::pending::<()>())
+            .clients(2, call);
+        test.workload(|random| random.chance(500_000).then(|| random.unique()))
+            .operations(20)
+            .faults("none")
+            .seeds(0..1)
+            .run()
+    };
+
+    assert!(writes_until(u64::MAX).is_ok());
+    let stuck = writes_until(8).unwrap_err();
+    assert!(
+        matches!(stuck.reason, Reason::Invalid { .. }) && stuck.contains("no progress"),
+        "{stuck}"
+    );
+    let never = writes_until(0).unwrap_err();
+    assert!(
+        never.reason == Reason::Unknown && never.contains("no `Some` succeeded"),
+        "{never}"
+    );
+}
+
+#[test]
 fn runs_that_differ_are_told_so() {
     let failure = simulate::<COUNTS_RUNS>().run().unwrap_err();
     assert!(

@@ -14,7 +14,7 @@ use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::time::{TimeHandle, sleep, timeout};
 use tribunal_checkers::{Answer, Counterexample, Judgement, Recorder, Spec, Verdict};
 use tribunal_engine::deadline::Deadline;
-use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Operations, Outcomes};
+use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
 };
@@ -26,6 +26,7 @@ use tribunal_protocols::draw::{Domain, Draw};
 use super::callbacks::{Failed, Node, ip_of, ip_of_client};
 use super::disk::Disk;
 use super::fs::Disks;
+use super::liveness::{Liveness, Missing, kind_of};
 use super::plan::{Plan, Rerun};
 use super::subject::USES_DISK;
 
@@ -37,6 +38,9 @@ const TICK: Duration = Duration::from_millis(10);
 
 /// The stack of a run. It is large because checkers may recurse deeply.
 const STACK_BYTES: usize = 16 << 20;
+
+/// How many operations a client draws at a time, in search of a kind that has not recovered.
+const DRAWS_MAX: usize = 1_000;
 
 /// The name under which a panic of the service is reported.
 const PANIC: &str = "panic";
@@ -73,8 +77,7 @@ struct Log {
     ended: BTreeSet<NodeId>,
     /// The number of clients that have nothing to do any more.
     done: usize,
-    /// True once somebody was answered after all faults.
-    is_live: bool,
+    liveness: Liveness,
     has_disk: bool,
 }
 
@@ -128,11 +131,7 @@ impl<S: Spec> World<S> {
         let digest = events.fold(Digest::default(), |digest, event| digest.then(&event));
 
         let log = self.log();
-        let (verdict, violated) = self.judge(
-            ended.map_err(|panicked| panicked.to_string()),
-            &history,
-            &log,
-        );
+        let (verdict, violated) = self.judge(ended.map_err(|panicked| panicked.to_string()), &log);
         let mut outcomes = Outcomes {
             digest,
             violated: violated.to_owned(),
@@ -167,12 +166,7 @@ impl<S: Spec> World<S> {
     }
 
     /// Returns the verdict, and the violated property if there is one.
-    fn judge(
-        &self,
-        ended: Result<(), String>,
-        history: &History,
-        log: &Log,
-    ) -> (Verdict, &'static str) {
+    fn judge(&self, ended: Result<(), String>, log: &Log) -> (Verdict, &'static str) {
         if let Err(panicked) = ended {
             let counterexample = Counterexample::Cluster {
                 step: 0,
@@ -190,31 +184,37 @@ impl<S: Spec> World<S> {
         if verdict.answer() == Answer::Invalid {
             return (verdict, LINEARIZABILITY);
         }
-        if log.is_live || !self.checks_liveness() {
+        let Some(missing) = log.liveness.missing().filter(|_| self.checks_liveness()) else {
             return (verdict, "");
-        }
+        };
 
         let error = log
             .error
             .as_ref()
             .map(|error| format!("; last error: {error}"))
             .unwrap_or_default();
-        // If nothing ever worked, the test is more likely to be wrong than the service.
-        if Operations::of(history).ok == 0 {
-            return (
-                Verdict::unknown(
-                    LIVENESS,
-                    format!("no operation succeeded{error}"),
-                    Vec::new(),
-                ),
-                "",
-            );
+        let operation = |kind: &str| {
+            if kind.is_empty() {
+                "operation".to_owned()
+            } else {
+                format!("`{kind}`")
+            }
+        };
+        // What never worked is more likely to be a mistake in the test than in the service.
+        let unknown = |why: String| (Verdict::unknown(LIVENESS, why, Vec::new()), "");
+        match missing {
+            Missing::Success(kind) => unknown(format!("no {} succeeded{error}", operation(kind))),
+            Missing::Node(node, result) => unknown(format!(
+                "{node} keeps exiting and serves no client: {result}"
+            )),
+            Missing::Recovery(kind) => {
+                let (seconds, operation) = (self.plan.liveness().as_secs_f64(), operation(kind));
+                let details = format!(
+                    "All nodes were up and connected for {seconds} s, but no {operation} succeeded{error}."
+                );
+                (Judged::of_cluster(None).unanswered(details), LIVENESS)
+            }
         }
-        let seconds = self.plan.liveness().as_secs_f64();
-        let details = format!(
-            "All nodes were up and connected for {seconds} s, but no operation succeeded{error}."
-        );
-        (Judged::of_cluster(None).unanswered(details), LIVENESS)
     }
 
     /// Returns whether an operation must succeed after the faults. A script that shrinks a wrong history ends sooner.
@@ -255,22 +255,38 @@ impl<S: Spec> World<S> {
             self.operate(&recorder, number).await;
         }
 
-        // After the faults, some operation must succeed.
+        // After the faults, every kind of operation must get a response.
         let liveness_us = self.plan.liveness().as_micros() as u64;
         let end_us = self.plan.healed_us() + liveness_us;
         sleep_until_us(self.plan.healed_us()).await;
-        let mut number = (self.plan.operations + client) as u64 + 1;
-        while self.checks_liveness() && !self.log().is_live && now_us() < end_us {
-            self.operate(&recorder, number).await;
-            number += self.plan.clients as u64;
+        let first = (self.plan.operations + client) as u64 + 1;
+        let mut numbers = (first..).step_by(self.plan.clients);
+        while self.checks_liveness() && self.log().liveness.missing().is_some() && now_us() < end_us
+        {
+            if let Some(number) = numbers
+                .by_ref()
+                .take(DRAWS_MAX)
+                .find(|number| self.is_needed(*number))
+            {
+                self.operate(&recorder, number).await;
+            }
             sleep(self.plan.patience / 2).await;
         }
         self.log().done += 1;
     }
 
-    /// Carries out an operation, and records it.
+    /// Returns whether an operation could show something that the liveness check is missing.
+    fn is_needed(&self, number: u64) -> bool {
+        let (client, op) = self.plan.operation(self.seed, number);
+        self.log()
+            .liveness
+            .needs(&kind_of(&op), NodeId::from_index(client.node))
+    }
+
+    /// Performs an operation, and records it.
     async fn operate(&self, recorder: &tribunal_checkers::spec::Client<S>, number: u64) {
         let (client, op) = self.plan.operation(self.seed, number);
+        let (kind, node) = (kind_of(&op), NodeId::from_index(client.node));
         let begun = recorder.begin(op.clone());
         self.mark();
 
@@ -291,11 +307,12 @@ impl<S: Spec> World<S> {
             .as_ref()
             .expect("the plan was checked");
         let answer = timeout(self.plan.timeout(), call(client, op)).await;
-        match answer.unwrap_or_else(|_| Err(Failed::maybe("timed out"))) {
-            Ok(ret) => {
-                begun.returned(ret);
-                self.log().is_live |= is_final;
-            }
+        let answer = answer.unwrap_or_else(|_| Err(Failed::maybe("timed out")));
+        self.log()
+            .liveness
+            .record(kind, node, is_final, answer.as_ref().err());
+        match answer {
+            Ok(ret) => begun.returned(ret),
             Err(Failed { why, is_sure }) => {
                 if is_sure {
                     begun.failed();
@@ -553,4 +570,7 @@ async fn serve<S: Spec>(world: Arc<World<S>>, node: Node) {
     let mut log = world.log();
     log.error = Some(what);
     log.ended.insert(node.id);
+    if now_us() >= world.plan.healed_us() {
+        log.liveness.record_exit(node.id, ended);
+    }
 }
