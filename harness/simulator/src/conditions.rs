@@ -21,7 +21,7 @@ pub(crate) const WAS_FALSE: &str = "the nodes had something to agree on";
 /// The conditions of a plan. See the [module](self).
 #[derive(Clone, Default)]
 pub struct Conditions {
-    pub(crate) eventually: Option<Holds>,
+    pub(crate) eventually: Vec<Holds>,
     pub(crate) sometimes: Vec<(&'static str, Holds)>,
     /// True if only the `eventually` condition is judged, and not the history of the clients.
     pub(crate) replaces_history: bool,
@@ -32,7 +32,7 @@ impl Conditions {
     pub(crate) fn required_probes(&self) -> Vec<&'static str> {
         let sometimes = self.sometimes.iter().map(|(name, _)| *name);
         sometimes
-            .chain(self.eventually.is_some().then_some(WAS_FALSE))
+            .chain((!self.eventually.is_empty()).then_some(WAS_FALSE))
             .collect()
     }
 }
@@ -41,7 +41,7 @@ impl fmt::Debug for Conditions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = self.sometimes.iter().map(|(name, _)| name);
         f.debug_struct("Conditions")
-            .field("eventually", &self.eventually.is_some())
+            .field("eventually", &self.eventually.len())
             .field("sometimes", &names.collect::<Vec<_>>())
             .finish()
     }
@@ -74,8 +74,12 @@ impl Watched {
             let held = caught(|| condition(logs));
             held.unwrap_or_else(|panicked| Err(format!("the condition {panicked}")))
         };
-        if let Some(condition) = &self.conditions.eventually {
-            let lacking = holds(condition).err();
+        if !self.conditions.eventually.is_empty() {
+            let lacking = self
+                .conditions
+                .eventually
+                .iter()
+                .find_map(|condition| holds(condition).err());
             if lacking != self.lacking {
                 self.changed.clone_from(&lacking);
                 self.lacking = lacking;

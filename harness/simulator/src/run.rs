@@ -11,7 +11,6 @@ use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
 
-use crate::conditions::Conditions;
 use crate::plan::Plan;
 use crate::replay;
 use crate::runtime::sim::{
@@ -63,15 +62,12 @@ pub(crate) fn run(
 /// Returns the final operations of a run. If the nodes have to agree eventually, they have time for it.
 fn with_time_to_agree(plan: &Plan, last: Box<dyn Generator>) -> Box<dyn Generator> {
     let time = sleep(plan.liveness_timeouts * USUAL_US);
-    match &plan.conditions {
-        Conditions {
-            eventually: None, ..
-        } => last,
-        Conditions {
-            replaces_history: true,
-            ..
-        } => time,
-        _ => phases([last, time]),
+    if plan.conditions.eventually.is_empty() {
+        last
+    } else if plan.conditions.replaces_history {
+        time
+    } else {
+        phases([last, time])
     }
 }
 

@@ -35,10 +35,9 @@ impl Subject for Plan {
                 .collect(),
             properties: properties.unwrap_or_default(),
             checks_liveness: true,
-            claim: self
-                .conditions
-                .replaces_history
-                .then_some("the nodes agree eventually"),
+            claim: self.conditions.replaces_history.then_some(
+                "the nodes agree eventually; linearizability is not judged without a workload",
+            ),
             required_probes: self.conditions.required_probes(),
             rare_probes: if self.reaches_all {
                 self.protocol.probes

@@ -94,3 +94,24 @@ fn what_never_happened_is_named() {
     let always = simulate_rumour::<true>().eventually::<Rumour<true>>(|_| Ok(()));
     assert_eq!(always.run().unwrap_err().reason, Reason::Unknown);
 }
+
+#[test]
+fn a_second_condition_does_not_replace_the_first() {
+    let never = simulate::<Rumour<true>>()
+        .seeds(0..1)
+        .eventually::<Rumour<true>>(|_| Err("never".to_owned()));
+    let failure = never.eventually(agree::<true>).run().unwrap_err();
+    assert!(
+        failure.contains("after all faults had ended, never"),
+        "{failure}"
+    );
+}
+
+#[test]
+fn a_condition_about_another_actor_is_refused() {
+    let failure = simulate::<Rumour<true>>()
+        .eventually(agree::<false>)
+        .run()
+        .unwrap_err();
+    assert_eq!(failure.reason, Reason::Refused, "{failure}");
+}

@@ -64,7 +64,7 @@ mod test_run;
 #[cfg(test)]
 mod tests;
 
-use std::any::type_name;
+use std::any::{TypeId, type_name};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -100,7 +100,11 @@ pub struct Simulate {
     has_unknown_patience: bool,
     /// True if the test has chosen a workload, so that the history is judged in any case.
     has_workload: bool,
-    /// Where files about a failure are written.
+    /// The simulated actor. `None` for a protocol that is a `Node`.
+    actor: Option<TypeId>,
+    /// The type of a condition that is about another actor, and so would see no node.
+    wrong_actor: Option<&'static str>,
+    /// Where the files of a failure are written.
     trace_dir: Option<PathBuf>,
 }
 
@@ -110,6 +114,7 @@ pub fn simulate<A: Actor>() -> Simulate {
     let protocol = protocol_of::<Recalled<A>>(type_name::<A>(), const { &properties::of::<A>() });
     Simulate {
         has_unknown_patience: true,
+        actor: Some(TypeId::of::<A>()),
         ..Simulate::named(protocol.name)
     }
 }
@@ -126,7 +131,16 @@ impl Simulate {
             seeds: 0..100,
             has_unknown_patience: false,
             has_workload: false,
+            actor: None,
+            wrong_actor: None,
             trace_dir: None,
+        }
+    }
+
+    /// Remembers if a condition is about another actor than the simulated one.
+    fn require_actor<A: Actor>(&mut self) {
+        if self.actor.is_some_and(|actor| actor != TypeId::of::<A>()) {
+            self.wrong_actor = Some(type_name::<A>());
         }
     }
 
@@ -175,7 +189,7 @@ impl Simulate {
     }
 
     /// Demands that something becomes true when all faults have ended: all replicas are equal, say. An error says what
-    /// is missing, as a clause: "n1 and n3 differ".
+    /// is missing, as a clause: "n1 and n3 differ". Several conditions must all hold at the same time.
     ///
     /// It is for protocols that promise no order, such as gossip and CRDTs. The clients' history is judged too only if
     /// the test sets a [workload](Self::workload). Otherwise clients write to a register, an actor may take each write
@@ -186,7 +200,8 @@ impl Simulate {
         holds: impl Fn(&Running<'_, A>) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
         let condition = move |logs: &dyn Logs| holds(&Running::of(logs));
-        self.plan.conditions.eventually = Some(Arc::new(condition));
+        self.plan.conditions.eventually.push(Arc::new(condition));
+        self.require_actor::<A>();
         self
     }
 
@@ -209,6 +224,7 @@ impl Simulate {
         let name = String::leak(name.to_owned());
         let sometimes = &mut self.plan.conditions.sometimes;
         sometimes.push((name, Arc::new(condition)));
+        self.require_actor::<A>();
         self
     }
 
@@ -249,11 +265,18 @@ impl Simulate {
             seeds,
             has_unknown_patience,
             has_workload,
+            actor: _,
+            wrong_actor,
             trace_dir,
         } = self;
         check(&plan)?;
+        if let Some(actor) = wrong_actor {
+            let why = format!("a condition is about `{actor}`, which is not the simulated actor");
+            return Err(Failure::new(Reason::Refused, why));
+        }
+
         let conditions = &mut plan.conditions;
-        conditions.replaces_history = conditions.eventually.is_some() && !has_workload;
+        conditions.replaces_history = !conditions.eventually.is_empty() && !has_workload;
         if has_unknown_patience && plan.patience_us.is_none() && !conditions.replaces_history {
             plan.patience_us = patience_us(&plan);
         }
