@@ -1,37 +1,42 @@
-//! The disk of a simulated node: what was written, what of that is durable, and what a crash leaves.
+//! The disk of a simulated node: what was written, what is durable, and what a crash leaves.
 //!
 //! ```text
 //! create a, write a "1", sync a, write a "2"
 //! ```
 //!
-//! If the power fails now, `a` is there and holds "1": the second write was pending. If only the process dies, it holds
-//! "12", and the write is pending still.
+//! If the power fails now, `a` exists and holds "1", because the second write was pending. If only the process dies, it
+//! holds "12", and the write is still pending.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::nemesis::DiskLoss;
 use tribunal_protocols::draw::Draw;
 
-/// Names a file's content, whatever its name.
+/// Identifies the content of a file, whatever its name.
 pub(super) type Inode = u64;
 
-/// See the [module](self).
+/// Numbers the changes of a disk in their order.
+pub(super) type Sequence = u64;
+
+/// The files of a node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Disk {
     /// What programs see.
     now: Image,
     /// What survives a power failure.
     durable: Image,
-    /// The changes between the two, in their order.
-    pending: Vec<Change>,
+    /// The changes between the two.
+    pending: Vec<(Sequence, Change)>,
+    /// The directories that were created. They are durable at once.
+    directories: BTreeSet<PathBuf>,
+    changes: Sequence,
     inodes: Inode,
     /// The additional time of a sync.
     pub(super) delay_us: u64,
     pub(super) is_full: bool,
 }
 
-/// The content of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Image {
     names: BTreeMap<PathBuf, Inode>,
@@ -46,6 +51,17 @@ enum Change {
     SetLength(Inode, usize),
     Rename(PathBuf, PathBuf),
     Remove(PathBuf),
+}
+
+impl Change {
+    /// Returns the names that it changes.
+    fn paths(&self) -> Vec<&Path> {
+        match self {
+            Self::Create(path, _) | Self::Remove(path) => vec![path],
+            Self::Rename(from, to) => vec![from, to],
+            Self::Write(..) | Self::SetLength(..) => Vec::new(),
+        }
+    }
 }
 
 impl Image {
@@ -78,7 +94,13 @@ impl Image {
 impl Disk {
     fn change(&mut self, change: Change) {
         self.now.apply(&change);
-        self.pending.push(change);
+        self.changes += 1;
+        self.pending.push((self.changes, change));
+    }
+
+    /// Returns the number of the last change.
+    pub(super) fn sequence(&self) -> Sequence {
+        self.changes
     }
 
     /// Returns whether anything was ever written.
@@ -90,10 +112,36 @@ impl Disk {
         self.now.names.get(path).copied()
     }
 
-    /// Returns whether files have names in this directory.
+    /// Returns whether a directory was created, or has something in it. The working directory is the empty path.
     pub(super) fn is_directory(&self, path: &Path) -> bool {
-        let mut names = self.now.names.keys();
-        names.any(|name| name != path && name.starts_with(path))
+        path.parent().is_none() || self.directories.contains(path) || !self.entries(path).is_empty()
+    }
+
+    /// Lists the files and directories directly in a directory.
+    pub(super) fn entries(&self, directory: &Path) -> BTreeSet<PathBuf> {
+        let paths = self.now.names.keys().chain(&self.directories);
+        let first = |path: &PathBuf| {
+            Some(directory.join(path.strip_prefix(directory).ok()?.iter().next()?))
+        };
+        paths.filter_map(first).collect()
+    }
+
+    pub(super) fn create_directory(&mut self, path: &Path) {
+        self.directories
+            .extend(path.ancestors().map(Path::to_owned));
+    }
+
+    /// Removes a directory with everything in it.
+    pub(super) fn remove_directory(&mut self, directory: &Path) {
+        self.directories.retain(|path| !path.starts_with(directory));
+        let files = self
+            .now
+            .names
+            .keys()
+            .filter(|path| path.starts_with(directory));
+        for file in files.cloned().collect::<Vec<_>>() {
+            self.remove(&file);
+        }
     }
 
     pub(super) fn content(&self, inode: Inode) -> &[u8] {
@@ -122,60 +170,74 @@ impl Disk {
         self.change(Change::Remove(path.to_owned()));
     }
 
-    /// Makes a file durable, with the name that it was created under.
-    pub(super) fn sync(&mut self, synced: Inode) {
-        self.make_durable(|change| match change {
+    /// Makes the changes of a file up to `last` durable, with the name that it was created under.
+    pub(super) fn sync(&mut self, synced: Inode, last: Sequence) {
+        self.make_durable(|sequence, change| match change {
             Change::Create(_, inode) | Change::Write(inode, ..) | Change::SetLength(inode, _) => {
-                *inode == synced
+                sequence <= last && *inode == synced
             }
             Change::Rename(..) | Change::Remove(_) => false,
         });
     }
 
-    /// Makes the names in a directory durable.
-    pub(super) fn sync_directory(&mut self, synced: &Path) {
-        self.make_durable(|change| match change {
-            Change::Create(path, _) | Change::Rename(_, path) | Change::Remove(path) => {
-                path.parent() == Some(synced)
-            }
-            Change::Write(..) | Change::SetLength(..) => false,
+    /// Makes the changes of the names in a directory up to `last` durable.
+    pub(super) fn sync_directory(&mut self, synced: &Path, last: Sequence) {
+        self.make_durable(|sequence, change| {
+            sequence <= last
+                && change
+                    .paths()
+                    .last()
+                    .is_some_and(|path| path.parent() == Some(synced))
         });
     }
 
-    fn make_durable(&mut self, is_synced: impl Fn(&Change) -> bool) {
-        let (synced, pending) = std::mem::take(&mut self.pending)
-            .into_iter()
-            .partition(is_synced);
-        self.pending = pending;
-        let synced: Vec<Change> = synced;
-        synced.iter().for_each(|change| self.durable.apply(change));
+    /// Makes the selected changes durable. A change of a name needs the earlier changes of that name: a new `log` cannot
+    /// be on disk while the old one has not been renamed there.
+    fn make_durable(&mut self, mut is_selected: impl FnMut(Sequence, &Change) -> bool) {
+        let mut selected: Vec<_> = self
+            .pending
+            .iter()
+            .map(|(sequence, change)| is_selected(*sequence, change))
+            .collect();
+        let mut names = BTreeSet::new();
+        for ((_, change), is_selected) in self.pending.iter().zip(&mut selected).rev() {
+            *is_selected |= change.paths().iter().any(|path| names.contains(path));
+            if *is_selected {
+                names.extend(change.paths());
+            }
+        }
+
+        for (pending, is_selected) in std::mem::take(&mut self.pending).into_iter().zip(selected) {
+            if is_selected {
+                self.durable.apply(&pending.1);
+            } else {
+                self.pending.push(pending);
+            }
+        }
     }
 
-    /// Loses what a crash loses.
+    /// Discards what a crash loses.
     pub(super) fn crash(&mut self, loss: DiskLoss, mut draw: Draw) {
-        let mut pending = std::mem::take(&mut self.pending);
-        let some = draw.index(pending.len() + 1);
+        let kept = draw.index(self.pending.len() + 1);
         match loss {
             // The process died, and the operating system still has everything.
-            DiskLoss::Nothing => {
-                self.pending = pending;
-                return;
-            }
-            DiskLoss::Disk => {
-                *self = Self::default();
-                return;
-            }
-            DiskLoss::All => pending.clear(),
-            DiskLoss::Suffix => pending.truncate(some),
+            DiskLoss::Nothing => return,
+            DiskLoss::Disk => *self = Self::default(),
+            DiskLoss::All => self.pending.clear(),
+            DiskLoss::Suffix => self.pending.truncate(kept),
             DiskLoss::Torn => {
-                pending.truncate(some);
-                if let Some(Change::Write(_, _, bytes)) = pending.last_mut() {
+                self.pending.truncate(kept);
+                if let Some((_, Change::Write(_, _, bytes))) = self.pending.last_mut() {
                     bytes.truncate(draw.index(bytes.len() + 1));
                 }
             }
-            DiskLoss::Reorder => pending.retain(|_| draw.chance(500_000)),
+            DiskLoss::Reorder => {
+                self.make_durable(|_, _| draw.chance(500_000));
+                self.pending.clear();
+            }
         }
-        pending.iter().for_each(|change| self.durable.apply(change));
+
+        self.make_durable(|_, _| true);
         self.now = self.durable.clone();
     }
 }
@@ -197,7 +259,7 @@ mod tests {
         let mut disk = Disk::default();
         let file = disk.create(Path::new("a"));
         disk.write(file, 0, b"1");
-        disk.sync(file);
+        disk.sync(file, disk.sequence());
         disk.write(file, 1, b"23");
         disk.write(file, 3, b"4");
         disk
@@ -213,7 +275,7 @@ mod tests {
 
         let seen = |loss| {
             let contents = (0..100).filter_map(|number| crashed(&disk, loss, number));
-            contents.collect::<std::collections::BTreeSet<_>>()
+            contents.collect::<BTreeSet<_>>()
         };
         assert!(seen(DiskLoss::Suffix).iter().eq(["1", "123", "1234"]));
         assert!(seen(DiskLoss::Torn).iter().eq(["1", "12", "123", "1234"]));
@@ -233,7 +295,33 @@ mod tests {
             Some("1"),
             "the old name"
         );
-        disk.sync_directory(Path::new("d"));
+        disk.sync_directory(Path::new("d"), disk.sequence());
         assert_eq!(crashed(&disk, DiskLoss::All, 0), None);
+    }
+
+    #[test]
+    fn a_rotated_log_keeps_both_files() {
+        let mut disk = written();
+        disk.rename(Path::new("a"), Path::new("a.1"));
+        let new = disk.create(Path::new("a"));
+        disk.write(new, 0, b"new");
+        disk.sync(new, disk.sequence());
+        disk.sync_directory(Path::new(""), disk.sequence());
+
+        disk.crash(DiskLoss::All, Draw::keyed(0, Domain::Disk, 0, 0));
+
+        let content = |name: &str| disk.content(disk.find(Path::new(name)).unwrap());
+        assert_eq!((content("a"), content("a.1")), (&b"new"[..], &b"1"[..]));
+    }
+
+    #[test]
+    fn a_sync_does_not_cover_what_is_written_while_it_waits() {
+        let mut disk = written();
+        let (file, began) = (disk.find(Path::new("a")).unwrap(), disk.sequence());
+        disk.write(file, 4, b"5");
+
+        disk.sync(file, began);
+
+        assert_eq!(crashed(&disk, DiskLoss::All, 0).as_deref(), Some("1234"));
     }
 }

@@ -12,12 +12,14 @@
 //! ```
 //!
 //! A file's own sync makes its content durable, and the name that it was created under. What is renamed or removed is
-//! durable when its directory is synced: `File::open("data").await?.sync_all().await?`. There are directories wherever
-//! a file's path has one.
+//! durable when its directory is synced: `File::open("data").await?.sync_all().await?`. Directories are durable at
+//! once, and also exist wherever a file's path has one.
+
+mod directory;
 
 use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind, Result, SeekFrom};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
@@ -28,6 +30,10 @@ use madsim::rand::GlobalRng;
 use madsim::task::NodeId;
 use madsim::time::TimeHandle;
 use real_tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
+
+pub use directory::{
+    DirEntry, Metadata, ReadDir, create_dir, create_dir_all, metadata, read_dir, remove_dir_all,
+};
 
 use super::disk::{Disk, Inode};
 
@@ -61,6 +67,14 @@ fn on_disk<T>(work: impl FnOnce(&mut Disk) -> T) -> T {
     disks.of(node(), work)
 }
 
+/// Returns a path without `.`, so that a file has one name.
+fn normalised(path: impl AsRef<Path>) -> PathBuf {
+    path.as_ref()
+        .components()
+        .filter(|part| *part != Component::CurDir)
+        .collect()
+}
+
 fn not_found(path: &Path) -> Error {
     Error::new(
         ErrorKind::NotFound,
@@ -83,9 +97,9 @@ fn with_space(disk: &Disk) -> Result<()> {
 /// Reads a whole file.
 ///
 /// # Errors
-/// There is none of that name.
+/// If the file does not exist.
 pub async fn read(path: impl AsRef<Path>) -> Result<Vec<u8>> {
-    let path = path.as_ref();
+    let path = &normalised(path);
     on_disk(|disk| {
         let inode = disk.find(path).ok_or_else(|| not_found(path))?;
         Ok(disk.content(inode).to_owned())
@@ -95,7 +109,7 @@ pub async fn read(path: impl AsRef<Path>) -> Result<Vec<u8>> {
 /// Reads a whole file as text.
 ///
 /// # Errors
-/// There is none of that name, or it is not UTF-8.
+/// If the file does not exist, or is not UTF-8.
 pub async fn read_to_string(path: impl AsRef<Path>) -> Result<String> {
     let bytes = read(path).await?;
     String::from_utf8(bytes).map_err(|error| Error::new(ErrorKind::InvalidData, error))
@@ -104,7 +118,7 @@ pub async fn read_to_string(path: impl AsRef<Path>) -> Result<String> {
 /// Writes a whole file, and does not sync it.
 ///
 /// # Errors
-/// The disk is full.
+/// If the disk is full.
 pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> Result<()> {
     let file = File::create(path).await?;
     on_disk(|disk| {
@@ -117,9 +131,9 @@ pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> Result
 /// Renames a file, and replaces what had the name.
 ///
 /// # Errors
-/// There is none of that name.
+/// If the file does not exist.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<()> {
-    let (from, to) = (from.as_ref(), to.as_ref());
+    let (from, to) = (&normalised(from), &normalised(to));
     on_disk(|disk| {
         disk.find(from).ok_or_else(|| not_found(from))?;
         disk.rename(from, to);
@@ -130,9 +144,9 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<()> 
 /// Removes a file.
 ///
 /// # Errors
-/// There is none of that name.
+/// If the file does not exist.
 pub async fn remove_file(path: impl AsRef<Path>) -> Result<()> {
-    let path = path.as_ref();
+    let path = &normalised(path);
     on_disk(|disk| {
         disk.find(path).ok_or_else(|| not_found(path))?;
         disk.remove(path);
@@ -145,18 +159,20 @@ pub async fn remove_file(path: impl AsRef<Path>) -> Result<()> {
 /// # Errors
 /// Never.
 pub async fn try_exists(path: impl AsRef<Path>) -> Result<bool> {
-    let path = path.as_ref();
+    let path = &normalised(path);
     Ok(on_disk(|disk| {
         disk.find(path).is_some() || disk.is_directory(path)
     }))
 }
 
-/// Does nothing: there are directories wherever a file's path has one.
+/// Copies a file without syncing the copy, and returns its length.
 ///
 /// # Errors
-/// Never.
-pub async fn create_dir_all(_: impl AsRef<Path>) -> Result<()> {
-    Ok(())
+/// If the file does not exist, or the disk is full.
+pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<u64> {
+    let bytes = read(from).await?;
+    write(to, &bytes).await?;
+    Ok(bytes.len() as u64)
 }
 
 /// The way in which a file is opened.
@@ -201,9 +217,9 @@ impl OpenOptions {
     /// Opens a file.
     ///
     /// # Errors
-    /// There is none, or there is one and there must not be.
+    /// If the file does not exist, or exists although `create_new` is set.
     pub async fn open(&self, path: impl AsRef<Path>) -> Result<File> {
-        let path = path.as_ref();
+        let path = &normalised(path);
         let writes = self.write || self.append;
         on_disk(|disk| {
             let known = disk.find(path);
@@ -259,7 +275,7 @@ impl File {
     /// Opens a file to read it, or a directory to sync it.
     ///
     /// # Errors
-    /// There is none of that name.
+    /// If the file does not exist.
     pub async fn open(path: impl AsRef<Path>) -> Result<Self> {
         OpenOptions::new().read(true).open(path).await
     }
@@ -278,6 +294,19 @@ impl File {
             .await
     }
 
+    /// Returns options for opening a file.
+    pub fn options() -> OpenOptions {
+        OpenOptions::new()
+    }
+
+    /// Returns the type and the length of the file.
+    ///
+    /// # Errors
+    /// Never.
+    pub async fn metadata(&self) -> Result<Metadata> {
+        Ok(on_disk(|disk| Metadata::of(disk, self.inode().ok())))
+    }
+
     fn inode(&self) -> Result<Inode> {
         match self.what {
             Opened::File(inode) => Ok(inode),
@@ -285,16 +314,16 @@ impl File {
         }
     }
 
-    /// Makes everything durable that was written to the file, by whomever.
+    /// Makes everything durable that was written to the file before this call, through any handle.
     ///
     /// # Errors
     /// Never.
     pub async fn sync_all(&self) -> Result<()> {
-        let delay = on_disk(|disk| Duration::from_micros(disk.delay_us));
+        let (delay, last) = on_disk(|disk| (Duration::from_micros(disk.delay_us), disk.sequence()));
         madsim::time::sleep(SYNC + delay).await;
         on_disk(|disk| match &self.what {
-            Opened::File(inode) => disk.sync(*inode),
-            Opened::Directory(path) => disk.sync_directory(path),
+            Opened::File(inode) => disk.sync(*inode, last),
+            Opened::Directory(path) => disk.sync_directory(path, last),
         });
         Ok(())
     }
@@ -307,10 +336,10 @@ impl File {
         self.sync_all().await
     }
 
-    /// Cuts the file off, or fills it up with zeros.
+    /// Truncates the file, or extends it with zeros.
     ///
     /// # Errors
-    /// It is a directory.
+    /// If it is a directory.
     pub async fn set_len(&self, length: u64) -> Result<()> {
         let inode = self.inode()?;
         on_disk(|disk| disk.set_length(inode, length as usize));

@@ -227,3 +227,28 @@ fn what_cannot_be_run_is_refused() {
         assert_eq!(simulate.run().unwrap_err().reason, Reason::Refused);
     }
 }
+
+#[test]
+fn directories_can_be_created_listed_synced_and_removed() {
+    let runtime = madsim::runtime::Runtime::new();
+    runtime.add_simulator::<fs::Disks>();
+    let use_files = async {
+        fs::create_dir("log").await?;
+        fs::File::open("log").await?.sync_all().await?;
+        fs::File::open(".").await?.sync_all().await?;
+        assert!(fs::create_dir("log").await.is_err() && fs::create_dir("a/b").await.is_err());
+
+        fs::write("./log/1", "abc").await?;
+        assert_eq!(fs::copy("log/1", "log/0").await?, 3);
+        let (mut entries, mut found) = (fs::read_dir("log").await?, Vec::new());
+        while let Some(entry) = entries.next_entry().await? {
+            found.push((entry.path(), entry.metadata().await?.len()));
+        }
+        assert_eq!(found, [("log/0".into(), 3), ("log/1".into(), 3)]);
+
+        fs::remove_dir_all("log").await?;
+        fs::try_exists("log").await
+    };
+
+    assert!(!runtime.block_on(use_files).unwrap());
+}
