@@ -1,4 +1,4 @@
-//! Every run of a small cluster of an actor, within bounds, in a `#[test]`.
+//! Model-checks a small cluster of an actor in a `#[test]`.
 //!
 //! ```
 //! use tribunal_simulator::actor::{Actor, Context, Event};
@@ -63,14 +63,13 @@ use super::{Failure, Reason, Visited, properties};
 use crate::explore::{ExploreRequest, explore_protocol};
 use crate::runner::protocol_of;
 
-/// The longest time of a search, if nothing else is said.
+/// The default time limit of a search.
 const TIME_MAX: Duration = Duration::from_secs(300);
 
-/// The most memory that a search may take, if nothing else is said.
+/// The default memory limit of a search.
 const MEMORY_MAX: usize = 4 << 30;
 
-/// An exploration that is yet to run. Its methods set the bounds: what clients do, what may go wrong and how often, and
-/// when to give up.
+/// The builder of an exploration. Its methods set the bounds: operations, faults, and limits of the search.
 #[derive(Clone, Debug)]
 pub struct Explore<A: Actor> {
     protocol: &'static dyn Implementation,
@@ -79,17 +78,17 @@ pub struct Explore<A: Actor> {
     actor: PhantomData<fn() -> A>,
 }
 
-/// Explores every run of a small cluster of a protocol of your own: three nodes, of which one client writes and another
-/// reads, and two timeouts, if nothing else is said.
+/// Explores every run of a small cluster of your protocol. By default: three nodes, one client that writes, one that
+/// reads, and two timeouts.
 ///
-/// Two states of a node are one if they are equal, whatever happened before. If the actor cannot be compared, see
+/// Equal states of a node are merged. If the actor cannot be compared, see
 /// [`explore_opaque`].
 pub fn explore<A: Actor + Clone + Eq + Hash>() -> Explore<A> {
     Explore::of::<Compared<A>>()
 }
 
-/// Explores as [`explore`] does, but asks nothing of the actor. Two states of a node are one only if the same happened
-/// to both, so that there are many more.
+/// Like [`explore`], for an actor that cannot be cloned or compared. States of a node are merged only if their inputs
+/// were the same, so there are many more of them.
 pub fn explore_opaque<A: Actor>() -> Explore<A> {
     Explore::of::<Recalled<A>>()
 }
@@ -179,14 +178,14 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Sets the nodes that clients may ask: any, if nothing else is said.
+    /// Sets the nodes that clients may send requests to. The default is any node.
     #[must_use]
     pub fn asks(mut self, asked: Asked) -> Self {
         self.request.budget.asked = asked;
         self
     }
 
-    /// Sets the number of times that a client asks again, any node, without waiting for an answer.
+    /// Sets how often a client may resend a request, to any node, without waiting for the response.
     #[must_use]
     pub fn retries(mut self, most: u8) -> Self {
         self.request.budget.resends = most;
@@ -201,15 +200,14 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Sets the number of times that a timer fires, of all nodes together.
+    /// Sets how often timers fire, summed over all nodes.
     #[must_use]
     pub fn timeouts(mut self, most: u8) -> Self {
         self.request.budget.timeouts.others = Some(most);
         self
     }
 
-    /// Sets the number of times that this timer fires, of all nodes together. The others have what
-    /// [`timeouts`](Self::timeouts) says.
+    /// Sets how often this timer fires, summed over all nodes. [`timeouts`](Self::timeouts) bounds the others.
     ///
     /// Timers are told apart by the first word of their text, as [`Debug`](fmt::Debug) writes it.
     #[must_use]
@@ -236,45 +234,45 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Asks in every state whether the cluster would answer this operation, if nothing went wrong from then on.
+    /// Checks in every state that the cluster would complete this operation if there were no further faults.
     #[must_use]
     pub fn finally(mut self, operation: &str) -> Self {
         self.request.budget.finally = Some(operation.to_owned());
         self
     }
 
-    /// Sets the most states. A search with more is UNKNOWN, and so it is at the other limits.
+    /// Sets the state limit. A search that reaches any limit is unknown.
     #[must_use]
     pub fn states(mut self, most: usize) -> Self {
         self.request.limits.states = Some(most);
         self
     }
 
-    /// Sets the most memory that the process may hold meanwhile, in bytes; 4 GiB if nothing is said.
+    /// Sets the memory limit of the process, in bytes. The default is 4 GiB.
     #[must_use]
     pub fn memory(mut self, bytes: usize) -> Self {
         self.request.limits.memory_bytes = Some(bytes);
         self
     }
 
-    /// Sets the longest time; five minutes if nothing is said.
+    /// Sets the time limit. The default is five minutes.
     #[must_use]
     pub fn time(mut self, time: Duration) -> Self {
         self.request.limits.time = Some(time);
         self
     }
 
-    /// Sets the number of threads. With one, as is usual, no failure has fewer steps than the one that is told.
+    /// Sets the number of threads. With the default of one, the counterexample is a shortest one.
     #[must_use]
     pub fn threads(mut self, threads: usize) -> Self {
         self.request.threads = threads;
         self
     }
 
-    /// Visits every state, and tells how many there were.
+    /// Visits every state, and returns how many there were.
     ///
     /// # Errors
-    /// The shortest steps to a state in which something is wrong, or the reason why not every state was visited.
+    /// The shortest path to a violation, or the reason why the search is incomplete.
     pub fn run(mut self) -> Result<Visited, Failure> {
         let refused = |why: &dyn fmt::Display| Failure::new(Reason::Refused, why.to_string());
         self.check().map_err(|why| refused(&why))?;
@@ -292,7 +290,7 @@ impl<A: Actor> Explore<A> {
         outcome(self.protocol, &self.request, explored)
     }
 
-    /// Visits every state, and panics with the story of one in which something is wrong.
+    /// Visits every state, and panics with the report if one violates a property.
     ///
     /// # Panics
     /// If there is such a state, or not every state was visited.
@@ -303,7 +301,7 @@ impl<A: Actor> Explore<A> {
         }
     }
 
-    /// Returns whether there can be such a search.
+    /// Validates the bounds.
     fn check(&self) -> Result<(), String> {
         let nodes = self.request.nodes;
         if !(1..=NODES_MAX).contains(&nodes) {

@@ -7,7 +7,7 @@ use tribunal_engine::deadline::Deadline;
 use tribunal_engine::quantity::size;
 use tribunal_exploration::Limits;
 
-/// The time between two looks. A search that ends wakes the thread that looks on.
+/// The time between two checks. A search that ends wakes the watching thread.
 const TICK: Duration = Duration::from_millis(10);
 
 /// See the [module](self).
@@ -17,7 +17,7 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    /// Begins to look on.
+    /// Starts the clock.
     pub(super) fn new(limits: Limits) -> Self {
         Self {
             limits,
@@ -25,7 +25,7 @@ impl Watch {
         }
     }
 
-    /// Returns the reason for which the search is to end. If there is none, waits a little.
+    /// Returns the limit that was reached. If there is none, waits a little.
     pub(super) fn look(&self) -> Option<String> {
         let reason = self.reached_limit();
         if reason.is_none() {
@@ -42,7 +42,7 @@ impl Watch {
             ));
         }
 
-        // Where the operating system does not tell, memory has no bound.
+        // If the operating system does not report memory, it is not limited.
         let (held, most) = (resident_bytes()?, self.limits.memory_bytes?);
         (held > most).then(|| {
             let held = size(held as u64);
@@ -51,7 +51,7 @@ impl Watch {
     }
 }
 
-/// Returns the memory that the process holds, where the operating system tells.
+/// Returns the resident memory of the process, if the operating system reports it.
 fn resident_bytes() -> Option<usize> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let mut lines = status.lines();

@@ -23,7 +23,7 @@ pub enum Faults {
 }
 
 impl Faults {
-    /// Returns the name of the family, as `--nemesis` takes it.
+    /// Returns the name of the family, as `--faults` takes it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Clock => "clock",

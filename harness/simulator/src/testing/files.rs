@@ -15,18 +15,18 @@ use crate::steps::narrate;
 
 impl Simulate {
     /// Writes files about a failing run into this folder: `failure.html` shows it in a browser, `trace.jsonl` has its
-    /// steps, which can be [taken again](Self::replay), and `history.jsonl` what clients saw.
+    /// steps, which can be [replayed](Self::replay), and `history.jsonl` what clients saw.
     #[must_use]
     pub fn trace_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.trace_dir = Some(folder.into());
         self
     }
 
-    /// Takes the steps of a `trace.jsonl` one by one, and returns a line for each. Nothing else runs, so that what the
+    /// Replays the steps of a `trace.jsonl`, and returns a line for each. Nothing else runs, so that what the
     /// nodes print, or a debugger, shows this run alone.
     ///
     /// # Errors
-    /// If the file is no trace of this protocol, or a step is not possible any more.
+    /// If the file is not a trace of this protocol, or a step is not possible any more.
     pub fn replay(self, trace: impl AsRef<Path>) -> Result<String, Failure> {
         let path = trace.as_ref();
         let refused = |error: &dyn std::fmt::Display| {

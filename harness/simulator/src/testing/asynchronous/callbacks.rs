@@ -22,7 +22,7 @@ fn last_byte(index: usize) -> u8 {
     u8::try_from(index + 1).expect("the plan was checked")
 }
 
-/// A node, as its function is given it.
+/// The argument of a node's function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Node {
     pub(super) id: NodeId,
@@ -52,7 +52,7 @@ impl Node {
     }
 }
 
-/// A client, as its function is given it for an operation.
+/// The argument of a client's function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Client {
     pub(super) number: usize,
@@ -105,7 +105,7 @@ impl DerefMut for Random {
     }
 }
 
-/// The reason why an operation has no result. `?` makes it of any error: the operation may then have happened or not.
+/// The reason why an operation has no result. `?` converts any error into an indeterminate one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failed {
     pub(super) why: String,
@@ -122,8 +122,8 @@ impl Failed {
         }
     }
 
-    /// Says that the operation did not happen, and never will: the service refused it. A wrong answer is then reported
-    /// where there is none, if it did happen after all.
+    /// Says that the operation did not happen, and never will: the service refused it. If it takes
+    /// effect after all, the test reports a false violation.
     pub fn surely(why: impl fmt::Display) -> Self {
         Self {
             why: why.to_string(),

@@ -86,7 +86,7 @@ pub use covered::Covered;
 pub use plan::IS_AVAILABLE;
 use plan::Plan;
 
-/// A simulation that is yet to run. Its methods set what is not to be as usual.
+/// The builder of an async simulation. Its methods change the defaults.
 #[derive(Clone, Debug)]
 #[must_use = "nothing runs before `run` or `assert_valid`"]
 pub struct SimulateAsync<S: Spec> {
@@ -96,7 +96,7 @@ pub struct SimulateAsync<S: Spec> {
     trace_dir: Option<PathBuf>,
 }
 
-/// Simulates asynchronous code that does what a [`Spec`] says. See [`asynchronous`](self).
+/// Simulates asynchronous code and checks it against a [`Spec`]. See [`asynchronous`](self).
 pub fn simulate_async<S: Spec>() -> SimulateAsync<S> {
     SimulateAsync {
         plan: Plan::default(),
@@ -123,7 +123,7 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
-    /// Sets the number of clients, and the function by which one carries out an operation.
+    /// Sets the number of clients, and the function that performs an operation.
     pub fn clients<F>(
         mut self,
         count: usize,
@@ -143,14 +143,14 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
-    /// Sets the number of operations in a run: 100 if nothing is said. The last quarter comes after the faults.
+    /// Sets the number of operations in a run. The default is 100. The last quarter comes after the faults.
     pub fn operations(mut self, operations: usize) -> Self {
         self.plan.operations = operations;
         self
     }
 
     /// Sets the faults: `swarm`, `all`, `none`, or some of `kill`, `pause`, `partition`, `packet`, and for files of `fs`
-    /// `disk` and `full-disk`. If nothing is said it is `swarm`: each seed has some of all.
+    /// `disk` and `full-disk`. The default is `swarm`, with which each seed draws a subset.
     ///
     /// # Panics
     /// If there is no such family.
@@ -165,9 +165,8 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
-    /// Sets the longest time that the nodes may take to answer when nothing is wrong: 300 ms if nothing is said.
-    /// Clients give up after five times that, faults and operations are spread by it, and when all faults have ended
-    /// the nodes have twenty times as long to answer somebody.
+    /// Sets how long healthy nodes may take to respond. The default is 300 ms. Clients time out after five times that,
+    /// and the nodes have twenty times as long to recover from the faults. It also paces faults and operations.
     pub fn patience(mut self, patience: Duration) -> Self {
         self.plan.patience = patience.max(Duration::from_millis(1));
         self
@@ -180,10 +179,10 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
-    /// Runs all seeds, and tells what they covered.
+    /// Runs all seeds, and returns what they covered.
     ///
     /// # Errors
-    /// The shortest history that was found for a run that fails and why it is wrong, or why nothing was shown.
+    /// The report on a shrunk failing run, or the reason why the runs prove nothing.
     pub fn run(self) -> Result<Covered, Failure> {
         self.plan.check()?;
 
@@ -200,10 +199,10 @@ impl<S: Spec> SimulateAsync<S> {
         Ok(Covered::of(test.run(self.seeds)?, &what))
     }
 
-    /// Runs all seeds, and panics with the story of one that fails.
+    /// Runs all seeds, and panics with the report if one fails.
     ///
     /// # Panics
-    /// If a run is not valid, or nothing was shown.
+    /// If a run is not valid, or the runs prove nothing.
     #[track_caller]
     pub fn assert_valid(self) {
         if let Err(story) = self.run() {
