@@ -4,3 +4,4 @@ pub(crate) mod aliases;
 pub mod experiment;
 pub mod finding;
 pub mod sweep;
+pub mod table;

@@ -1,16 +1,16 @@
 //! The steps of a failure, for drawing: where each step happened, where its message came from, and the state of each
 //! node after it.
 
+mod labels;
 mod snapshot;
-mod table;
 pub mod words;
 
 use tribunal_histories::{NodeId, Role, SortedMap};
 
 use crate::fault_spans::FaultSpan;
+pub use labels::{changes, listed};
 pub(crate) use snapshot::Fact;
 pub use snapshot::{NodeSnapshot, StepReport};
-pub use table::{changes, heading, listed, row};
 use words::{FamilyWords, fact_text};
 
 /// The state of a node that is down.
@@ -41,6 +41,8 @@ pub struct Story {
     pub words: Option<&'static FamilyWords>,
     /// True if those terms were written for the protocol, and are not the default.
     pub is_known_protocol: bool,
+    /// For each step, the first node that it changed.
+    changed: Vec<Option<(NodeId, Vec<String>)>>,
 }
 
 /// A step.
@@ -113,7 +115,7 @@ impl Story {
     }
 
     /// Adds a step of a replay, and what it changed.
-    pub fn add(&mut self, report: &StepReport<'_>, changes: Vec<String>) {
+    pub fn add(&mut self, report: &StepReport<'_>) {
         if self.lines.is_empty() {
             let names = NodeId::all(report.after.len()).map(|node| node.to_string());
             *self = Self::of_nodes(names.collect());
@@ -127,9 +129,10 @@ impl Story {
         self.is_known_protocol = words.is_for(report.protocol);
         let nodes = marks_and_states(words, report.after);
         let (marks, states) = nodes.into_iter().unzip();
+        let changed = labels::node_changes(report);
         self.steps.push(StoryStep {
             name: report.name.to_owned(),
-            changes,
+            changes: labels::labels(report, &changed),
             is_wrong: report.is_wrong,
             at,
             from,
@@ -138,6 +141,12 @@ impl Story {
             events: report.events.len(),
             standings: report.after.iter().map(Standing::of).collect(),
         });
+        self.changed.push(changed.into_iter().next());
+    }
+
+    /// Returns the node that a step changed, and its changes, if nodes show their state.
+    pub fn changed(&self, step: usize) -> Option<&(NodeId, Vec<String>)> {
+        self.changed.get(step)?.as_ref()
     }
 
     /// For each step, returns how many events clients had seen after it.

@@ -8,7 +8,7 @@ use tribunal_checkers::Limits;
 use tribunal_engine::finding::{Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
 use tribunal_engine::steps::{Effort, Narration, Steps};
-use tribunal_engine::story::{Story, changes};
+use tribunal_engine::story::Story;
 use tribunal_histories::{Kind, Trace, TraceLine};
 use tribunal_protocols::any::Implementation;
 use tribunal_report::table;
@@ -164,9 +164,7 @@ pub fn story_of(
     limits: Limits,
 ) -> Result<(Replayed, Story), ReplayError> {
     let mut story = Story::default();
-    let replayed = replay(protocol, trace, limits, &mut |step| {
-        story.add(step, changes(step))
-    })?;
+    let replayed = replay(protocol, trace, limits, &mut |step| story.add(step))?;
     story.no_return = point_of_no_return(protocol, trace);
     Ok((replayed, story))
 }

@@ -53,6 +53,11 @@ pub fn whole(history: &History, operation: &Operation) -> String {
     }
 }
 
+/// Returns whether the result of an operation repeats its request, with the values that were read filled in.
+pub(super) fn is_transaction(history: &History, operation: &Operation) -> bool {
+    operation.output != operation.input && steps(&history.value(operation.output)).is_some()
+}
+
 /// Describes the steps of a transaction. Returns `None` if the value is not one.
 fn steps(transaction: &Value) -> Option<String> {
     let Value::List(items) = transaction else {

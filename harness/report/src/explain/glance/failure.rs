@@ -138,16 +138,11 @@ impl<'a> FailureSteps<'a> {
 
     /// Describes what a step changed at its node: `votes for n2, moves to term 3`.
     pub(super) fn change(&self, step: usize) -> Option<Moment> {
-        let changes = &self.story.steps[step].changes;
-        let (who, _) = changes.first()?.split_once(' ')?;
-        let nodes = &self.story.lines[..self.story.nodes];
-        let is_node = nodes.iter().any(|line| line == who);
-        let of_node = changes.iter().filter_map(|change| change.strip_prefix(who));
-        let what: Vec<_> = of_node.map(str::trim_start).collect();
-        is_node.then(|| Moment {
+        let (node, changes) = self.story.changed(step)?;
+        Some(Moment {
             number: step + 1,
-            who: who.to_owned(),
-            what: shortened(&what.join(", "), WHAT_MAX),
+            who: self.story.lines[node.index()].clone(),
+            what: shortened(&changes.join(", "), WHAT_MAX),
             is_wrong: false,
         })
     }

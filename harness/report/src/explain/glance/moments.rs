@@ -8,7 +8,7 @@ use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
 use super::marked::MarkedOperations;
 use super::parts::Part;
 use super::scene::client;
-use crate::explain::operation::{answered, asked, shortened, whole};
+use crate::explain::operation::{answered, asked, is_transaction, shortened, whole};
 
 /// How many moments are listed at most.
 const MOMENTS_MAX: usize = 9;
@@ -153,7 +153,7 @@ fn of_operations(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
         let text = whole(failure.history, operation);
         let asks = asked(failure.history, operation);
         match operation.returned {
-            Some(returned) if in_two && text.starts_with(&asks) => {
+            Some(returned) if in_two && !is_transaction(failure.history, operation) => {
                 add(operation.invoked, asks, false);
                 let answer = answered(failure.history, operation);
                 let from = failure.story.steps[failure.step_of(returned)].from;

@@ -1,4 +1,4 @@
-//! Describes a trace as a table: a line for each step, a column for each node, and what the step changed.
+//! Labels for what happens in a step: what nodes change, and what clients see.
 
 use tribunal_histories::{EventRecord, Kind, NodeId, Process, Trace, TraceLine, Value};
 
@@ -7,46 +7,37 @@ use crate::story::words::FamilyWords;
 
 /// Returns what a step changed, and what clients saw in it.
 pub fn changes(report: &StepReport<'_>) -> Vec<String> {
+    labels(report, &node_changes(report))
+}
+
+/// Lists the nodes that a step changed, each with its changes.
+pub(super) fn node_changes(report: &StepReport<'_>) -> Vec<(NodeId, Vec<String>)> {
     let words = FamilyWords::of(report.protocol);
-    let of_nodes = NodeId::all(report.after.len()).flat_map(|node| {
-        let (before, after) = (&report.before[node.index()], &report.after[node.index()]);
-        let changes = words.changes(node, before, after).into_iter();
-        changes.map(move |change| format!("{node} {change}"))
-    });
+    let of_node = |node: NodeId| {
+        (
+            node,
+            words.changes(
+                node,
+                &report.before[node.index()],
+                &report.after[node.index()],
+            ),
+        )
+    };
+    let changes = NodeId::all(report.after.len()).map(of_node);
+    changes.filter(|(_, changes)| !changes.is_empty()).collect()
+}
+
+/// Joins the changes of nodes with what clients saw.
+pub(super) fn labels(report: &StepReport<'_>, nodes: &[(NodeId, Vec<String>)]) -> Vec<String> {
+    let of_nodes = nodes
+        .iter()
+        .flat_map(|(node, changes)| changes.iter().map(move |change| format!("{node} {change}")));
     // What a client asked is already part of the step's name.
     let answers = report
         .events
         .iter()
         .filter(|event| event.kind != Kind::Invoke);
     of_nodes.chain(answers.filter_map(event_text)).collect()
-}
-
-/// Returns the heading of the table.
-pub fn heading(nodes: usize) -> String {
-    let names: Vec<_> = NodeId::all(nodes)
-        .map(|node| format!("{:<3}", node.to_string()))
-        .collect();
-    format!("  step  {} what happens", names.join(" "))
-}
-
-/// Where a step's name is cut if the step has changed something. The trace has the whole name.
-const NAME_COLUMNS: usize = 64;
-
-/// Returns the line of a step. Each node has a mark in the terms of its protocol. With Raft, `L3` is the leader of term
-/// 3, `C3` a candidate, and `P3` a node that asks for pre-votes. `x` is down.
-pub fn row(report: &StepReport<'_>, changes: &[String]) -> String {
-    let words = FamilyWords::of(report.protocol);
-    let marks = report.after.iter().map(|node| words.mark(node));
-    let marks: Vec<_> = marks.map(|mark| format!("{mark:<3}")).collect();
-    let flag = if report.is_wrong { '✗' } else { ' ' };
-    let step = format!("{flag}{:>5}  {} ", report.step, marks.join(" "));
-    if changes.is_empty() {
-        return step + report.name;
-    }
-    let short: String = report.name.chars().take(NAME_COLUMNS).collect();
-    let is_cut = short.len() < report.name.len();
-    let dots = if is_cut { "…" } else { "" };
-    format!("{step}{short}{dots}  ⇒ {}", changes.join(", "))
 }
 
 /// Lists a trace whose steps cannot be replayed: what happened, in order, without columns for nodes.
