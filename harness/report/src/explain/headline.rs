@@ -11,7 +11,7 @@ use tribunal_engine::anomaly::{Anomaly, decisive};
 use tribunal_engine::quantity::grouped;
 use tribunal_histories::{History, Value};
 
-use super::operation::{asked, plain, shortened};
+use super::operation::{self, plain, shortened};
 
 /// How many elements a headline lists.
 const ELEMENTS_MAX: usize = 3;
@@ -88,7 +88,8 @@ pub fn labelled(name: &str, code: &str) -> String {
 
 /// Describes an anomaly. `checker` is the first sentence of the checker.
 fn sentence(history: &History, anomaly: &Anomaly, checker: &str) -> Option<String> {
-    let request = |invoked: &usize| Some(asked(history, &history.operation(*invoked)?));
+    let request =
+        |invoked: &usize| Some(operation::request(history, &history.operation(*invoked)?));
     let result = |invoked: &usize| Some(short(&history.value(history.operation(*invoked)?.output)));
     let client = |invoked: &usize| Some(history.operation(*invoked)?.process);
 

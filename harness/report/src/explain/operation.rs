@@ -12,6 +12,9 @@ const STEP_MAX: usize = 44;
 /// Where an operation is cut, in characters.
 const WORDS_MAX: usize = 64;
 
+/// Operations that have neither an argument nor a result. For all others without an argument, nil is a result.
+const WITHOUT_RESULT: [&str; 5] = ["acquire", "release", "lock", "unlock", "delete"];
+
 /// Describes what a client asked for.
 pub(super) fn asked(history: &History, operation: &Operation) -> String {
     let input = history.value(operation.input);
@@ -27,12 +30,38 @@ pub(super) fn asked(history: &History, operation: &Operation) -> String {
     shortened(&parts.join(" "), WORDS_MAX)
 }
 
+/// Describes a request within a sentence. A key that is not a name is labelled, so that it is not read as a value:
+/// `write(key 1, 21)`.
+pub(super) fn request(history: &History, operation: &Operation) -> String {
+    let (key, input) = (history.value(operation.key), history.value(operation.input));
+    if key.is_nil() || key.as_name().is_some() {
+        return asked(history, operation);
+    }
+
+    let function = history.function(operation.function);
+    let input = if input.is_nil() {
+        String::new()
+    } else {
+        format!(", {}", plain(&input))
+    };
+    format!(
+        "{function}({})",
+        shortened(&format!("key {key}{input}"), WORDS_MAX)
+    )
+}
+
 /// Describes the answer: `ok`, `nil`, `3`, `failed`.
 pub(super) fn answered(history: &History, operation: &Operation) -> String {
     let output = history.value(operation.output);
     match operation.outcome {
         Outcome::Fail => "failed".to_owned(),
         Outcome::Info => "no answer".to_owned(),
+        Outcome::Ok
+            if output.is_nil()
+                && WITHOUT_RESULT.contains(&history.function(operation.function)) =>
+        {
+            "ok".to_owned()
+        }
         Outcome::Ok if history.value(operation.input).is_nil() => {
             shortened(&plain(&output), WORDS_MAX)
         }

@@ -153,3 +153,24 @@ fn a_wrong_total_names_the_transfer_that_explains_it() {
     );
     assert!(!headline(93).contains("one side"), "{}", headline(93));
 }
+
+#[test]
+fn a_numeric_key_is_labelled() {
+    let events = [
+        ("write", 21.into(), 21.into()),
+        ("read", Value::Nil, Value::Nil),
+    ];
+    let events = events.into_iter().flat_map(|(name, input, output)| {
+        let event =
+            |kind, value| EventRecord::new(Process::Client(1), kind, name, Value::Int(1), value);
+        [event(Kind::Invoke, input), event(Kind::Ok, output)]
+    });
+    let history =
+        History::from_records(events.collect::<Vec<_>>(), BuildOptions::default()).unwrap();
+    let verdict = check_history(&history, &CheckRequest::new("kv"), &|| false).unwrap();
+
+    assert_eq!(
+        Headline::of(&history, &verdict).what,
+        "lost write: read(key 1) returned nil after write(key 1, 21) had completed"
+    );
+}
