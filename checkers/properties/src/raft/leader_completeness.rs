@@ -32,7 +32,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     if !committed.agrees(&view.log, last) {
         let index = committed.first_missing(&view.log);
         return Err(INFO.broken(format!(
-            "{node}, elected in term {}, has {}, where {} was committed",
+            "{node}, elected in term {}, has {} instead of {}",
             view.term,
             describe_record(&view.log, index),
             committed.describe(index),

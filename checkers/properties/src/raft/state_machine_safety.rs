@@ -49,7 +49,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             .first_missing(&view.log)
             .min(known.max(view.log.start));
         return Err(INFO.broken(format!(
-            "{node}, in term {}, committed {}, where {} was committed",
+            "{node}, in term {}, committed {} instead of {}",
             view.term,
             describe_record(&view.log, index),
             committed.describe(index),
