@@ -67,7 +67,15 @@ impl Investigator<'_> {
             Repeat::Never => finding.replay = Replay::Impossible,
         }
 
-        finding.anomaly = classify(&finding.history, &finding.verdict)?;
+        finding.anomaly = match (
+            classify(&finding.history, &finding.verdict)?,
+            &finding.anomaly,
+        ) {
+            (lost @ Anomaly::LostWrite { .. }, Anomaly::LostWrite { .. }) => lost,
+            // Shrinking removes the later reads, so only the original run can show that a write is lost.
+            (Anomaly::LostWrite { read, write }, _) => Anomaly::StaleRead { read, write },
+            (anomaly, _) => anomaly,
+        };
         finding.client_nodes = client_nodes(subject, &finding);
         Ok(finding)
     }

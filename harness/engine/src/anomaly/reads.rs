@@ -68,7 +68,7 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
         write: write.invoked,
     };
     let stale_or_lost = |write: &Operation| {
-        if is_seen_later(history, &read, write) {
+        if is_seen_later(history, &read, write) || may_be_overwritten(history, &read, write) {
             stale(write)
         } else {
             Anomaly::LostWrite {
@@ -140,6 +140,29 @@ fn is_seen_later(history: &History, read: &Operation, write: &Operation) -> bool
             && other.returned.is_some_and(|end| end > read.invoked)
             && observes(&other)
     })
+}
+
+/// Returns whether another write explains why no later read returns this one. It does not if a later read repeats the
+/// wrong result.
+fn may_be_overwritten(history: &History, read: &Operation, write: &Operation) -> bool {
+    let others = || {
+        history
+            .operations()
+            .filter(|other| other.key == write.key && other.outcome != Outcome::Fail)
+    };
+    let overwrites = |other: Operation| {
+        other.invoked != write.invoked
+            && other.returned.is_none_or(|end| end > write.invoked)
+            && (is(history, &other, &WRITES) || swap(history, &other).is_some())
+    };
+    let repeats = |other: Operation| {
+        is(history, &other, &READS)
+            && other.outcome == Outcome::Ok
+            && other.output == read.output
+            && read.returned.is_some_and(|end| end < other.invoked)
+    };
+
+    others().any(overwrites) && !others().any(repeats)
 }
 
 /// Classifies an operation that returned a value which no operation writes.

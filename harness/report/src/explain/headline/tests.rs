@@ -31,6 +31,19 @@ fn a_write_is_lost_only_if_no_later_read_sees_it() {
         "stale read: read x returned nil after write x 6 had completed"
     );
 
+    assert_eq!(
+        headline(
+            "kv",
+            &[
+                update("write", 6),
+                read(Value::Nil),
+                update("write", 7),
+                read(7)
+            ]
+        ),
+        "stale read: read x returned nil after write x 6 had completed"
+    );
+
     let appends = [
         update("append", 3),
         update("append", 4),
