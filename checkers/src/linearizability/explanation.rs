@@ -275,7 +275,7 @@ impl<'a> CoreStory<'a> {
             clauses.push(format!("{} may come anywhere", listed(free)));
         }
         capitalized(format!(
-            "{}. No such order {conclusion}.",
+            "{}, and no linearization respects that order.",
             clauses.join("; ")
         ))
     }

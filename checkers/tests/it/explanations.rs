@@ -9,7 +9,7 @@ fn stale_read() {
     let script = "0 write 1; 4 read -> 1; 0 write 2; 1 read -> 1; 2 write 9";
     insta::assert_snapshot!(sentences("register", script), @"
     not linearizable: client 1's read returned 1 after client 0's write 2 had overwritten it
-    Client 0's write 2 finished before client 1's read → 1 began. No such order explains both.
+    Client 0's write 2 finished before client 1's read → 1 began, and no linearization respects that order.
     These 2 operations are a minimal counterexample.
     ");
     let Counterexample::Core(core) = counterexample("register", script) else {
@@ -41,7 +41,7 @@ fn missed_write() {
     let script = "0 write key=\"x\" 1; 1 read key=\"x\" -> 0";
     insta::assert_snapshot!(sentences("register 0", script), @r#"
     not linearizable (key "x"): client 1's read returned 0 after client 0's write 1 had completed
-    Client 0's write 1 finished before client 1's read → 0 began. No such order explains both.
+    Client 0's write 1 finished before client 1's read → 0 began, and no linearization respects that order.
     These 2 operations are a minimal counterexample.
     "#);
 }
@@ -51,7 +51,7 @@ fn reads_that_go_back() {
     let script = "0 invoke write 1; 1 read -> 1; 2 read -> 0; 0 ok write 1";
     insta::assert_snapshot!(sentences("register 0", script), @"
     not linearizable: client 2's read returned 0 after client 1's read returned 1
-    Client 1's read → 1 finished before client 2's read → 0 began. No such order explains both.
+    Client 1's read → 1 finished before client 2's read → 0 began, and no linearization respects that order.
     These 2 operations are a minimal counterexample.
     ");
 }
@@ -81,7 +81,7 @@ fn forked_list() {
     let script = "0 invoke append 1; 1 invoke append 2; 0 ok append 1; 1 ok append 2; 2 read -> [1,2]; 3 read -> [2,1]";
     insta::assert_snapshot!(sentences("list-append", script), @"
     not linearizable: client 3's read returned [2 1] after client 2's read returned [1 2]
-    Client 2's read → [1 2] finished before client 3's read → [2 1] began. No such order explains both.
+    Client 2's read → [1 2] finished before client 3's read → [2 1] began, and no linearization respects that order.
     These 2 operations are a minimal counterexample.
     ");
 }
