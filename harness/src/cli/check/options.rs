@@ -94,7 +94,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ORDER")]
     pub(super) order: Option<Orders>,
 
-    /// Check the history while it grows, until a violation, the end of a pipe, --follow-idle or Ctrl-C
+    /// Check the history while it grows, and stop at the first violation
+    ///
+    /// It also stops at the end of a pipe, after --follow-idle, or on Ctrl-C.
     #[arg(long)]
     pub(super) follow: bool,
 
