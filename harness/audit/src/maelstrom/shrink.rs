@@ -8,6 +8,7 @@
 use std::path::PathBuf;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::anomaly::Anomaly;
 use tribunal_engine::delta::{DeltaDebugging, groups};
 use tribunal_engine::judge::takes_time;
 use tribunal_histories::Trace;
@@ -27,6 +28,8 @@ const DELIVERIES_MAX: usize = 5_000;
 struct AuditShrinker<'a> {
     setup: WorldSetup,
     violated: &'a str,
+    /// Whether the original failure is a duplicate. Removing steps must not turn it into a missing element.
+    is_duplicate: Option<bool>,
     stop: &'a dyn Fn() -> bool,
     tried: usize,
 }
@@ -42,6 +45,7 @@ pub fn shrink(
     let mut shrinker = AuditShrinker {
         setup,
         violated: &trace.end.violated,
+        is_duplicate: None,
         stop,
         tried: 0,
     };
@@ -95,8 +99,16 @@ impl DeltaDebugging for AuditShrinker<'_> {
             }
         }
 
-        let (_, judged) = judge(&world, self.stop);
+        let (history, judged) = judge(&world, self.stop);
         if judged.answer() != Answer::Invalid || judged.violated != self.violated {
+            return None;
+        }
+
+        let is_duplicate = judged
+            .parts
+            .iter()
+            .any(|part| matches!(Anomaly::of(&history, part), Some(Anomaly::Duplicate { .. })));
+        if *self.is_duplicate.get_or_insert(is_duplicate) && !is_duplicate {
             return None;
         }
         Some((taken, recorded(&mut world, &judged)?))
