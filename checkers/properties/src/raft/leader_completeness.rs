@@ -35,7 +35,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             "{node}, elected in term {}, has {} instead of {}",
             view.term,
             describe_record(&view.log, index),
-            committed.describe(index),
+            committed.describe(index).trim_end_matches(','),
         )));
     }
     Ok(true)

@@ -52,7 +52,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             "{node}, in term {}, committed {} instead of {}",
             view.term,
             describe_record(&view.log, index),
-            committed.describe(index),
+            committed.describe(index).trim_end_matches(','),
         )));
     }
     Ok(true)
