@@ -94,8 +94,13 @@ fn too_many_operations_at_once_are_not_guessed_at() {
     let check = |script: &str| check_history(&history(script), &request, &|| false).unwrap();
     assert_eq!(check(&script).answer(), Answer::Valid);
 
-    // Now there is no order, which only the search could prove.
+    // A stale read is refuted without a search.
     let verdict = check(&format!("{script}0 read -> 0; 0 read -> 1"));
+    assert_eq!(verdict.answer(), Answer::Invalid);
+
+    // Two writes of 0 cannot explain three separate reads of it, which only the search could prove.
+    let reads = "200 read -> 0; 200 read -> 1; 200 read -> 0; 200 read -> 2; 200 read -> 0; ";
+    let verdict = check(&script.replacen("0 ok write", &format!("{reads}0 ok write"), 1));
     assert_eq!(verdict.answer(), Answer::Unknown);
     assert!(verdict.sentences[0].contains("more than 128 operations are in flight"));
 }
