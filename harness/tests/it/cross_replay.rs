@@ -98,10 +98,13 @@ fn real_processes_crash_and_start_again_where_the_explorer_says_so() {
 #[test]
 fn what_real_processes_cannot_do_is_refused() {
     for (scenario, why) in [
-        ("figure-7", "processes begin with empty logs"),
+        ("figure-7", "processes start with empty logs"),
         ("wiped", "keeps its disk"),
     ] {
         let refused = Place::new().run(&format!("replay {scenario} --runtime live"));
-        says(&refused.with(64).err, &["cannot be produced", why]);
+        says(
+            &refused.with(64).err,
+            &["cannot be replayed with real processes", why],
+        );
     }
 }

@@ -102,7 +102,7 @@ fn states_are_served_for_people() {
     assert!(answer.contains(r"on the network:"), "{answer}");
     assert!(answer.len() < 4_000, "{} bytes", answer.len());
     // The steps that lead to the state, as in reports.
-    assert!(next.contains("asks for votes in term 1</text>"), "{next}");
+    assert!(next.contains("requests votes in term 1</text>"), "{next}");
     assert!(page.contains("n2  follower"), "{page}");
     assert!(page.contains("<svg class=\"way\""), "{page}");
 }

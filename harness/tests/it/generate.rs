@@ -53,8 +53,8 @@ fn transactions_hold_the_level_that_was_asked_for_and_break_the_next() {
     }
 
     place.run_all(
-        "64 generate --level causal --model txn-rw-register --invalid late --ops 1 => takes 6 transactions
-         64 generate --level causal --model txn-rw-register => add --invalid
+        "64 generate --level causal --model txn-rw-register --invalid late --ops 1 => needs 6 transactions
+         64 generate --level causal --model txn-rw-register => add `--invalid early`
          64 generate --level causal --model register --invalid late => has no isolation levels",
     );
 }

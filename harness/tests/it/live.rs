@@ -62,10 +62,7 @@ fn a_run_that_is_told_to_stop_keeps_what_was_found() {
     }
     signal("-INT", run.id());
     assert_eq!(run.wait().unwrap().code(), Some(130));
-    says(
-        &place.file("verdict.json"),
-        &["the run was stopped before its end"],
-    );
+    says(&place.file("verdict.json"), &["the run was stopped early"]);
     says(&place.file("live/0/history.jsonl"), &["\"ok\""]);
 }
 
@@ -81,7 +78,10 @@ fn cluster(directory: &TempDir, program: &str) -> anyhow::Result<LiveCluster> {
 #[test]
 fn a_program_that_is_no_node_is_reported() {
     let error = cluster(&TempDir::new().unwrap(), "true").unwrap_err();
-    assert!(error.to_string().contains("before it listened"), "{error}");
+    assert!(
+        error.to_string().contains("before it started listening"),
+        "{error}"
+    );
 }
 
 #[test]

@@ -64,17 +64,15 @@ fn all_of_a_long_history_is_reached() {
         document.querySelector('.overview').dispatchEvent(new MouseEvent('click', at));";
     let look = "const field = document.querySelector('.history input'); field.value = 'write 77';
         field.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }));";
-    for (does, sentence) in [(click, "Operations 4,9"), (look, "Operations ")] {
+    for (does, number) in [(click, "4,9"), (look, "")] {
         let script = format!("<script>{{{does}}}</script></body>");
         place.write("page.html", page.replace("</body>", &script));
         let drawn = drawn(&place);
         let (_, shown) = drawn.split_once("<p class=\"whole\">").unwrap();
-        assert!(shown.starts_with(sentence), "{}", &shown[..200]);
+        let sentence = format!("Showing the operations around number {number}");
+        assert!(shown.starts_with(&sentence), "{}", &shown[..200]);
         let shown = shown.split("</p>").next().unwrap();
-        assert!(
-            shown.ends_with("and around of 50,000 are drawn."),
-            "{shown}"
-        );
+        assert!(shown.ends_with(" of 50,000."), "{shown}");
         assert!(count(&drawn, "class=\"operation ok") >= 10, "no operations");
     }
 }
@@ -101,7 +99,7 @@ fn a_report_leads_from_operations_to_steps_and_back() {
     let simulate = "simulate --quiet --bugs RD1 --properties off --seeds 0..30";
     place.run(simulate).with(1);
     let page = place.file("index.html");
-    let headline = "<h1><b>INVALID</b> Lost write: read x returned nil";
+    let headline = "<h1><b>INVALID</b> Stale read: read x returned nil";
     assert!(page.contains(headline), "{page}");
     let whole = |script: &str| {
         let script = format!("<script>{script}</script></body>");

@@ -137,7 +137,7 @@ fn a_picture_lies_beside_the_report() {
     place.run(simulate).with(1);
     let picture = place.file("failure.svg");
     assert!(picture.starts_with("<svg "), "{picture}");
-    for part in ["Lost write", "INVALID", "✗", "client "] {
+    for part in ["Stale read", "INVALID", "✗", "client "] {
         assert!(picture.contains(part), "{part}: {picture}");
     }
     for part in ["<script", "href", "url("] {

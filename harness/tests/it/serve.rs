@@ -66,7 +66,7 @@ fn a_run_that_goes_on_is_followed() {
     assert!(list.contains("<img class=\"thumbnail\""), "{list}");
 
     // Runs the page's own script, and simulates typing.
-    let typed = "<script>filter.value = 'acknowledged'; filter.oninput();</script></body>";
+    let typed = "<script>filter.value = 'had completed'; filter.oninput();</script></body>";
     let (_, page) = list.split_once("\r\n\r\n").unwrap();
     place.write("page.html", page.replace("</body>", typed));
     let address = format!("file://{}/page.html", place.path().display());

@@ -11,7 +11,7 @@ const KINDS: [(&str, i32, &str); 10] = [
     ("valid", 0, "simulate --seeds 0..10"),
     ("unknown", 2, "simulate --seeds 0..2 --max-events 100"),
     (
-        "lost-write",
+        "stale-read",
         1,
         "simulate --bugs RD1 --properties none --seeds 0..9",
     ),

@@ -91,8 +91,10 @@ fn what_never_happened_is_named() {
     assert_eq!(failure.reason, Reason::Unknown);
     assert!(failure.contains("a node went home"), "{failure}");
 
-    let always = simulate_rumour::<true>().eventually::<Rumour<true>>(|_| Ok(()));
-    assert_eq!(always.run().unwrap_err().reason, Reason::Unknown);
+    let always = simulate::<Rumour<true>>().eventually::<Rumour<true>>(|_| Ok(()));
+    let failure = always.seeds(0..20).run().unwrap_err();
+    assert_eq!(failure.reason, Reason::Unknown);
+    assert!(failure.contains("something to agree on"), "{failure}");
 }
 
 #[test]

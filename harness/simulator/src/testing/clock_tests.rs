@@ -112,5 +112,8 @@ fn each_seed_has_its_numbers() {
 fn an_exploration_has_no_time() {
     let failure = explore::<LatestWins>().run().unwrap_err();
     assert_eq!(failure.reason, Reason::Refused, "{failure}");
-    assert!(failure.contains("has no clock"), "{failure}");
+    assert!(
+        failure.contains("not available in an exploration"),
+        "{failure}"
+    );
 }

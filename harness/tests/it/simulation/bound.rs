@@ -42,6 +42,6 @@ fn a_cluster_that_is_busy_and_answers_nobody_is_not_live() {
     let (end, unanswered) = end_of("send:y");
     assert_eq!(end, End::Endless);
     let unanswered = unanswered.expect("nobody was answered");
-    assert_eq!(unanswered.operation, "send:y of process 0");
+    assert_eq!(unanswered.operation, "send:y of client 0");
     assert_eq!(unanswered.events, Some(300_000));
 }
