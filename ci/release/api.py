@@ -250,17 +250,22 @@ class Printer:
         parts = [f"{name}: {self.bounds(own)}".removesuffix(": ") for name, own in bounds.items()]
         return f"<{', '.join(parts)}>" if parts else ""
 
-    def signature(self, signature: Json) -> str:
+    def signature(self, signature: Json, is_async: bool = False) -> str:
         inputs = [("self: " if name == "self" else "") + self.type(type) for name, type in signature["inputs"]]
-        return f"({', '.join(inputs)}){self.result(signature['output'])}"
+        result = self.result(signature["output"])
+        if is_async:
+            # To its callers, an `async fn` is a function that returns a future.
+            result = f" -> impl Future<Output = {result.removeprefix(' -> ') or '()'}>"
+        return f"({', '.join(inputs)}){result}"
 
     def facts(self, item: Item, name: str) -> Iterator[str]:
         """Lists what code that uses an item may rely on."""
         inner = item.inner
         match item.kind:
             case "function":
-                header = "".join(f" {word}" for word in ("async", "unsafe") if inner["header"][f"is_{word}"])
-                yield f"fn {name}{self.generics(inner['generics'])}{self.signature(inner['sig'])}{header}"
+                signature = self.signature(inner["sig"], is_async=inner["header"]["is_async"])
+                unsafe = " unsafe" if inner["header"]["is_unsafe"] else ""
+                yield f"fn {name}{self.generics(inner['generics'])}{signature}{unsafe}"
                 if inner["header"]["is_const"]:
                     yield f"const-fn {name}"
             case "constant" | "assoc_const" | "static":
