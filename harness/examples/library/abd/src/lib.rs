@@ -26,7 +26,7 @@ mod tests {
 
     /// A reader finds the new value on one server, and then finds two servers that do not have it yet.
     #[test]
-    #[should_panic(expected = "saw nil after read")]
+    #[should_panic(expected = "contradictory reads")]
     fn a_reader_that_does_not_write_back_is_found_out() {
         explore::<Register<false>>()
             .nodes(3)
