@@ -138,7 +138,7 @@ pub struct Violation {
     pub property: &'static str,
     /// Its name in words.
     pub name: &'static str,
-    /// What happened, with the nodes, terms and indexes involved. What should hold instead is the property's
+    /// The violation, with the nodes, terms and indexes involved. What should hold instead is the property's
     /// [statement](PropertyInfo::statement).
     pub sentence: String,
 }

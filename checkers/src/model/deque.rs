@@ -36,11 +36,11 @@ pub enum DequeOp {
 #[derive(Clone, Debug)]
 pub struct Deque {
     initial: VecDeque<Value>,
-    /// How elements leave, as far as that is known. Only a reduced model has this.
+    /// The known removals of elements. Only a reduced model has this.
     exits: Arc<FxHashMap<Value, Exit>>,
 }
 
-/// How an element that is inserted once leaves the deque.
+/// The removal of an element that is inserted only once.
 #[derive(Clone, Copy, Debug)]
 enum Exit {
     Never,

@@ -15,7 +15,7 @@ use crate::model::{Calls, CompactOp, ObjectKind};
 /// The most different values for which the order of a queue is checked. That takes a pass over them for each removal.
 const FIFO_VALUES_MAX: usize = 64;
 
-/// What has happened to one value so far.
+/// Counts the insertions and removals of one value.
 #[derive(Default)]
 struct Counts {
     /// The positions at which its insertions began, and at which the required ones returned.

@@ -11,7 +11,7 @@ use super::Moment;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Calls, RegistersOp};
 
-/// What is known about one register so far.
+/// The known state of one register.
 #[derive(Default)]
 struct Register<'a> {
     /// For each value, the last return among its writes that have begun.

@@ -1,4 +1,4 @@
-//! What responses reveal about the revisions that lost requests may have made.
+//! Infers from responses the revisions that lost requests may have made.
 //!
 //! For example, a read at revision 9 finds `a = "x"` with the modification revision 4. Then revision 4 put that value,
 //! and none of the revisions 5 to 9 changed `a`. A search that knows this need not try the other lost requests there.
