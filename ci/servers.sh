@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Real servers, audited by their names, as in the table of docs/audit-servers.md: what a server promises holds, and what it
+# Real servers, audited by their names, as in the table of docs/guides/servers.md: what a server promises holds, and what it
 # does not promise breaks, under the same faults.
 # usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all: etcd mariadb nats postgres redis zookeeper)
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures, in a fresh clone and one after the other, the first verdict, the tests and the release build. Then prints the
-# size of the program, and the lines of source and the packages of each crate. The figures are in docs/speed.md.
+# size of the program, and the lines of source and the packages of each crate. The figures are in docs/figures.md.
 # usage: ci/bench/build.sh [COMMIT]      (default HEAD)
 set -euo pipefail
 cd "$(dirname "$0")/../.."

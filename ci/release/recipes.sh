@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The recipes of docs/ci.md, step by step: a release is built, installed into an empty folder as the action does it, and ends
+# The recipes of docs/guides/ci.md, step by step: a release is built, installed into an empty folder as the action does it, and ends
 # green where nothing is wrong and red where something is, with the files that a pipeline shows.
 # usage: ci/release/recipes.sh
 set -euo pipefail

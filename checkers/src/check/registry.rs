@@ -117,7 +117,7 @@ impl CheckerEntry {
 }
 
 impl CheckRequest {
-    /// Sets what nil and the initial state mean in a format, unless the request says it: see `docs/linearizability.md`.
+    /// Sets what nil and the initial state mean in a format, unless the request says it: see `docs/concepts/linearizability.md`.
     #[must_use]
     pub fn of_format(self, format: Format) -> Self {
         let name = CheckerEntry::named(&self.checker).map_or(&*self.checker, |entry| entry.name);

@@ -1,4 +1,4 @@
-//! Everything that has a name, collected from the registries. `tribunal list` and `docs/reference.md` show it.
+//! Everything that has a name, collected from the registries. `tribunal list` and `docs/reference/names.md` show it.
 //!
 //! To add a new kind of thing, add a line to [`SECTIONS`] and a function. A new thing of an existing kind only needs a
 //! line in its own registry.
@@ -143,7 +143,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         name: "levels",
         about: "Isolation levels of transactions, weakest first (tribunal check --level). See \
-                docs/transactions.md.",
+                docs/concepts/transactions.md.",
         entries: levels,
     },
     Section {

@@ -1,4 +1,4 @@
-//! Writes the catalogue as a page for users, `docs/reference.md`. A test compares the file with the output of this
+//! Writes the catalogue as a page for users, `docs/reference/names.md`. A test compares the file with the output of this
 //! module.
 
 use std::fmt::Write;
@@ -11,7 +11,7 @@ pub fn markdown() -> String {
     let mut page = String::from(
         "# Reference\n\n\
          The names that flags accept. `tribunal list KIND` prints them with more details, and `tribunal COMMAND \
-         --help` describes the flags. [testing.md](testing.md#profiles) says how `tribunal.toml` sets them. This page is \
+         --help` describes the flags. [testing.md](../guides/rust-tests.md#profiles) says how `tribunal.toml` sets them. This page is \
          generated from the registries: `UPDATE_DOCS=1 cargo test -p tribunal reference` regenerates it.\n\n",
     );
     let sections = || SECTIONS.iter().filter(|section| !section.is_of_protocols());

@@ -90,13 +90,13 @@ fn what_belongs_to_a_protocol_is_listed_alone() {
 
 #[test]
 fn the_reference_page_is_up_to_date() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/names.md");
     let page = reference::markdown();
     if std::env::var_os("UPDATE_DOCS").is_some() {
         fs::write(&path, &page).unwrap();
     }
     assert!(
         fs::read_to_string(&path).unwrap_or_default() == page,
-        "docs/reference.md is out of date: run UPDATE_DOCS=1 cargo test -p tribunal reference"
+        "docs/reference/names.md is out of date: run UPDATE_DOCS=1 cargo test -p tribunal reference"
     );
 }

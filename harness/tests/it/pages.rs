@@ -12,13 +12,14 @@ use tribunal_histories::{BuildOptions, Format};
 
 use crate::invocation::Place;
 
-const HISTORIES: &str = include_str!("../../../docs/histories.md");
-const TRANSACTIONS: &str = include_str!("../../../docs/transactions.md");
-const TESTING: &str = include_str!("../../../docs/testing.md");
-const EXPLORATION: &str = include_str!("../../../docs/exploration.md");
-const CI: &str = include_str!("../../../docs/ci.md");
-pub(crate) const SERVERS: &str = include_str!("../../../docs/audit-servers.md");
-const SUBJECTS: &str = include_str!("../../../docs/audit-reference.md");
+const HISTORIES: &str = include_str!("../../../docs/guides/histories.md");
+const FORMATS: &str = include_str!("../../../docs/reference/history-formats.md");
+const TRANSACTIONS: &str = include_str!("../../../docs/concepts/transactions.md");
+const TESTING: &str = include_str!("../../../docs/guides/rust-tests.md");
+const EXPLORATION: &str = include_str!("../../../docs/guides/exploration.md");
+const CI: &str = include_str!("../../../docs/guides/ci.md");
+pub(crate) const SERVERS: &str = include_str!("../../../docs/guides/servers.md");
+const SUBJECTS: &str = include_str!("../../../docs/reference/subject-file.md");
 
 /// A fenced block: its language, the name after it, and its text.
 struct Block<'a> {
@@ -76,6 +77,7 @@ fn printed(command: &str, folder: &Path) -> String {
 #[test]
 fn commands_print_what_the_pages_say() {
     print_what_is_said(HISTORIES);
+    print_what_is_said(FORMATS);
     print_what_is_said(TRANSACTIONS);
 }
 
@@ -103,16 +105,16 @@ fn print_what_is_said(page: &str) {
             }
         }
     }
-    assert!(commands >= 6, "{commands}");
+    assert!(commands >= 3, "{commands}");
 }
 
 #[test]
 fn the_page_has_an_example_of_every_format() {
     let folder = tempfile::tempdir().unwrap();
-    write_files(HISTORIES, folder.path());
+    write_files(FORMATS, folder.path());
     let data = ["json", "clojure", "text", "csv"];
     let mut formats = BTreeSet::from([Format::Parquet]);
-    for block in blocks(HISTORIES) {
+    for block in blocks(FORMATS) {
         if data.contains(&block.language) {
             let name = block.name.unwrap();
             let loaded = load(folder.path().join(name), None, BuildOptions::default());
@@ -296,8 +298,9 @@ pub(crate) fn pages() -> Vec<PathBuf> {
     let mut pages = ["README.md", "ARCHITECTURE.md"]
         .map(|page| root().join(page))
         .to_vec();
-    for entry in fs::read_dir(root().join("docs")).unwrap() {
-        pages.push(entry.unwrap().path());
+    for folder in ["docs", "docs/concepts", "docs/guides", "docs/reference"] {
+        let entries = fs::read_dir(root().join(folder)).unwrap();
+        pages.extend(entries.map(|entry| entry.unwrap().path()));
     }
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages

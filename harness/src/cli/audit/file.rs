@@ -64,7 +64,7 @@ const HELP: Help = Help {
         "quiet",
         "verbose",
     ],
-    notes: "See docs/audit-reference.md for the keys of a subject file, and `tribunal list file-workloads` for the \
+    notes: "See docs/reference/subject-file.md for the keys of a subject file, and `tribunal list file-workloads` for the \
             operations that its client receives.",
 };
 

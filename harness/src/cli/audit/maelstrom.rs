@@ -56,7 +56,7 @@ const HELP: Help = Help {
     notes: "A program without timers is stepped: it gets one message at a time, and failures are shrunk message by \
             message. A program with timers runs in virtual time if possible, and otherwise in real time. The first run \
             decides.\n\nMaelstrom's own flags, such as --node-count, --concurrency and --nemesis, work too. See \
-            docs/audit-maelstrom.md for a tutorial.",
+            docs/guides/maelstrom.md for a tutorial.",
 };
 
 const NODES_MAX: usize = 64;

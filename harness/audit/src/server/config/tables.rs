@@ -19,7 +19,7 @@ use crate::server::logs::format::LogFormat;
 use crate::server::network::NetworkKind;
 use crate::server::process::owner::ProcessOwner;
 
-/// The file as TOML. `docs/audit-reference.md` explains its keys.
+/// The file as TOML. `docs/reference/subject-file.md` explains its keys.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Tables {
