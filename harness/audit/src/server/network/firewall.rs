@@ -11,6 +11,7 @@
 //!
 //! A shell on each machine removes the table when the audit has ended, however it did.
 
+use std::cell::OnceCell;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
@@ -19,8 +20,12 @@ use tribunal_histories::{NodeId, SortedMap};
 
 use crate::server::process::remote::{RemoteHost, TIMEOUT, tell};
 
-/// Removes the table, if there is one.
-const CLEAR: &str = "nft delete table ip tribunal 2>/dev/null; true";
+/// Removes a table that an earlier audit has left. A host without `nft` has none, and needs none until a partition.
+const CLEAR: &str =
+    "if nft list table ip tribunal >/dev/null 2>&1; then nft delete table ip tribunal; fi";
+
+/// Removes the table. Together with the rules that follow it, this is one transaction.
+const RESET: &str = "add table ip tribunal; delete table ip tribunal;";
 
 /// The machines of nodes, the first for n1.
 #[derive(Debug)]
@@ -28,6 +33,10 @@ pub(crate) struct Firewall {
     hosts: Vec<RemoteHost>,
     /// The shells that remove the tables when their standard input closes.
     guards: Vec<Child>,
+    /// The nodes whose hosts have a table now.
+    filtering: Vec<NodeId>,
+    /// The first failure to read or update the rules.
+    error: OnceCell<String>,
 }
 
 impl Firewall {
@@ -47,39 +56,56 @@ impl Firewall {
             Ok(guard)
         });
         let guards = guards.collect::<Result<_, String>>()?;
-        Ok(Self { hosts, guards })
+        Ok(Self {
+            hosts,
+            guards,
+            filtering: Vec::new(),
+            error: OnceCell::new(),
+        })
     }
 
     /// Cuts exactly these links.
-    ///
-    /// # Errors
-    /// If the rules of a host cannot be updated.
-    pub(crate) fn cut(&self, grudge: &Grudge) -> Result<(), String> {
+    pub(crate) fn cut(&mut self, grudge: &Grudge) {
         let mut dropped: SortedMap<NodeId, Vec<String>> = SortedMap::new();
         for (at, from) in grudge.links() {
             let address = self.hosts[from.index()].address.to_string();
             dropped.entry(at).or_default().push(address);
         }
-        for (host, node) in self.hosts.iter().zip(NodeId::all(self.hosts.len())) {
-            let table = dropped.get(&node).map_or(String::new(), |from| {
+
+        for node in NodeId::all(self.hosts.len()) {
+            if let Some(from) = dropped.get(&node) {
                 let from = from.join(", ");
-                format!(
-                    "nft 'table ip tribunal {{ chain input {{ type filter hook input priority -10; \
-                     ip saddr {{ {from} }} counter drop; }}; }}'"
-                )
-            });
-            host.run(&format!("{CLEAR}\n{table}"))?;
+                self.nft(node, &format!(
+                    "{RESET} table ip tribunal {{ chain input {{ type filter hook input priority -10; \
+                     ip saddr {{ {from} }} counter drop; }}; }}"
+                ));
+            } else if self.filtering.contains(&node) {
+                self.nft(node, RESET);
+            }
         }
-        Ok(())
+        self.filtering = dropped.keys().copied().collect();
     }
 
     /// Returns whether a cut has dropped a packet.
     pub(crate) fn has_dropped(&self) -> bool {
-        self.hosts.iter().any(|host| {
-            let table = host.run("nft list table ip tribunal 2>/dev/null; true");
-            let table = table.unwrap_or_default();
+        self.filtering.iter().any(|node| {
+            let table = self.nft(*node, "list table ip tribunal");
             let mut counts = table.split("counter packets ").skip(1);
             counts.any(|rest| !rest.starts_with("0 "))
+        })
+    }
+
+    /// Takes the first failure to read or update the rules, if there is one.
+    pub(crate) fn take_error(&mut self) -> Option<String> {
+        self.error.take()
+    }
+
+    /// Runs `nft` on the host of a node, and returns its output. Records a failure.
+    fn nft(&self, node: NodeId, commands: &str) -> String {
+        let output = self.hosts[node.index()].run(&format!("nft '{commands}'"));
+        output.unwrap_or_else(|why| {
+            self.error.get_or_init(|| why);
+            String::new()
         })
     }
 }
@@ -94,5 +120,35 @@ impl Drop for Firewall {
                 std::thread::sleep(Duration::from_millis(5));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    #[test]
+    fn a_failure_to_heal_a_partition_is_reported() {
+        // A shell without a PATH finds no `nft`.
+        let host = RemoteHost {
+            name: "db1".to_owned(),
+            address: Ipv4Addr::LOCALHOST,
+            prefix: ["sh", "-c", "PATH=/nonexistent; eval \"$(/bin/cat)\""]
+                .map(str::to_owned)
+                .to_vec(),
+        };
+        let mut firewall = Firewall {
+            hosts: vec![host],
+            guards: Vec::new(),
+            filtering: vec![NodeId(0)],
+            error: OnceCell::new(),
+        };
+
+        firewall.cut(&Grudge::default());
+        assert!(firewall.take_error().unwrap().contains("nft"));
+        firewall.cut(&Grudge::default());
+        assert_eq!(firewall.take_error(), None, "there is nothing to remove");
     }
 }

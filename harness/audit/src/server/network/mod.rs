@@ -10,6 +10,7 @@
 pub(super) mod addresses;
 mod bypass;
 mod firewall;
+mod kind;
 mod proxy;
 mod switch;
 mod virtual_links;
@@ -26,31 +27,13 @@ use tribunal_virtual_time::hosts::{self, NOWHERE};
 use self::addresses::{Addresses, bind_mount, free_ports, register_host_names};
 use self::bypass::FirstBypass;
 use self::firewall::Firewall;
+pub use self::kind::NetworkKind;
 use self::switch::Hosts;
 use self::virtual_links::VirtualLinks;
 use super::process::netns::NetworkHost;
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::remote::RemoteHost;
 use crate::relay::{Relay, Traffic};
-
-/// Whether nodes share one address.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
-pub enum NetworkKind {
-    /// All nodes on 127.0.0.1, behind TCP proxies that block and delay connections
-    #[default]
-    Loopback,
-    /// Each node in its own network namespace; packets can be lost, delayed, duplicated and blocked
-    Namespaces,
-}
-
-impl NetworkKind {
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Loopback => "loopback",
-            Self::Namespaces => "namespaces",
-        }
-    }
-}
 
 /// The first port of a node that has its own address.
 const FIRST_PORT: u16 = 7_001;
@@ -101,17 +84,9 @@ pub(crate) struct Network {
 /// The mechanism that applies network faults.
 #[derive(Debug)]
 enum Transport {
-    Proxy {
-        bypass: FirstBypass,
-    },
-    Switch {
-        hosts: Hosts,
-    },
-    Firewall {
-        firewall: Firewall,
-        /// The first failure to update the rules.
-        error: Option<String>,
-    },
+    Proxy { bypass: FirstBypass },
+    Switch { hosts: Hosts },
+    Firewall(Firewall),
     World(VirtualLinks),
 }
 
@@ -150,10 +125,7 @@ impl Network {
         Ok(Self {
             relay: Relay::new(setup.seed),
             addresses,
-            transport: Transport::Firewall {
-                firewall,
-                error: None,
-            },
+            transport: Transport::Firewall(firewall),
         })
     }
 
@@ -196,7 +168,7 @@ impl Network {
     fn note_effects(&self) {
         let conditions = self.relay.carrier().conditions;
         match &self.transport {
-            Transport::Firewall { firewall, .. } if firewall.has_dropped() => {
+            Transport::Firewall(firewall) if firewall.has_dropped() => {
                 conditions.borrow().cuts.note_effect();
             }
             Transport::World(links) => links.note_effects(&conditions.borrow()),
@@ -216,7 +188,7 @@ impl Network {
     /// Takes the reason why a partition could not be applied or healed, if there is one.
     pub(crate) fn take_error(&mut self) -> Option<String> {
         match &mut self.transport {
-            Transport::Firewall { error, .. } => error.take(),
+            Transport::Firewall(firewall) => firewall.take_error(),
             _ => None,
         }
     }
@@ -237,11 +209,7 @@ impl Cut for Network {
 
         match &mut self.transport {
             Transport::World(links) => links.cut(grudge),
-            Transport::Firewall { firewall, error } => {
-                if let Err(why) = firewall.cut(grudge) {
-                    error.get_or_insert(why);
-                }
-            }
+            Transport::Firewall(firewall) => firewall.cut(grudge),
             Transport::Proxy { .. } | Transport::Switch { .. } => {}
         }
     }

@@ -7,13 +7,14 @@
 //! ```text
 //! cd RUN/n1
 //! exec 3<&0
-//! setsid redis-server --port 7001 </dev/null 3<&- &
+//! setsid env TRIBUNAL_MARK=$$ redis-server --port 7001 </dev/null 3<&- &
 //! node=$!
-//! setsid sh -c "cat <&3; kill -9 -$node" &
+//! echo $node $$ >RUN/n1.pid
+//! setsid sh -c "cat <&3; signal_node 9 $node $$" &
 //! wait $node
 //! ```
 //! `cat` exits when that standard input closes: the audit ended, was killed, or lost its connection. So no process
-//! outlives the audit.
+//! outlives the audit. `remote.sh` defines `signal_node`.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -26,6 +27,9 @@ use tribunal_histories::SortedMap;
 
 /// The timeout for a short command on a host.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The shell functions that find and signal the processes of a node.
+const FUNCTIONS: &str = include_str!("remote.sh");
 
 /// A remote machine that runs a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,14 +81,11 @@ impl RemoteHost {
         }
     }
 
-    /// Sends a signal to a program there, and to what it has started. `pid` is the file with its number.
+    /// Sends a signal to a program there, and to what it has started. `pid` is the file with its process group and mark.
     pub(crate) fn signal(&self, pid: &Path, signal: Signal) -> Result<(), String> {
         let (pid, number) = (word(pid), signal.as_raw());
-        // One that has ended meanwhile needs no signal.
-        self.run(&format!(
-            "kill -{number} \"-$(cat {pid})\" 2>/dev/null; true"
-        ))
-        .map(drop)
+        self.run(&format!("{FUNCTIONS}signal_node {number} $(cat {pid})"))
+            .map(drop)
     }
 }
 
@@ -101,20 +102,25 @@ pub(crate) fn script(
     folder: &Path,
     pid: &Path,
 ) -> String {
-    let variables = environment.iter();
-    let variables =
-        variables.map(|(name, value)| format!("export {name}={}\n", shell_words::quote(value)));
-    let variables: String = variables.collect();
-    let (command, folder, pid) = (shell_words::join(command), word(folder), word(pid));
+    // `env` accepts names that a shell does not, such as `discovery.type`.
+    let mut words = Vec::new();
+    for (name, value) in environment {
+        words.push(format!("{name}={value}"));
+    }
+    words.extend_from_slice(command);
+
+    let (command, folder, pid) = (shell_words::join(words), word(folder), word(pid));
+    let guard = format!("{FUNCTIONS}cat <&3 >/dev/null; signal_node 9 $1 $2");
+    let guard = shell_words::quote(&guard);
     format!(
-        "{variables}mkdir -p {folder} && cd {folder} || exit 1
+        "{FUNCTIONS}mkdir -p {folder} && cd {folder} || exit 1
 # What was killed a moment ago may not have gone yet.
-while [ -f {pid} ] && kill -0 \"-$(cat {pid})\" 2>/dev/null; do sleep 0.05; done
+while [ -n \"$(node_processes $(cat {pid} 2>/dev/null))\" ]; do sleep 0.05; done
 exec 3<&0
-setsid {command} </dev/null 3<&- &
+setsid env TRIBUNAL_MARK=$$ {command} </dev/null 3<&- &
 program=$!
-echo $program >{pid}
-setsid sh -c \"cat <&3 >/dev/null; kill -9 -$program\" >/dev/null 2>&1 &
+echo $program $$ >{pid}
+setsid sh -c {guard} guard $program $$ >/dev/null 2>&1 &
 wait $program
 exit $?"
     )
@@ -166,8 +172,16 @@ mod tests {
     fn a_program_ends_with_whoever_started_it() {
         let folder = tempfile::tempdir().unwrap();
         let (data, pid) = (folder.path().join("n1"), folder.path().join("n1.pid"));
-        let command = ["sh", "-c", "echo \"$WORD\" >said; exec sleep 60"].map(str::to_owned);
-        let environment = SortedMap::from([("WORD".to_owned(), "it's me".to_owned())]);
+        let command = [
+            "sh",
+            "-c",
+            "setsid sleep 60 & echo $! >../child; echo \"$WORD\" >said; wait",
+        ]
+        .map(str::to_owned);
+        let environment = SortedMap::from([
+            ("WORD".to_owned(), "it's me".to_owned()),
+            ("a.b".to_owned(), "c".to_owned()),
+        ]);
         let mut shell = host().shell().spawn().unwrap();
         tell(&mut shell, &script(&command, &environment, &data, &pid)).unwrap();
         let said = data.join("said");
@@ -176,7 +190,9 @@ mod tests {
         }
         assert_eq!(fs::read_to_string(said).unwrap(), "it's me\n");
 
-        let running = format!("kill -0 $(cat {})", word(&pid));
+        // The child has left the program's process group. A zombie has no command line.
+        let child = word(&folder.path().join("child"));
+        let running = format!("grep -q sleep /proc/$(cat {child})/cmdline");
         host().run(&running).unwrap();
         // As when this program is killed.
         shell.stdin = None;
