@@ -1,10 +1,12 @@
-# Runs the shards ({shards}) in a matrix of parallel jobs ({jobs}). Commit the plan's directory, and set the repository
-# variable TRIBUNAL_GIT_URL to the Git URL from which Tribunal is installed.
+# Runs the shards ({shards}) in a matrix of parallel jobs ({jobs}). Commit the plan's directory, copy this file to
+# .github/workflows/, and set one of two repository variables: TRIBUNAL_WHEEL to the URL of the wheel of Tribunal
+# {version}, or TRIBUNAL_GIT_URL to the Git URL from which that version is built.
 name: campaign
 on: workflow_dispatch
 env:
   CAMPAIGN: {campaign}
   TRIBUNAL_GIT_URL: ${{ vars.TRIBUNAL_GIT_URL }}
+  TRIBUNAL_WHEEL: ${{ vars.TRIBUNAL_WHEEL }}
 jobs:
   shards:
     runs-on: ubuntu-latest
@@ -14,7 +16,14 @@ jobs:
         job: [{numbers}]
     steps:
       - uses: actions/checkout@v6
-      - run: cargo install --locked --git "${TRIBUNAL_GIT_URL:?set this repository variable}" tribunal
+      - run: |
+          if [ -n "$TRIBUNAL_WHEEL" ]; then
+            pipx install "$TRIBUNAL_WHEEL"
+          else
+            cargo install --locked --git "${TRIBUNAL_GIT_URL:?set this repository variable or TRIBUNAL_WHEEL}" tribunal
+          fi
+      # Audits in virtual time need user namespaces, which Ubuntu restricts.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: |
           for shard in $(seq ${{ matrix.job }} {jobs} {last}); do
             tribunal campaign run-shard "$CAMPAIGN" "$shard"
@@ -28,7 +37,12 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v6
-      - run: cargo install --locked --git "${TRIBUNAL_GIT_URL:?set this repository variable}" tribunal
+      - run: |
+          if [ -n "$TRIBUNAL_WHEEL" ]; then
+            pipx install "$TRIBUNAL_WHEEL"
+          else
+            cargo install --locked --git "${TRIBUNAL_GIT_URL:?set this repository variable or TRIBUNAL_WHEEL}" tribunal
+          fi
       - uses: actions/download-artifact@v8
         with: {pattern: 'shards-*', path: '${{ env.CAMPAIGN }}/shards', merge-multiple: true}
       - run: tribunal campaign merge "$CAMPAIGN"

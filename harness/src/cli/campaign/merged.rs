@@ -14,7 +14,7 @@ use tribunal_report::{Fact, Report, escape};
 
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
-use super::schedulers::shell_word;
+use super::schedulers::{resubmit, shell_word};
 use super::shard::{FindingResult, PartResult, ShardResult, file};
 use crate::cli::{Exit, Failure};
 
@@ -270,6 +270,9 @@ impl Merged {
                 "next",
                 format!("{program} campaign run {place} --shards {missing}"),
             ));
+            report
+                .links
+                .push(Fact::new("or", resubmit(&self.missing, directory)));
         } else if self.shown.values().any(|shown| !shown.is_empty()) {
             report
                 .facts

@@ -57,7 +57,7 @@ const HELP: Help = Help {
         NEXT,
     ],
     common: &[],
-    notes: "docs/guides/ci.md has a complete example.",
+    notes: "docs/guides/campaigns.md has a complete example.",
 };
 
 const fn help(

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use tribunal_engine::command::quoted;
 use tribunal_report::directory::write_text;
 
+use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
 use crate::cli::Failure;
 
@@ -22,11 +23,29 @@ pub(super) fn write(plan: &ShardPlan, directory: &Path) -> Result<(), Failure> {
     for (name, text) in [
         ("slurm.sh", slurm(plan, &whole)),
         ("kubernetes.yaml", kubernetes(plan, &whole)),
-        ("github.yml", github(plan, directory)),
+        (
+            "github.yml",
+            github(plan, in_repository(&whole).unwrap_or(directory)),
+        ),
     ] {
         write_text(&directory.join(name), &text)?;
     }
     Ok(())
+}
+
+/// Returns the path of a folder within its Git repository, whose root is the working directory of a workflow.
+fn in_repository(folder: &Path) -> Option<&Path> {
+    let root = folder
+        .ancestors()
+        .find(|parent| parent.join(".git").exists())?;
+    folder.strip_prefix(root).ok()
+}
+
+/// Returns the command that submits the Slurm tasks of these shards again.
+pub(super) fn resubmit(shards: &Numbers, directory: &Path) -> String {
+    let tasks: Numbers = shards.iter().map(|shard| shard % SLURM_TASKS).collect();
+    let script = shell_word(&directory.join("slurm.sh"));
+    format!("sbatch --array={} {script}", listed(&tasks))
 }
 
 /// Returns a path quoted for a shell.
@@ -87,6 +106,7 @@ fn github(plan: &ShardPlan, directory: &Path) -> String {
             ("{last}", (plan.shards - 1).to_string()),
             ("{jobs}", jobs.to_string()),
             ("{numbers}", numbers.join(", ")),
+            ("{version}", plan.tool_version.clone()),
             ("{campaign}", campaign.to_string()),
         ],
     )
@@ -111,6 +131,21 @@ mod tests {
             assert!(script.contains(&format!("--array={array}\n")), "{script}");
             assert!(script.contains(every), "{script}");
         }
+    }
+
+    #[test]
+    fn missing_shards_are_mapped_to_their_tasks() {
+        let missing = Numbers::from([7, 1_001, 1_008, 4_999]);
+        let command = resubmit(&missing, Path::new("night"));
+        assert_eq!(command, "sbatch --array=0,7,995 night/slurm.sh");
+    }
+
+    #[test]
+    fn a_workflow_finds_the_plan_from_the_root_of_the_repository() {
+        let root = tempfile::tempdir().unwrap();
+        std::fs::create_dir(root.path().join(".git")).unwrap();
+        let folder = root.path().join("tests/night");
+        assert_eq!(in_repository(&folder), Some(Path::new("tests/night")));
     }
 
     #[test]

@@ -47,23 +47,25 @@ pub(super) fn file(directory: &Path, shard: usize) -> PathBuf {
 }
 
 pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::Result<()> {
-    let own = format!("{shard}.{}", std::process::id());
-    let work = directory.join("work").join(&own);
-    let parts = plan.parts(shard).into_iter();
-    let parts: anyhow::Result<Vec<_>> = parts.map(|part| run_part(plan, part, &work)).collect();
+    // The same shard may be running elsewhere, even with the same process id. So each run works in a folder with a
+    // random name, and the last result remains.
+    let (work, file) = (directory.join("work"), file(directory, shard));
+    for folder in [&work, file.parent().unwrap_or(directory)] {
+        fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
+    }
+    let work = tempfile::tempdir_in(&work).map_err(Failure::cannot("write to", &work))?;
 
-    // If the folder cannot be removed, that does no harm.
-    let _ = fs::remove_dir_all(&work);
+    let parts = plan.parts(shard).into_iter();
+    let parts: anyhow::Result<Vec<_>> = parts
+        .map(|part| run_part(plan, part, work.path()))
+        .collect();
     let result = ShardResult {
         plan: plan.digest(),
         shard,
         parts: parts?,
     };
-    let file = file(directory, shard);
-    fs::create_dir_all(file.parent().unwrap_or(directory))?;
 
-    // The same shard may be running elsewhere. Each process writes its own draft, and the last one remains.
-    let draft = file.with_file_name(own);
+    let draft = work.path().join("result.json");
     write_whole(&draft, |out| Ok(serde_json::to_writer(out, &result)?))?;
     fs::rename(&draft, &file).map_err(Failure::cannot("write", &file))?;
     Ok(())
