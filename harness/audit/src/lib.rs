@@ -7,7 +7,14 @@
 //! | `live` | a built-in protocol, as real processes |
 //! | `world` | a server or a Maelstrom program in virtual time |
 //!
+//! Audits need Linux. On other systems, `unsupported/` replaces the modules that would not compile.
+//!
 //! This crate is an implementation detail of `tribunal`. Use that instead.
+
+#![cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, unused_imports, reason = "audits of servers are left out")
+)]
 
 mod command;
 mod compat;
@@ -17,11 +24,14 @@ pub mod live;
 pub mod maelstrom;
 mod moment;
 mod output;
+#[cfg_attr(not(target_os = "linux"), path = "unsupported/pinned.rs")]
 mod pinned;
 mod protobuf;
+#[cfg_attr(not(target_os = "linux"), path = "unsupported/quiescence.rs")]
 mod quiescence;
 pub mod relay;
 #[doc(hidden)]
+#[cfg_attr(not(target_os = "linux"), path = "unsupported/server.rs")]
 pub mod server;
 mod time;
 #[doc(hidden)]

@@ -248,7 +248,7 @@ impl NodeProcess {
             // If the program runs on our processor, it can run only when we do not. On a busy processor, a process that
             // sleeps gets its turn before one that only yields.
             if turn < YIELDS {
-                rustix::thread::sched_yield();
+                std::thread::yield_now();
             } else {
                 wait_for([&*self], WAIT);
             }

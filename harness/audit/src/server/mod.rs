@@ -8,6 +8,7 @@
 //! | `disk` | a FUSE file system that loses unsynced writes, slows down or fills up |
 //! | `namespaces` | restarts the audit in its own Linux namespaces |
 //! | `plugins` | the user's own faults, workloads, models and checkers |
+//! | `client` | the built-in client for HTTP and Redis |
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `plan`, `run`, `judge` | the parameters of a run, the run itself, and its verdict |
@@ -17,6 +18,7 @@
     reason = "external programs run in real time"
 )]
 
+mod client;
 mod cluster;
 mod command;
 mod config;
@@ -32,6 +34,7 @@ mod process;
 mod run;
 mod subject;
 
+pub use client::{CLIENT, run_client};
 pub use cluster::codec::operations;
 pub use config::built_in;
 pub use config::claims::{claimed, needs_disks};

@@ -78,7 +78,7 @@ pub(super) struct Args {
     #[arg(value_name = "SUBJECT", help_heading = None::<&str>)]
     file: PathBuf,
 
-    /// Workloads, separated by commas; see `tribunal list file-workloads` [default: the first in client.workloads]
+    /// Workloads, separated by commas; see `tribunal list file-workloads` [default: the first in client.workloads, or kv]
     #[arg(short, long, value_name = "NAMES", env = "TRIBUNAL_FILE_WORKLOAD")]
     #[arg(value_delimiter = ',')]
     workload: Vec<String>,

@@ -1,6 +1,7 @@
 //! `tribunal audit`: runs a workload with faults against real programs.
 
 mod clock;
+#[cfg_attr(not(target_os = "linux"), path = "unsupported.rs")]
 mod file;
 mod maelstrom;
 

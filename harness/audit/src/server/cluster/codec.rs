@@ -181,9 +181,12 @@ fn has_result(workload: &Entry, call: &Call) -> bool {
     is_read(call) || is_token || WITH_RESULT.contains(&function_of(call))
 }
 
+/// The operations that change nothing.
+pub(crate) const READS: [&str; 3] = ["read", "poll", "assign"];
+
 /// Returns whether a call changes nothing. If such a call is not answered, it counts as not having happened.
 pub(crate) fn is_read(call: &Call) -> bool {
-    ["read", "poll", "assign"].contains(&function_of(call))
+    READS.contains(&function_of(call))
 }
 
 /// Returns the usual name of the function, so that a client need not know about final reads.

@@ -30,7 +30,13 @@ impl Kill for Cluster {
     }
 
     fn restart(&mut self, node: NodeId) {
-        let started = self.nodes[node.index()].start();
+        let node = &mut self.nodes[node.index()];
+        let started = node.start().map_err(|why| {
+            match self.plan.settings.path_hint(&node.start.command[0]) {
+                Some(hint) => format!("{why}\n{hint}"),
+                None => why,
+            }
+        });
         self.needed(started);
     }
 }

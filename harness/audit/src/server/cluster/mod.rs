@@ -26,6 +26,7 @@ use tribunal_virtual_time::hosts;
 
 use self::client::{ClientLine, ClientThread};
 use self::damages::Damages;
+use super::client::{CLIENT, arguments};
 use super::config::claims::needs_disks;
 use super::config::error::Text;
 use super::config::template::TemplateVars;
@@ -138,7 +139,7 @@ impl Cluster {
 
         let folder =
             empty().map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
-        let is_client_cut = plan.settings.tables.client.cut.unwrap_or(true);
+        let is_client_cut = plan.settings.tables.client.get_ref().cut.unwrap_or(true);
         let (processes, clock_backend, disk_backend): (_, _, fn(NodeId) -> _) = match plan.time {
             Time::Virtual => (
                 Processes::in_world(is_client_cut),
@@ -252,16 +253,37 @@ impl Cluster {
         self.folder.join(format!("{name}.log"))
     }
 
-    fn filled(&self, owner: Option<ProcessOwner>, text: &Text) -> Result<String, String> {
-        let vars = TemplateVars {
+    fn vars(&self, owner: Option<ProcessOwner>) -> TemplateVars<'_> {
+        TemplateVars {
             owner,
             seed: self.seed,
             workload: self.plan.workload.name,
             folder: &self.folder,
             settings: &self.plan.settings,
             addresses: &self.network.addresses,
-        };
-        vars.fill(text.get_ref())
+        }
+    }
+
+    /// Describes how to start a client: the user's program, or the built-in client.
+    fn client_program(
+        &self,
+        owner: Option<ProcessOwner>,
+        log: &str,
+    ) -> Result<ProgramStart, String> {
+        let table = self.plan.settings.tables.client.get_ref();
+        let command = table
+            .command
+            .as_ref()
+            .map_or(&[][..], |command| command.get_ref());
+        let mut start = self.program(owner, command, &table.environment, log)?;
+        if table.command.is_none() {
+            let program = std::env::current_exe().map_err(|error| error.to_string())?;
+            start.command = vec![program.display().to_string(), CLIENT.to_owned()];
+            start
+                .command
+                .extend(arguments(&self.vars(owner)).map_err(|(_, why)| why)?);
+        }
+        Ok(start)
     }
 
     /// Describes how to start a program for a node, for one of its clients, or for the cluster as a whole. `log` is
@@ -273,7 +295,7 @@ impl Cluster {
         environment: &'t SortedMap<String, Text>,
         log: &str,
     ) -> Result<ProgramStart, String> {
-        let fill = |text| self.filled(owner, text);
+        let fill = |text: &Text| self.vars(owner).fill(text.get_ref());
         let variables = environment.iter();
         let variables = variables.map(|(name, text)| Ok((name.clone(), fill(text)?)));
         Ok(ProgramStart {
@@ -354,8 +376,10 @@ impl Cluster {
         let timeout = Duration::from_millis(*setup.timeout_ms.get_ref());
         let start = self.program(None, setup.command.get_ref(), &SortedMap::new(), "setup");
         if let Err(why) = start.and_then(|start| start.run(timeout)) {
-            let why = format!("[setup] failed: {why}");
-            self.failure = Some(failed_with_log([why], &self.log("setup")));
+            let mut sentences = vec![format!("[setup] failed: {why}")];
+            let mut words = setup.command.get_ref().iter();
+            sentences.extend(words.find_map(|word| settings.path_hint(word.get_ref())));
+            self.failure = Some(failed_with_log(sentences, &self.log("setup")));
         }
     }
 

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::generator::{Invocation, once, sleep};
@@ -43,14 +42,7 @@ impl Cluster {
         let thread = process % self.clients.len();
         self.clients[thread].process = process;
         let beside = self.beside(thread);
-        let settings = Arc::clone(&self.plan.settings);
-        let table = &settings.tables.client;
-        let start = self.program(
-            beside.map(ProcessOwner::Client),
-            table.command.get_ref(),
-            &table.environment,
-            &client_name(process),
-        );
+        let start = self.client_program(beside.map(ProcessOwner::Client), &client_name(process));
         let (began, sender) = (Some(Instant::now()), self.sender.clone());
         // After the run is over, the receiver is gone.
         let listener = Box::new(move |line| drop(sender.send((thread, began, line))));
@@ -253,7 +245,13 @@ impl SystemUnderTest for Cluster {
     fn give_up(&mut self, thread: usize) -> Completion {
         // The old client may still answer, and must be ignored.
         self.restart_client(thread, self.unanswered_kind(thread));
-        self.unanswered(thread, "no answer in time")
+        let has_program = self.plan.settings.tables.client.get_ref().command.is_some();
+        let why = if has_program && self.silent_exits.is_some() {
+            "no answer in time; check that the client flushes its output after each line"
+        } else {
+            "no answer in time"
+        };
+        self.unanswered(thread, why)
     }
 
     fn advance(&mut self, until_us: Option<u64>) -> Vec<Completion> {

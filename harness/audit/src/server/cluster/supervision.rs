@@ -62,7 +62,8 @@ impl Cluster {
             for node in &self.nodes {
                 if let Some(Err(why)) = node.health.get() {
                     let (hint, log) = (self.plan.settings.health_hint(), &node.start.log);
-                    let failure = health_check_failed(node.id, node.health_timeout, why, hint, log);
+                    let failure =
+                        health_check_failed(node.id, node.health_timeout, why, &hint, log);
                     self.failure.get_or_insert(failure);
                 }
             }
@@ -121,8 +122,8 @@ impl Cluster {
             } else {
                 format!("{node} exited before its health check passed ({status})")
             };
-            let hint = self.plan.settings.port_hint().filter(|_| !served);
-            let failure = exited_early(what, status, hint, log);
+            let hint = self.plan.settings.start_hint().filter(|_| !served);
+            let failure = exited_early(what, status, hint.as_deref(), log);
             self.failure.get_or_insert(failure);
         } else {
             self.first_crash

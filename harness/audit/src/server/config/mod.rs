@@ -2,8 +2,10 @@
 
 pub mod built_in;
 pub(super) mod claims;
+pub(super) mod client;
 pub(super) mod error;
 mod fault_tables;
+mod hints;
 mod hosts;
 mod schedule;
 pub(super) mod settings;

@@ -1,6 +1,7 @@
 //! The settings of a subject file, after they were read and checked.
 
 use std::collections::BTreeSet;
+use std::io::ErrorKind;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,9 +14,11 @@ use tribunal_histories::SortedMap;
 use tribunal_report::exit::Failure;
 
 use super::error::{ConfigError, Text, with_line, wrong};
-use super::tables::Tables;
+use super::hints::syntax_hint;
+use super::tables::{CLIENT, Tables};
 use super::template::TemplateVars;
 use super::workload::WorkloadTable;
+use crate::server::client;
 use crate::server::network::NetworkKind;
 use crate::server::network::addresses::Addresses;
 use crate::server::process::remote::RemoteHost;
@@ -55,13 +58,21 @@ pub struct Settings {
 impl Settings {
     /// Reads and validates a subject file. An error names the line, what is wrong with it, and what to do.
     pub fn read(path: &Path) -> Result<Self, Failure> {
-        let text = std::fs::read_to_string(path).map_err(Failure::cannot("read", path))?;
+        let text = std::fs::read_to_string(path).map_err(|error| {
+            let hint = match error.kind() {
+                ErrorKind::NotFound => "; `tribunal init` writes an example",
+                _ => "",
+            };
+            Failure::cannot("read", path)(format!("{error}{hint}"))
+        })?;
         Self::parse(path, text).map_err(Failure::usage)
     }
 
     pub(crate) fn parse(path: &Path, text: String) -> Result<Self, String> {
-        let tables: Tables =
-            toml::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?;
+        let tables: Tables = toml::from_str(&text).map_err(|error| {
+            let hint = error.span().and_then(|span| syntax_hint(&text, span.start));
+            format!("{}: {error}{}", path.display(), hint.unwrap_or_default())
+        })?;
         let settings = Self::of(path, &text, tables);
         settings.map_err(|error| with_line(path, &text, error))
     }
@@ -116,19 +127,20 @@ impl Settings {
             hosts: vec![Ipv4Addr::LOCALHOST; nodes],
         };
 
+        let vars = TemplateVars {
+            owner: CLIENT,
+            seed: 0,
+            workload: "",
+            folder: Path::new("/"),
+            settings: self,
+            addresses: &addresses,
+        };
+        let located = |error| with_line(&self.path, &self.text, error);
         for (owner, text) in self.tables.templates() {
-            let vars = TemplateVars {
-                owner,
-                seed: 0,
-                workload: "",
-                folder: Path::new("/"),
-                settings: self,
-                addresses: &addresses,
-            };
-            let filled = vars.fill(text.get_ref());
-            filled.map_err(|why| with_line(&self.path, &self.text, wrong(text, why)))?;
+            let filled = TemplateVars { owner, ..vars }.fill(text.get_ref());
+            filled.map_err(|why| located(wrong(text, why)))?;
         }
-        Ok(())
+        client::arguments(&vars).map(drop).map_err(located)
     }
 
     /// Returns the faults that the file wants at given times, for a cluster with this many nodes.
@@ -199,29 +211,6 @@ impl Settings {
         Some(own.into_iter().chain(started).collect())
     }
 
-    /// Returns advice for a node that does not start, if its command has `{port}` where it probably needs `{listen}`.
-    pub(crate) fn port_hint(&self) -> Option<&'static str> {
-        let node = &self.tables.node;
-        let arguments = node
-            .command
-            .get_ref()
-            .iter()
-            .chain(&node.first)
-            .chain(&node.others);
-        let mut texts = arguments.chain(node.environment.values());
-        let has_listen = texts.clone().any(|text| text.get_ref().contains("{listen"));
-        let has_port = texts.any(|text| text.get_ref().contains("{port}"));
-        (has_port && !has_listen).then_some(
-            "node.command has {port}, where others reach the node, but not {listen}. The server must listen on {listen}.",
-        )
-    }
-
-    /// Returns advice for a node whose health check times out.
-    pub(crate) fn health_hint(&self) -> &'static str {
-        self.port_hint()
-            .unwrap_or("If it needs longer, raise timeout_ms in [health].")
-    }
-
     /// Returns the timeout of the health check.
     pub(crate) fn health_timeout(&self) -> Duration {
         Duration::from_millis(*self.tables.health.get_ref().timeout_ms.get_ref())
@@ -237,7 +226,7 @@ impl Settings {
 
     /// Returns how long a client waits for an answer, in microseconds.
     pub(crate) fn timeout_us(&self) -> u64 {
-        self.tables.client.timeout_ms.get_ref() * 1_000
+        self.tables.client.get_ref().timeout_ms.get_ref() * 1_000
     }
 }
 
@@ -269,6 +258,11 @@ workloads = ["register"]
         assert_eq!(settings.ports, ["client"]);
         assert_eq!(settings.timeout_us(), 5_000_000);
         assert_eq!(settings.workloads[0].name, "register");
+
+        let settings = parse("[node]\ncommand = ['a']\n[client]\ncommand = ['b']").unwrap();
+        assert_eq!(settings.health_port, Some(0));
+        assert_eq!(settings.workloads[0].name, "kv");
+        settings.workload("set").unwrap();
     }
 
     #[test]
@@ -302,17 +296,10 @@ workloads = ["register"]
     }
 
     #[test]
-    fn a_server_that_listens_on_the_proxy_port_gets_a_hint() {
-        assert_eq!(parse(GOOD).unwrap().port_hint(), None);
-        let settings = parse(&GOOD.replace("{listen}", "{port}")).unwrap();
-        assert!(settings.health_hint().contains("must listen on {listen}"));
-    }
-
-    #[test]
     fn errors_name_the_line_and_the_remedy() {
         let replaced = [
             ("tcp = \"client\"", "tcp = \"bus\""),
-            ("tcp = \"client\"", "timeout_ms = 1"),
+            ("tcp = \"client\"", "tcp = \"client\"\ncommand = [\"a\"]"),
             ("tcp = \"client\"", "tcp = \"client\"\ntimeout_ms = 0"),
             ("{peers}", "{pears}"),
             ("{port}", "{port.n9}"),
@@ -333,7 +320,7 @@ workloads = ["register"]
         let errors: Vec<_> = texts.map(|text| parse(&text).unwrap_err()).collect();
         insta::assert_snapshot!(errors.join("\n"), @r#"
         x/a.toml, line 6: unknown port `bus`; expected one of: client
-        x/a.toml, line 5: [health] needs exactly one of `tcp = "PORT"` and `command = ["PROGRAM", …]`
+        x/a.toml, line 5: [health] cannot have both `tcp` and `command`; remove one of them
         x/a.toml, line 7: timeout_ms must be greater than 0
         x/a.toml, line 3: unknown placeholder {pears}; did you mean {peers}? The placeholders are {node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}; write {{ and }} for literal braces
         x/a.toml, line 9: {port.n9} refers to n9, but the cluster has 3 nodes; set `nodes = 9` or use `--nodes 9`

@@ -8,6 +8,7 @@ use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::{NodeId, SortedMap};
 
 use super::claims::CLAIMED;
+use super::client::{ClientTable, Operations};
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::fault_tables::FaultsTable;
 use super::hosts::HostsTable;
@@ -30,11 +31,15 @@ pub(crate) struct Tables {
     #[serde(default)]
     pub(crate) parameters: SortedMap<Text, String>,
     pub(crate) node: NodeTable,
+    #[serde(default = "default_health")]
     pub(crate) health: Spanned<HealthTable>,
     #[serde(default)]
     pub(crate) stop: StopTable,
     pub(crate) setup: Option<SetupTable>,
-    pub(crate) client: ClientTable,
+    pub(crate) client: Spanned<ClientTable>,
+    /// The requests of the built-in client, by the names of their operations.
+    #[serde(default)]
+    pub(crate) operation: Operations,
     #[serde(default)]
     pub(crate) faults: FaultsTable,
     #[serde(default)]
@@ -97,19 +102,6 @@ pub(crate) struct SetupTable {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ClientTable {
-    pub(crate) command: CommandLine,
-    #[serde(default)]
-    pub(crate) environment: SortedMap<String, Text>,
-    #[serde(default = "default_ms::<5_000>")]
-    pub(crate) timeout_ms: Spanned<u64>,
-    workloads: Spanned<Vec<Text>>,
-    /// True if a partition also applies to the clients of the partitioned nodes.
-    pub(crate) cut: Option<bool>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct LeaderTable {
     pub(crate) command: CommandLine,
 }
@@ -131,6 +123,19 @@ pub(crate) struct ModelTable {
     pub(crate) timeout_ms: Spanned<u64>,
 }
 
+/// A node is healthy when its first port accepts connections.
+fn default_health() -> Spanned<HealthTable> {
+    let health = HealthTable {
+        tcp: None,
+        command: None,
+        timeout_ms: default_ms::<30_000>(),
+    };
+    Spanned::new(0..0, health)
+}
+
+/// The workload of a client that lists none.
+const DEFAULT_WORKLOAD: &str = "kv";
+
 fn nothing() -> CommandLine {
     Spanned::new(0..0, Vec::new())
 }
@@ -146,7 +151,7 @@ const SIGNALS: [(&str, Signal); 5] = [
 
 /// An arbitrary node and client. They show which placeholders a text may have.
 const NODE: Option<ProcessOwner> = Some(ProcessOwner::Node(NodeId(0)));
-const CLIENT: Option<ProcessOwner> = Some(ProcessOwner::Client(NodeId(0)));
+pub(super) const CLIENT: Option<ProcessOwner> = Some(ProcessOwner::Client(NodeId(0)));
 
 fn is_word(name: &str) -> bool {
     let mut letters = name.bytes();
@@ -181,8 +186,9 @@ impl Tables {
 
         let of_nodes = of_nodes.map(|command| (NODE, command));
         let unowned = unowned.map(|command| (None, command));
+        let client = self.client.get_ref().command.as_ref();
         of_nodes
-            .chain([(CLIENT, &self.client.command)])
+            .chain(client.map(|command| (CLIENT, command)))
             .chain(unowned)
     }
 
@@ -191,7 +197,7 @@ impl Tables {
         let node = self.node.first.iter().chain(&self.node.others);
         let node = node.chain(self.node.environment.values());
         let node = node.chain(self.logs.values()).map(|text| (NODE, text));
-        let client = self.client.environment.values();
+        let client = self.client.get_ref().environment.values();
         let words = self.commands().flat_map(|(owner, command)| {
             let words = command.get_ref().iter();
             words.map(move |text| (owner, text))
@@ -201,6 +207,9 @@ impl Tables {
 
     /// Finds mistakes in values that need no conversion.
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
+        let (client, has_own_workloads) = (self.client.get_ref(), !self.workload.is_empty());
+        client.check(self.client.span().start, &self.operation, has_own_workloads)?;
+
         let is_attached = self.hosts.as_ref().is_some_and(|hosts| hosts.attach);
         for (_, command) in self.commands() {
             if is_attached && command.span() == self.node.command.span() {
@@ -215,6 +224,16 @@ impl Tables {
             let program = command.get_ref().first().ok_or_else(none)?;
             let name = program.get_ref();
             let why = format!(
+                "`{name}` is not a program; no shell splits the command, so write one string for each word"
+            );
+            let first_word = name.split_once(' ').map(|(word, _)| word);
+            ensure(
+                first_word.is_none_or(|word| word.contains(['/', '{'])),
+                program,
+                why,
+            )?;
+
+            let why = format!(
                 "`{name}` is a relative path; write `{{here}}/{name}` for a path relative to this file, or use an absolute path"
             );
             // `redis-server` is looked up in the PATH, and `/usr/bin/redis-server` is found from any folder. `./server`
@@ -228,7 +247,9 @@ impl Tables {
         let checkers = self.checker.values().map(|checker| &checker.timeout_ms);
         let models = self.model.values().map(|model| &model.timeout_ms);
         let faults = self.faults.own.iter().map(|(_, fault)| &fault.timeout_ms);
-        let all = [health, &self.client.timeout_ms].into_iter().chain(setup);
+        let all = [health, &self.client.get_ref().timeout_ms]
+            .into_iter()
+            .chain(setup);
         for timeout in all.chain(checkers).chain(models).chain(faults) {
             ensure(
                 *timeout.get_ref() > 0,
@@ -284,9 +305,18 @@ impl Tables {
 
     pub(crate) fn health_port(&self, ports: &[String]) -> Result<Option<usize>, ConfigError> {
         let health = self.health.get_ref();
-        let why = "[health] needs exactly one of `tcp = \"PORT\"` and `command = [\"PROGRAM\", …]`";
-        let is_one = health.tcp.is_some() != health.command.is_some();
-        ensure(is_one, &self.health, why)?;
+        let why = "[health] cannot have both `tcp` and `command`; remove one of them";
+        ensure(
+            health.tcp.is_none() || health.command.is_none(),
+            &self.health,
+            why,
+        )?;
+        if health.tcp.is_none() && health.command.is_none() {
+            let why = "node.ports is empty, so [health] needs `command = [\"PROGRAM\", …]`";
+            ensure(!ports.is_empty(), &self.health, why)?;
+            return Ok(Some(0));
+        }
+
         let numbers: Vec<_> = ports.iter().map(String::as_str).zip(0..).collect();
         let port = health
             .tcp
@@ -326,7 +356,17 @@ impl Tables {
     }
 
     pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
-        let names = &self.client.workloads;
+        let Some(names) = &self.client.get_ref().workloads else {
+            // `--workload` may choose any other.
+            let (mut all, others): (Vec<_>, Vec<_>) =
+                Entry::all(System::Program).partition(|entry| entry.name == DEFAULT_WORKLOAD);
+            let why = "this workload is never used; add it to client.workloads";
+            if let Some(name) = self.workload.keys().next() {
+                return Err(wrong(name, why));
+            }
+            all.extend(others);
+            return Ok(all);
+        };
         let why = "client.workloads is empty; list at least one workload";
         ensure(!names.get_ref().is_empty(), names, why)?;
         let checkers: Vec<&str> = self.checker.keys().map(|name| &**name).collect();

@@ -15,6 +15,32 @@ use crate::server::process::owner::ProcessOwner;
 
 const LITERAL_BRACES: &str = "write {{ and }} for literal braces";
 
+/// Replaces each placeholder in a text by what a function returns for its name.
+pub(crate) fn replace_placeholders(
+    text: &str,
+    value: &mut dyn FnMut(&str) -> Result<String, String>,
+) -> Result<String, String> {
+    let mut filled = String::new();
+    let mut rest = text;
+    while let Some(place) = rest.find(['{', '}']) {
+        filled.push_str(&rest[..place]);
+        rest = &rest[place..];
+        // `{{` stands for a single brace, as in Rust's format strings.
+        if let Some(after) = rest.strip_prefix("{{").or_else(|| rest.strip_prefix("}}")) {
+            filled.push_str(&rest[..1]);
+            rest = after;
+            continue;
+        }
+        let inside = rest.strip_prefix('{');
+        let Some((name, after)) = inside.and_then(|inside| inside.split_once('}')) else {
+            return Err(format!("unmatched brace in `{text}`; {LITERAL_BRACES}"));
+        };
+        filled.push_str(&value(name)?);
+        rest = after;
+    }
+    Ok(filled + rest)
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TemplateVars<'a> {
     /// The node or client that the text belongs to. `None` for the setup.
@@ -30,28 +56,11 @@ pub(crate) struct TemplateVars<'a> {
 impl TemplateVars<'_> {
     /// Returns a text with its placeholders filled in.
     pub(crate) fn fill(&self, text: &str) -> Result<String, String> {
-        let mut filled = String::new();
-        let mut rest = text;
-        while let Some(place) = rest.find(['{', '}']) {
-            filled.push_str(&rest[..place]);
-            rest = &rest[place..];
-            // `{{` stands for a single brace, as in Rust's format strings.
-            if let Some(after) = rest.strip_prefix("{{").or_else(|| rest.strip_prefix("}}")) {
-                filled.push_str(&rest[..1]);
-                rest = after;
-                continue;
-            }
-            let inside = rest.strip_prefix('{');
-            let Some((name, after)) = inside.and_then(|inside| inside.split_once('}')) else {
-                return Err(format!("unmatched brace in `{text}`; {LITERAL_BRACES}"));
-            };
-            filled.push_str(&self.value(name)?);
-            rest = after;
-        }
-        Ok(filled + rest)
+        replace_placeholders(text, &mut |name| self.value(name))
     }
 
-    fn value(&self, name: &str) -> Result<String, String> {
+    /// Returns the value of a placeholder, which is given without its braces.
+    pub(crate) fn value(&self, name: &str) -> Result<String, String> {
         let (name, pattern) = name.split_once(" as ").unwrap_or((name, ADDRESS));
         if let Some(error) = check_list_pattern(name, pattern) {
             return Err(error);

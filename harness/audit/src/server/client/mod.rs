@@ -1,0 +1,220 @@
+//! The built-in client for HTTP with JSON and for Redis's protocol. It performs operations as the subject file
+//! describes them:
+//!
+//! ```text
+//! [operation.read]                     the line {"f":"read","key":"x"}
+//! request = ["GET", "/keys/{key}"]     is sent as GET /keys/x,
+//! result = "reply.value"               and the reply {"value":"3"} becomes {"type":"ok","value":3}
+//! ```
+//!
+//! It is a separate process that speaks the same lines as a user's client, so partitions and virtual time apply to it
+//! in the same way. Its arguments are the subject file, the workload, and the names and values of the file's
+//! placeholders. The audit enforces the timeout by killing it.
+
+mod http;
+mod redis;
+pub(super) mod reply;
+mod request;
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, BufRead, Write};
+use std::net::TcpStream;
+use std::path::Path;
+
+use serde_json::{Value as Json, json};
+use tribunal_histories::Value;
+
+use self::reply::{Reply, ReplyPath};
+use self::request::{Placeholders, is_of_operation};
+use super::config::client::OperationTable;
+use super::config::error::ConfigError;
+use super::config::settings::Settings;
+use super::config::tables::Tables;
+use super::config::template::{TemplateVars, replace_placeholders};
+
+/// The first argument by which this program is started as a client.
+pub const CLIENT: &str = "built-in-client";
+
+/// Returns the arguments of the built-in client, after [`CLIENT`]. Fails if a placeholder has no meaning.
+pub(super) fn arguments(vars: &TemplateVars<'_>) -> Result<Vec<String>, ConfigError> {
+    let Settings {
+        tables, path, here, ..
+    } = vars.settings;
+    let file = here.join(path.file_name().unwrap_or_default());
+    let mut arguments = vec![file.display().to_string(), vars.workload.to_owned()];
+
+    let client = tables.client.get_ref();
+    let mut texts = Vec::new();
+    for text in client.address().into_iter().chain(client.headers.values()) {
+        texts.push((text.span().start, text.get_ref().as_str(), false));
+    }
+    for (name, operation) in &tables.operation {
+        for text in operation.templates() {
+            texts.push((name.span().start, text, true));
+        }
+    }
+
+    for (place, text, is_request) in texts {
+        let checked = replace_placeholders(text, &mut |name| {
+            if !(is_request && is_of_operation(name)?) {
+                arguments.extend([name.to_owned(), vars.value(name)?]);
+            }
+            Ok(String::new())
+        });
+        checked.map_err(|why| (place, why))?;
+    }
+    Ok(arguments)
+}
+
+/// Performs the operations on standard input until it is closed.
+///
+/// # Errors
+///
+/// If the subject file cannot be read, or if standard input or output fails.
+pub fn run_client(arguments: &[String]) -> anyhow::Result<()> {
+    let [file, workload, variables @ ..] = arguments else {
+        anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
+    };
+    let settings = Settings::read(Path::new(file))?;
+    let mut client = Client {
+        tables: &settings.tables,
+        workload,
+        variables,
+        connection: None,
+    };
+
+    for line in io::stdin().lock().lines() {
+        let outcome = client.perform(&serde_json::from_str(&line?)?);
+        io::stdout().write_all(format!("{outcome}\n").as_bytes())?;
+    }
+    Ok(())
+}
+
+struct Client<'a> {
+    tables: &'a Tables,
+    workload: &'a str,
+    /// Names of placeholders, each followed by its value.
+    variables: &'a [String],
+    connection: Option<TcpStream>,
+}
+
+/// An operation that did not succeed, with the reason.
+enum Error {
+    /// It has had no effect, and never will have one.
+    Definite(String),
+    /// It may or may not have taken effect.
+    Indeterminate(String),
+}
+
+impl Client<'_> {
+    /// Performs an operation, and returns the line that says how it ended.
+    fn perform(&mut self, call: &Json) -> Json {
+        let function = call["f"].as_str().unwrap_or_default();
+        let result = match self.tables.operation.get(function) {
+            Some(operation) => self
+                .send(operation, call)
+                .and_then(|reply| self.interpret(operation, reply)),
+            None => Err(Error::Definite(format!(
+                "the subject file has no [operation.{function}]"
+            ))),
+        };
+
+        // A read has no effect in any case.
+        let is_read = super::cluster::codec::READS.contains(&function);
+        match result {
+            Ok(value) => json!({"type": "ok", "value": value}),
+            Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),
+            Err(Error::Definite(why) | Error::Indeterminate(why)) => {
+                json!({"type": "fail", "error": why})
+            }
+        }
+    }
+
+    /// Sends the request of an operation, and waits for the reply.
+    fn send(&mut self, operation: &OperationTable, call: &Json) -> Result<Reply, Error> {
+        let client = self.tables.client.get_ref();
+        let placeholders = Placeholders {
+            call,
+            workload: self.workload,
+            variables: self.variables,
+        };
+        let address = client.address().map_or("", |address| address.get_ref());
+        let address = placeholders.fill(address).map_err(Error::Definite)?;
+        let request = if client.http.is_some() {
+            http::request(&address, client, operation, &placeholders)
+        } else {
+            redis::request(operation, &placeholders)
+        };
+        let request = request.map_err(Error::Definite)?;
+
+        let connection = self.connection.take().map_or_else(|| connect(&address), Ok);
+        let mut stream = connection
+            .map_err(|error| Error::Definite(format!("cannot connect to {address}: {error}")))?;
+
+        // From here on, the server may have the request. It is never sent again.
+        let received = stream.write_all(&request).and_then(|()| {
+            if client.http.is_some() {
+                http::receive(&stream)
+            } else {
+                Ok((redis::receive(&stream)?, true))
+            }
+        });
+        let (reply, stays_open) =
+            received.map_err(|error| Error::Indeterminate(error.to_string()))?;
+        self.connection = stays_open.then_some(stream);
+        Ok(reply)
+    }
+
+    /// Returns the result of an operation that got this reply.
+    fn interpret(&self, operation: &OperationTable, reply: Reply) -> Result<Json, Error> {
+        let body = match reply {
+            Reply::Success(body) => body,
+            Reply::Error { status, message } => {
+                let is_in = |errors: &[Value]| {
+                    errors.iter().any(|error| match error {
+                        Value::Text(part) => message.contains(&**part),
+                        error => status.is_some() && error.as_int() == status,
+                    })
+                };
+                let why = match status {
+                    Some(status) => format!("HTTP {status}: {}", crate::output::shown(&message)),
+                    None => crate::output::shown(&message),
+                };
+
+                return if is_in(&operation.absent) {
+                    Ok(Json::Null)
+                } else if is_in(&operation.definite)
+                    || is_in(&self.tables.client.get_ref().definite)
+                {
+                    Err(Error::Definite(why))
+                } else {
+                    Err(Error::Indeterminate(why))
+                };
+            }
+        };
+
+        let select = |path: &str| {
+            let selected = ReplyPath::parse(path).and_then(|path| path.select(&body));
+            selected.map_err(Error::Indeterminate)
+        };
+        if let Some(path) = &operation.ok_if {
+            let flag = select(path.get_ref())?;
+            if flag.is_null() || flag == false || flag == 0 {
+                return Err(Error::Definite(format!("{path} is {flag}")));
+            }
+        }
+        select(
+            operation
+                .result
+                .as_ref()
+                .map_or("reply", |path| path.get_ref()),
+        )
+    }
+}
+
+fn connect(address: &str) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(address)?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}

@@ -1,0 +1,51 @@
+//! Requests and replies in Redis's protocol (RESP2).
+
+use std::io::{self, BufReader};
+use std::net::TcpStream;
+
+use serde_json::Value as Json;
+
+use super::reply::Reply;
+use super::request::Placeholders;
+use crate::server::config::client::OperationTable;
+
+pub(super) fn request(
+    operation: &OperationTable,
+    placeholders: &Placeholders<'_>,
+) -> Result<Vec<u8>, String> {
+    let mut words = Vec::new();
+    for word in operation.request.get_ref() {
+        words.push(resp::Value::Bulk(placeholders.fill(word.get_ref())?));
+    }
+    Ok(resp::Value::Array(words).encode())
+}
+
+/// Reads the reply to the only request in flight, so nothing is left in the buffer.
+pub(super) fn receive(stream: &TcpStream) -> io::Result<Reply> {
+    let value = resp::Decoder::new(BufReader::new(stream)).decode()?;
+    Ok(match to_json(value) {
+        Ok(body) => Reply::Success(body),
+        Err(message) => Reply::Error {
+            status: None,
+            message,
+        },
+    })
+}
+
+/// Converts a reply. Fails with the first error in it.
+fn to_json(value: resp::Value) -> Result<Json, String> {
+    Ok(match value {
+        resp::Value::Error(message) => return Err(message),
+        resp::Value::Null | resp::Value::NullArray => Json::Null,
+        resp::Value::Integer(number) => number.into(),
+        resp::Value::String(text) | resp::Value::Bulk(text) => text.into(),
+        resp::Value::BufBulk(bytes) => String::from_utf8_lossy(&bytes).into(),
+        resp::Value::Array(items) => {
+            let mut converted = Vec::new();
+            for item in items {
+                converted.push(to_json(item)?);
+            }
+            converted.into()
+        }
+    })
+}

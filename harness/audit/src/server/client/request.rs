@@ -1,0 +1,108 @@
+//! Fills in the placeholders of a request. For the operation `{"f":"cas","key":"x","value":[3,4]}`:
+//!
+//! | text | becomes |
+//! |---|---|
+//! | `/keys/{key}` | `/keys/x` |
+//! | `{old}`, as a whole string of a JSON body | the number `3` |
+//! | `{new as text}` | the string `"4"` |
+//! | `{key as base64}` | `eA==` |
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::Value as Json;
+use tribunal_histories::Value;
+
+use crate::server::config::template::replace_placeholders;
+
+/// Returns whether a placeholder stands for a part of the operation. Fails if it does, but is malformed.
+pub(super) fn is_of_operation(placeholder: &str) -> Result<bool, String> {
+    let (name, encoding) = placeholder
+        .split_once(" as ")
+        .unwrap_or((placeholder, "text"));
+    if !["key", "value", "old", "new"].contains(&name) && !name.starts_with("value.") {
+        return Ok(false);
+    }
+    if !["text", "base64"].contains(&encoding) {
+        return Err(format!(
+            "unknown encoding in {{{placeholder}}}; expected `as text` or `as base64`"
+        ));
+    }
+    Ok(true)
+}
+
+/// The values of the placeholders for one operation.
+pub(super) struct Placeholders<'a> {
+    pub(super) call: &'a Json,
+    /// The name of the workload, which is the key of operations that have none.
+    pub(super) workload: &'a str,
+    /// The names of the subject file's placeholders, each followed by its value.
+    pub(super) variables: &'a [String],
+}
+
+impl Placeholders<'_> {
+    pub(super) fn fill(&self, text: &str) -> Result<String, String> {
+        replace_placeholders(text, &mut |name| self.text(name))
+    }
+
+    /// Returns the value of a placeholder as text.
+    pub(super) fn text(&self, placeholder: &str) -> Result<String, String> {
+        Ok(match self.value(placeholder)? {
+            Json::String(text) => text,
+            other => other.to_string(),
+        })
+    }
+
+    /// Fills in a JSON body. A string that is a single placeholder takes the type of its value.
+    pub(super) fn fill_json(&self, template: &Value) -> Result<Json, String> {
+        Ok(match template {
+            Value::Text(text) => {
+                let inside = text
+                    .strip_prefix('{')
+                    .and_then(|rest| rest.strip_suffix('}'));
+                match inside.filter(|name| !name.contains(['{', '}'])) {
+                    Some(name) => self.value(name)?,
+                    None => self.fill(text)?.into(),
+                }
+            }
+            Value::List(items) => {
+                let mut filled = Vec::new();
+                for item in items.iter() {
+                    filled.push(self.fill_json(item)?);
+                }
+                filled.into()
+            }
+            Value::Map(fields) => {
+                let mut filled = serde_json::Map::new();
+                for (name, field) in fields.iter() {
+                    let name = self.fill(name.as_name().unwrap_or_default())?;
+                    filled.insert(name, self.fill_json(field)?);
+                }
+                filled.into()
+            }
+            scalar => {
+                serde_json::from_str(&scalar.to_string()).map_err(|error| error.to_string())?
+            }
+        })
+    }
+
+    fn value(&self, placeholder: &str) -> Result<Json, String> {
+        if let Some([_, value]) = self.variables.chunks(2).find(|pair| pair[0] == placeholder) {
+            return Ok(value.as_str().into());
+        }
+        if let Some((name, encoding)) = placeholder.split_once(" as ") {
+            let text = self.text(name)?;
+            return Ok(match encoding {
+                "base64" => BASE64_STANDARD.encode(text).into(),
+                _ => text.into(),
+            });
+        }
+
+        let pointer = match placeholder {
+            "key" if self.call["key"].is_null() => return Ok(self.workload.into()),
+            "old" => "/value/0".to_owned(),
+            "new" => "/value/1".to_owned(),
+            name => format!("/{}", name.replace('.', "/")),
+        };
+        let missing = || format!("the operation has no {{{placeholder}}}: {}", self.call);
+        self.call.pointer(&pointer).cloned().ok_or_else(missing)
+    }
+}

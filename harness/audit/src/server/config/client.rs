@@ -1,0 +1,193 @@
+//! The `[client]` and `[operation.NAME]` tables of a subject file. The client is either the user's program, or the
+//! [built-in client](crate::server::client), which sends the requests that the file describes.
+
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_engine::workload::{Entry, System};
+use tribunal_histories::{SortedMap, Value};
+
+use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
+use crate::server::client::reply::ReplyPath;
+use crate::server::cluster::codec;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClientTable {
+    pub(crate) command: Option<CommandLine>,
+    /// The address of a server that speaks HTTP with JSON.
+    pub(crate) http: Option<Text>,
+    /// The address of a server that speaks Redis's protocol.
+    pub(crate) redis: Option<Text>,
+    /// HTTP headers for every request.
+    #[serde(default)]
+    pub(crate) headers: SortedMap<String, Text>,
+    /// The errors after which no operation has had an effect: HTTP statuses, and parts of error messages.
+    #[serde(default)]
+    pub(crate) definite: Vec<Value>,
+    #[serde(default)]
+    pub(crate) environment: SortedMap<String, Text>,
+    #[serde(default = "default_ms::<5_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+    pub(super) workloads: Option<CommandLine>,
+    /// True if a partition also applies to the clients of the partitioned nodes.
+    pub(crate) cut: Option<bool>,
+}
+
+/// How the built-in client performs one kind of operation.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OperationTable {
+    /// An HTTP method and a path, or a Redis command and its arguments.
+    pub(crate) request: CommandLine,
+    /// The JSON body of an HTTP request.
+    #[serde(default)]
+    pub(crate) body: Value,
+    /// The part of the reply that is the operation's result. By default, that is the whole reply.
+    pub(crate) result: Option<Text>,
+    /// The part of the reply that says whether the operation took effect.
+    pub(crate) ok_if: Option<Text>,
+    /// The errors that mean that there is no value.
+    #[serde(default)]
+    pub(crate) absent: Vec<Value>,
+    /// More errors after which this operation has had no effect.
+    #[serde(default)]
+    pub(crate) definite: Vec<Value>,
+}
+
+pub(crate) type Operations = SortedMap<Text, OperationTable>;
+
+impl ClientTable {
+    /// Returns the server's address, if the built-in client is used.
+    pub(crate) fn address(&self) -> Option<&Text> {
+        self.http.as_ref().or(self.redis.as_ref())
+    }
+
+    /// Finds mistakes in this table, which begins at `place`, and in the operations. `has_own_workloads` is true if
+    /// the file defines workloads, whose operations may have any name.
+    pub(super) fn check(
+        &self,
+        place: usize,
+        operations: &Operations,
+        has_own_workloads: bool,
+    ) -> Result<(), ConfigError> {
+        let error = |why: &str| Err((place, why.to_owned()));
+        let kinds = [
+            self.command.is_some(),
+            self.http.is_some(),
+            self.redis.is_some(),
+        ];
+        if kinds.iter().filter(|is_set| **is_set).count() != 1 {
+            return error(
+                "[client] needs exactly one of `command = [\"PROGRAM\", …]`, `http = \"{host}:{port}\"` and \
+                 `redis = \"{host}:{port}\"`",
+            );
+        }
+        if self.http.is_none() && !self.headers.is_empty() {
+            return error("client.headers needs client.http");
+        }
+
+        let Some(address) = self.address() else {
+            if operations.is_empty() && self.definite.is_empty() {
+                return Ok(());
+            }
+            return error(
+                "a client program cannot use [operation.NAME] or client.definite; replace client.command by \
+                 client.http or client.redis",
+            );
+        };
+        let why = "expected HOST:PORT without a scheme or path, such as \"{host}:{port}\"; TLS is not supported";
+        ensure(!address.get_ref().contains('/'), address, why)?;
+        if !self.environment.is_empty() {
+            return error("client.environment needs client.command");
+        }
+        if operations.is_empty() {
+            return error("no operation is described; add tables such as [operation.read]");
+        }
+        if self.workloads.is_none() && !operations.contains_key("write") {
+            return error(
+                "the default workload, kv, needs [operation.write]; add that, or set client.workloads",
+            );
+        }
+
+        self.check_errors(&self.definite, address)?;
+        for (name, operation) in operations {
+            if !has_own_workloads {
+                check_name(name)?;
+            }
+            self.check_operation(name, operation)?;
+        }
+        Ok(())
+    }
+
+    fn check_operation(&self, name: &Text, operation: &OperationTable) -> Result<(), ConfigError> {
+        let request = &operation.request;
+        let first = request.get_ref().first();
+        let is_word = first.is_some_and(|word| !word.get_ref().contains(' '));
+        if self.http.is_some() {
+            let has_path =
+                matches!(&**request.get_ref(), [_, path] if path.get_ref().starts_with('/'));
+            let why = "expected a method and a path, as in `request = [\"GET\", \"/keys/{key}\"]`";
+            ensure(is_word && has_path, request, why)?;
+        } else {
+            let why =
+                "expected a command and its arguments, as in `request = [\"GET\", \"{key}\"]`";
+            ensure(is_word, request, why)?;
+            ensure(operation.body.is_nil(), name, "`body` needs client.http")?;
+        }
+
+        for path in operation.result.iter().chain(&operation.ok_if) {
+            ReplyPath::parse(path.get_ref()).map_err(|why| wrong(path, why))?;
+        }
+        self.check_errors(&operation.absent, name)?;
+        self.check_errors(&operation.definite, name)
+    }
+
+    fn check_errors(&self, errors: &[Value], place: &Text) -> Result<(), ConfigError> {
+        for error in errors {
+            let is_error = match error {
+                Value::Text(text) => !text.is_empty(),
+                Value::Int(status) => self.http.is_some() && (300..600).contains(status),
+                _ => false,
+            };
+            let why = format!(
+                "{error} is not an error; expected a part of an error message or, for HTTP, a status from 300 to 599"
+            );
+            ensure(is_error, place, why)?;
+        }
+        Ok(())
+    }
+}
+
+/// Checks that some built-in workload has an operation with this name.
+fn check_name(name: &Text) -> Result<(), ConfigError> {
+    let mut known = Entry::all(System::Program).flat_map(codec::operations);
+    let is_known = known.any(|line| line.split([' ', ',']).next() == Some(name.get_ref()));
+    let why = format!("no workload has an operation `{name}`; see `tribunal list file-workloads`");
+    ensure(is_known, name, why)
+}
+
+impl OperationTable {
+    /// Returns every text of the request that may have placeholders.
+    pub(crate) fn templates(&self) -> Vec<&str> {
+        let mut texts = Vec::new();
+        for word in self.request.get_ref() {
+            texts.push(word.get_ref().as_str());
+        }
+        collect_texts(&self.body, &mut texts);
+        texts
+    }
+}
+
+fn collect_texts<'a>(value: &'a Value, texts: &mut Vec<&'a str>) {
+    match value {
+        Value::Text(text) => texts.push(text),
+        Value::List(items) => items.iter().for_each(|item| collect_texts(item, texts)),
+        Value::Map(fields) => {
+            for (name, field) in fields.iter() {
+                collect_texts(name, texts);
+                collect_texts(field, texts);
+            }
+        }
+        _ => {}
+    }
+}
