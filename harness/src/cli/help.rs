@@ -118,7 +118,7 @@ const EXAMPLES: &[(&str, &str)] = &[
 ];
 
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Your system", &["audit", "check"]),
+    ("Your system", &["init", "audit", "check"]),
     ("Built-in protocols", &["simulate", "explore"]),
     ("Failures", &["replay", "shrink", "serve", "clean"]),
     (

@@ -18,6 +18,7 @@ mod explore;
 mod generate;
 mod help;
 mod histories;
+mod init;
 mod interrupt;
 mod list;
 mod memory;
@@ -90,6 +91,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum CliCommand {
+    Init(init::Args),
     Simulate(simulate::Args),
     Audit(audit::Args),
     Check(check::Args),
@@ -137,9 +139,21 @@ pub fn main() -> ExitCode {
 }
 
 fn run() -> anyhow::Result<Exit> {
+    // An audit starts many clients, which need neither the parser nor the user's profile.
+    #[cfg(target_os = "linux")]
+    if std::env::args_os()
+        .nth(1)
+        .is_some_and(|first| first == tribunal_audit::server::CLIENT)
+    {
+        let arguments: Vec<String> = std::env::args().skip(2).collect();
+        tribunal_audit::server::run_client(&arguments)?;
+        return Ok(Exit::Valid);
+    }
+
     let (cli, resolved) = parse()?;
     cli.color.write_global();
     match &cli.command {
+        CliCommand::Init(args) => init::run(args),
         CliCommand::Simulate(args) => simulate::run(args, &resolved),
         CliCommand::Audit(args) => audit::run(args, &resolved),
         CliCommand::Check(args) => check::run(args, &resolved),

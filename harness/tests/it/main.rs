@@ -22,6 +22,7 @@ mod follow;
 mod forms;
 mod generate;
 mod hosts;
+mod init;
 mod invocation;
 mod junit;
 mod list;

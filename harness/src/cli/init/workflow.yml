@@ -1,0 +1,21 @@
+# Set the repository variable TRIBUNAL_WHEEL to the URL of Tribunal's wheel. git+URL works too, and builds it from source.
+name: tribunal
+on: [push, pull_request]
+permissions:
+  contents: read
+jobs:
+  audit:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+@SETUP@      - uses: actions/setup-python@v6
+        with: {python-version: '3.12'}
+      - run: pip install "${TRIBUNAL_WHEEL:?set this repository variable}"@PACKAGES@
+        env:
+          TRIBUNAL_WHEEL: ${{ vars.TRIBUNAL_WHEEL }}
+      # Virtual time needs user namespaces, which Ubuntu restricts.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: @TEST@
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with: {name: tribunal, path: target/tribunal}
