@@ -10,7 +10,8 @@
   before_script:
     - apt-get update -qq && apt-get install -qq -y --no-install-recommends ca-certificates curl
     - curl --fail --silent --location --output install.sh "${RELEASES%/releases/download}/raw/$VERSION/ci/action/install.sh"
-    - export PATH="$(bash install.sh /opt/tribunal):$PATH"
+    - bash install.sh /opt/tribunal
+    - export PATH="/opt/tribunal:$PATH"
   script:
     - eval "tribunal $COMMAND"
   artifacts:

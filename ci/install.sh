@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Installs what tests and audits need, unless it is there already. Programs come from Debian's packages, and no service is
-# started: audits start their own servers. axe-core and the Python linters go into target/.
+# started: audits start their own servers. axe-core, the Python tools and those for the manual go into target/.
 # usage: ci/install.sh NAME...
 #   servers   etcd mariadb nats patroni postgres redis zookeeper
-#   tools     axe chromium hosts linters tools
+#   tools     axe book chromium go hosts java linters maturin tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
 
@@ -47,22 +47,45 @@ install_axe() {
     npm install --prefix "$target/axe" --no-save --no-audit --no-fund --ignore-scripts --loglevel=error axe-core@4.14.1
 }
 
+# pip_install FOLDER REQUIREMENT...
+pip_install() {
+    python3 -c "import ensurepip" 2>/dev/null || apt_install python3-venv
+    python3 -m venv "$1"
+    "$1/bin/pip" install --quiet --disable-pip-version-check "${@:2}"
+}
+
 install_linters() {
     has shellcheck || apt_install shellcheck
-    has "$target/linters/bin/ruff" "$target/linters/bin/mypy" && return 0
-    install_one tools
-    python3 -m venv "$target/linters"
-    "$target/linters/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.17.8' 'mypy==2.5.0'
+    has "$target"/linters/bin/{ruff,mypy,pytest} ||
+        pip_install "$target/linters" 'ruff==0.17.8' 'mypy==2.5.0' 'pytest>=8,<10'
+}
+
+# mdBook and lychee, which checks links. Debian has neither, and building them takes minutes.
+install_book() {
+    local folder=$target/tools/book
+    has "$folder"/bin/{mdbook,lychee} && return 0
+    if has micromamba; then
+        micromamba create --yes --quiet --prefix "$folder" --channel conda-forge mdbook=0.5 lychee
+    else
+        cargo install --locked --quiet --debug --root "$folder" mdbook@0.5.2 lychee@0.23.0
+    fi
 }
 
 install_one() {
     case $1 in
     axe) install_axe ;;
+    book) install_book ;;
     chromium) has chromium || apt_install chromium ;;
     etcd) has etcd || apt_install etcd-server ;;
+    go) has go || apt_install golang-go ;;
     hosts) has sshd nft ip || apt_install openssh-server nftables iproute2 ;;
+    java)
+        { has mvn javac && [ -d /usr/share/maven-repo/org/junit/jupiter ] && [ -d /usr/share/maven-repo/org/apache/maven/surefire ]; } ||
+            apt_install default-jdk-headless maven junit5 libsurefire-java libmaven-{compiler,resources}-plugin-java
+        ;;
     linters) install_linters ;;
     mariadb) { has /usr/sbin/mariadbd && has_python_module pymysql; } || apt_install mariadb-server-core python3-pymysql ;;
+    maturin) has "$target/tools/maturin/bin/maturin" || pip_install "$target/tools/maturin" 'maturin==1.16.0' ;;
     nats) has nats-server || apt_install nats-server ;;
     patroni)
         install_postgres

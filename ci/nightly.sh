@@ -35,6 +35,8 @@ step ci/tests/hosts.sh
 step ci/tests/libraries.sh
 step ci/release/packages.sh
 step ci/release/recipes.sh
+step ci/release/installs.sh
+step ci/tests/scaffolds.sh target/release/tribunal
 step ci/bench/comparisons.sh
 step env -C harness/examples/library cargo test --quiet -p cached
 step ci/tests/columns.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the program for a release: stripped, in an archive with its manual and completions, and a checksum beside it.
+# Builds the program for a release: stripped, in an archive with its licences, manual and completions, and a checksum beside it.
 # usage: ci/release.sh [TARGET [DIRECTORY]]      (default: this machine, target/release-archives)
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -8,7 +8,7 @@ target=${1:-$host} directory=${2:-target/release-archives}
 cargo build --quiet --release --locked --bin tribunal --target "$target" --config 'profile.release.strip = "symbols"'
 contents=$(mktemp -d)
 trap 'rm -rf "$contents"' EXIT
-cp "target/$target/release/tribunal" README.md "$contents"
+cp "target/$target/release/tribunal" README.md LICENSE-APACHE LICENSE-MIT "$contents"
 if [ "$target" = "$host" ]; then
     "$contents/tribunal" manual "$contents/man"
     for shell in bash fish zsh; do "$contents/tribunal" completions "$shell" >"$contents/tribunal.$shell"; done
@@ -16,6 +16,6 @@ fi
 mkdir -p "$directory"
 cd "$directory"
 archive=tribunal-$target.tar.gz
-tar czf "$archive" -C "$contents" .
+(cd "$contents" && tar czf - -- *) >"$archive"
 if command -v sha256sum >/dev/null; then sha256sum "$archive"; else shasum --algorithm 256 "$archive"; fi >"$archive.sha256"
 ls -l "$PWD/$archive"

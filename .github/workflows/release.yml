@@ -1,24 +1,42 @@
-# Builds the programs of a release when its tag is pushed, so that nobody compiles in their pipeline.
+# Builds the archives and wheels of a release when its tag is pushed, so that nobody compiles in their pipeline.
 name: release
 on:
   push:
     tags: ['v*']
 permissions:
-  contents: write
+  contents: read
 jobs:
   build:
     strategy:
+      fail-fast: false
       matrix:
+        # A program that was built on Debian 12 runs with its glibc and with all later ones.
         include:
-          - {runner: ubuntu-22.04, target: x86_64-unknown-linux-gnu}
-          - {runner: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu}
-          - {runner: macos-15, target: aarch64-apple-darwin}
-          - {runner: macos-15-intel, target: x86_64-apple-darwin}
+          - {runner: ubuntu-24.04, container: 'rust:1-bookworm', target: x86_64-unknown-linux-gnu}
+          - {runner: ubuntu-24.04-arm, container: 'rust:1-bookworm', target: aarch64-unknown-linux-gnu}
+          - {runner: macos-15, container: '', target: aarch64-apple-darwin}
+          - {runner: macos-15-intel, container: '', target: x86_64-apple-darwin}
     runs-on: ${{ matrix.runner }}
+    container: ${{ matrix.container }}
     steps:
       - uses: actions/checkout@v6
       - run: ci/release.sh ${{ matrix.target }} archives
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes || true
-        env: {GH_TOKEN: '${{ github.token }}'}
+      - run: target/${{ matrix.target }}/release/tribunal simulate --seeds 0..20
+      - run: ci/release/wheel.sh archives target/${{ matrix.target }}/release/tribunal
+      - uses: actions/upload-artifact@v7
+        with: {name: '${{ matrix.target }}', path: archives}
+  publish:
+    needs: build
+    # A platform that fails does not hold back the others.
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v8
+        with: {path: archives, merge-multiple: true}
+      - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes
       - run: gh release upload "$GITHUB_REF_NAME" archives/* --clobber
-        env: {GH_TOKEN: '${{ github.token }}'}
