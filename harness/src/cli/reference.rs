@@ -9,10 +9,9 @@ use super::catalogue::{Entry, Fact, SECTIONS, Section};
 /// Returns the page with everything that users can choose from.
 pub fn markdown() -> String {
     let mut page = String::from(
-        "# Reference\n\n\
+        "# Workloads, faults and models\n\n\
          The names that flags accept. `tribunal list KIND` prints them with more details, and `tribunal COMMAND \
-         --help` describes the flags. [testing.md](../guides/rust-tests.md#profiles) says how `tribunal.toml` sets them. This page is \
-         generated from the registries: `UPDATE_DOCS=1 cargo test -p tribunal reference` regenerates it.\n\n",
+         --help` describes the flags. This page is generated from the same lists.\n\n",
     );
     let sections = || SECTIONS.iter().filter(|section| !section.is_of_protocols());
     for section in sections() {

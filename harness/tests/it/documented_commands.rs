@@ -51,7 +51,8 @@ fn the_tool_accepts_every_command_of_the_pages() {
     }
     write_files(SERVERS, place.path());
     place.write("FILE", place.read("history.edn"));
-    place.write("my-server.toml", place.read("subject.toml"));
+    let parameters = "[parameters]\nbug = \"none\"\n";
+    place.write("subject.toml", place.read("subject.toml") + parameters);
 
     for wrong in [
         "simulate nonsense",
@@ -77,12 +78,14 @@ fn the_tool_accepts_every_command_of_the_pages() {
             "audit file",
             "audit maelstrom",
             "check",
+            "clean",
             "convert",
             "generate",
             "replay",
             "shrink",
         ];
-        let help = if names.contains(command) {
+        // `init` would find the files of the pages in its way.
+        let help = if names.contains(command) || command.starts_with("init") {
             " --help"
         } else {
             ""

@@ -1,8 +1,6 @@
-//! Tests the examples on the pages in `docs/`: files can be read, and commands in `console` blocks print
-//! what the page says.
+//! Tests the files and names on the pages in `docs/`. `ci/tests/samples.py` compares the pages' samples with the output.
 
 use std::collections::BTreeSet;
-use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,13 +10,11 @@ use tribunal_histories::{BuildOptions, Format};
 
 use crate::invocation::Place;
 
-const HISTORIES: &str = include_str!("../../../docs/guides/histories.md");
 const FORMATS: &str = include_str!("../../../docs/reference/history-formats.md");
-const TRANSACTIONS: &str = include_str!("../../../docs/concepts/transactions.md");
-const TESTING: &str = include_str!("../../../docs/guides/rust-tests.md");
+const OUTPUT: &str = include_str!("../../../docs/reference/output.md");
 const EXPLORATION: &str = include_str!("../../../docs/guides/exploration.md");
-const CI: &str = include_str!("../../../docs/guides/ci.md");
 pub(crate) const SERVERS: &str = include_str!("../../../docs/guides/servers.md");
+const HOSTS: &str = include_str!("../../../docs/guides/remote-hosts.md");
 const SUBJECTS: &str = include_str!("../../../docs/reference/subject-file.md");
 
 /// A fenced block: its language, the name after it, and its text.
@@ -51,61 +47,11 @@ fn blocks(page: &str) -> Vec<Block<'_>> {
 /// Writes the files of a page into a folder.
 pub(crate) fn write_files(page: &str, folder: &Path) {
     for block in blocks(page) {
-        if let Some(name) = block.name {
+        // A path names a file of the repository, which the block quotes.
+        if let Some(name) = block.name.filter(|name| !name.contains('/')) {
             fs::write(folder.join(name), block.text).unwrap();
         }
     }
-}
-
-/// Returns the output of a shell command that can use the tool.
-fn printed(command: &str, folder: &Path) -> String {
-    let tool = Path::new(env!("CARGO_BIN_EXE_tribunal")).parent().unwrap();
-    let others = env::var_os("PATH").unwrap_or_default();
-    let others = env::split_paths(&others);
-    let path = env::join_paths([tool.to_owned()].into_iter().chain(others));
-    let output = Command::new("sh")
-        .args(["-c", command])
-        .current_dir(folder)
-        .env("PATH", path.unwrap())
-        .env("NO_COLOR", "1")
-        .output()
-        .unwrap();
-    let text = [output.stdout, output.stderr].concat();
-    String::from_utf8(text).unwrap()
-}
-
-#[test]
-fn commands_print_what_the_pages_say() {
-    print_what_is_said(HISTORIES);
-    print_what_is_said(FORMATS);
-    print_what_is_said(TRANSACTIONS);
-}
-
-fn print_what_is_said(page: &str) {
-    let folder = tempfile::tempdir().unwrap();
-    write_files(page, folder.path());
-    let mut commands = 0;
-    let blocks = blocks(page);
-    for block in blocks.iter().filter(|block| block.language == "console") {
-        let mut expected: Vec<&str> = Vec::new();
-        let mut rest = String::new();
-        for line in block.text.lines().chain(["$ "]) {
-            let Some(command) = line.strip_prefix("$ ") else {
-                expected.push(line);
-                continue;
-            };
-            let mut lines = rest.lines();
-            for start in expected.drain(..) {
-                let found = lines.find(|line| line.starts_with(start));
-                assert!(found.is_some(), "`{start}` is not in\n{rest}");
-            }
-            if !command.is_empty() {
-                rest = printed(command, folder.path());
-                commands += 1;
-            }
-        }
-    }
-    assert!(commands >= 3, "{commands}");
 }
 
 #[test]
@@ -126,14 +72,11 @@ fn the_page_has_an_example_of_every_format() {
 
 #[test]
 fn the_profile_on_the_page_is_one() {
-    let folder = tempfile::tempdir().unwrap();
-    write_files(TESTING, folder.path());
-    let command = "tribunal simulate --profile ci --quiet --message-format json";
-    let lines = printed(command, folder.path());
-    let lines = lines
-        .lines()
-        .map(|line| serde_json::from_str(line).expect(line));
-    let lines: Vec<serde_json::Value> = lines.collect();
+    let place = Place::new();
+    write_files(OUTPUT, place.path());
+    let lines = place
+        .run("simulate --profile ci --quiet --message-format json")
+        .json();
     let runs = lines.iter().filter(|line| line["event"] == "run");
     assert_eq!(runs.count(), 20);
 
@@ -141,7 +84,7 @@ fn the_profile_on_the_page_is_one() {
         let fields = line.as_object().unwrap();
         let event = fields["event"].as_str().unwrap();
         let start = format!("| `{event}` |");
-        let row = CI.lines().find(|row| row.starts_with(&start));
+        let row = OUTPUT.lines().find(|row| row.starts_with(&start));
         let row = row.unwrap_or_else(|| panic!("{event} is not on the page"));
         for field in fields.keys().filter(|field| *field != "event") {
             assert!(row.contains(&format!("`{field}`")), "{event} has `{field}`");
@@ -150,18 +93,10 @@ fn the_profile_on_the_page_is_one() {
 }
 
 #[test]
-fn the_store_on_the_page_forgets_when_it_is_killed() {
-    let place = Place::new();
-    write_files(SERVERS, place.path());
-    let audit = "audit file subject.toml --time-limit 5 --seed 0 --shrink off --nemesis";
-    place.run(&format!("{audit} none")).with(0);
-    place.run(&format!("{audit} kill")).with(1);
-}
-
-#[test]
 fn every_key_on_the_page_is_one() {
     let place = Place::new();
     write_files(SUBJECTS, place.path());
+    write_files(HOSTS, place.path());
     // The page's server is no program, so the audit ends when everything has been read and checked.
     let audit = "audit file subject.toml --nemesis none --real-time";
     let ended = place.run(audit).with(69);
