@@ -107,7 +107,7 @@ fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
 fn broken_programs_are_found_and_explained() {
     // The workload, the faults, the program, and a part of the explanation.
     let broken = "\
-        lin-kv none kv-from-local-memory: not linearizable
+        lin-kv none kv-from-local-memory: stale read
         broadcast partition broadcast-that-forgets: lost element
         unique-ids kill ids-that-repeat: was generated twice
         pn-counter none counter-that-loses: not a possible sum of the additions

@@ -35,10 +35,7 @@ fn a_stale_read_of_etcd_is_found_and_replays() {
         "audit etcd/serializable -v --virtual-time {flags}"
     ));
     let ended = ended.with(0);
-    says(
-        &ended.out,
-        &["✗ INVALID  ", "not linearizable", "  partition "],
-    );
+    says(&ended.out, &["✗ INVALID  stale read", "  partition "]);
 
     let page = place.file("index.html");
     says(
@@ -83,8 +80,7 @@ fn a_server_that_forgets_is_found_and_replays() {
     let flags = "--faults kill --time-limit 3 --rate 100 --seeds 0..5";
     let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
     let told = [
-        "✗ INVALID  ",
-        "not linearizable",
+        "✗ INVALID  stale read",
         " to 1 fault in ",
         "  kill n1",
         "shrunk     tribunal replay ",

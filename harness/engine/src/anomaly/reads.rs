@@ -85,41 +85,61 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
     if let Some(add) = before.iter().find(is_missed_add) {
         return Some(stale_or_lost(add));
     }
-    if let [cas] = &before[..]
-        && swap(history, cas).is_some_and(|(from, to)| from == found && to != found)
-    {
-        return Some(stale(cas));
-    }
 
     let is_missed = |other: &&Operation| is(history, other, &WRITES) && other.input != read.output;
-    let Some(missed) = before
+    let last_missed = before
         .iter()
         .filter(is_missed)
-        .max_by_key(|other| other.returned)
-    else {
-        let differs =
-            |other: &&Operation| is(history, other, &READS) && other.output != read.output;
-        let earlier = before.iter().find(differs)?.invoked;
-        return Some(Anomaly::ContradictoryReads {
-            read: read.invoked,
-            earlier,
-        });
-    };
-    if found.is_nil() {
-        return Some(stale_or_lost(missed));
+        .max_by_key(|other| other.returned);
+    if let Some(write) = last_missed.filter(|_| found.is_nil()) {
+        return Some(stale_or_lost(write));
     }
 
-    // If the write of the returned value overlaps the missed one, the read may be right about their order.
-    let is_overwritten = |other: Operation| {
-        other.key == read.key
-            && is(history, &other, &WRITES)
-            && other.input == read.output
-            && other.returned.is_some_and(|end| end < missed.invoked)
+    let overwriting = before
+        .iter()
+        .filter(|other| overwrites(history, other, &found))
+        .max_by_key(|other| other.returned);
+    if let Some(write) = overwriting {
+        return Some(stale(write));
+    }
+
+    let differs = |other: &&Operation| is(history, other, &READS) && other.output != read.output;
+    let earlier = before
+        .iter()
+        .find(differs)
+        .filter(|_| last_missed.is_none())?;
+    Some(Anomaly::ContradictoryReads {
+        read: read.invoked,
+        earlier: earlier.invoked,
+    })
+}
+
+/// Returns the value that a register holds right after a successful operation.
+fn value_after(history: &History, operation: &Operation) -> Option<Value> {
+    if is(history, operation, &READS) {
+        Some(history.value(operation.output))
+    } else if is(history, operation, &WRITES) {
+        Some(history.value(operation.input))
+    } else {
+        swap(history, operation).map(|(_, to)| to)
+    }
+}
+
+/// Returns whether a write or a compare-and-set replaced `value`: the register held it before the operation began.
+///
+/// If the two writes overlap, a read may be right about their order.
+fn overwrites(history: &History, operation: &Operation, value: &Value) -> bool {
+    let held_value = |other: Operation| {
+        other.key == operation.key
+            && other.outcome == Outcome::Ok
+            && other.returned.is_some_and(|end| end < operation.invoked)
+            && value_after(history, &other).as_ref() == Some(value)
     };
-    history
-        .operations()
-        .any(is_overwritten)
-        .then(|| stale(missed))
+    let stores_another = !is(history, operation, &READS)
+        && value_after(history, operation).is_some_and(|stored| stored != *value);
+    let swaps_it = swap(history, operation).is_some_and(|(from, _)| from == *value);
+
+    stores_another && (swaps_it || history.operations().any(held_value))
 }
 
 /// Returns whether an operation that ended after the wrong read began has observed the write.
@@ -150,7 +170,7 @@ fn may_be_overwritten(history: &History, read: &Operation, write: &Operation) ->
             .operations()
             .filter(|other| other.key == write.key && other.outcome != Outcome::Fail)
     };
-    let overwrites = |other: Operation| {
+    let is_later_write = |other: Operation| {
         other.invoked != write.invoked
             && other.returned.is_none_or(|end| end > write.invoked)
             && (is(history, &other, &WRITES) || swap(history, &other).is_some())
@@ -162,7 +182,7 @@ fn may_be_overwritten(history: &History, read: &Operation, write: &Operation) ->
             && read.returned.is_some_and(|end| end < other.invoked)
     };
 
-    others().any(overwrites) && !others().any(repeats)
+    others().any(is_later_write) && !others().any(repeats)
 }
 
 /// Classifies an operation that returned a value which no operation writes.

@@ -77,6 +77,24 @@ fn an_overwritten_value_is_stale() {
 }
 
 #[test]
+fn a_value_is_stale_whichever_operations_wrote_and_replaced_it() {
+    let cas = |from: i64, to: i64| {
+        let swap = Value::list([from.into(), to.into()]);
+        (1, "cas", "x", swap.clone(), swap)
+    };
+
+    assert_eq!(
+        headline(
+            "kv",
+            &[update("write", 5), cas(5, 6), update("write", 7), read(6)]
+        ),
+        "stale read: read x returned 6 after write x 7 had completed"
+    );
+    let twice_replaced = [update("write", 5), cas(5, 6), cas(6, 7), read(5)];
+    assert!(headline("kv", &twice_replaced).starts_with("stale read: read x returned 5 after cas"));
+}
+
+#[test]
 fn a_key_is_never_mistaken_for_punctuation() {
     for key in ["user: 7", "see (process 5)", "a; b (G1c)"] {
         let (history, verdict) = stale_read(key);
