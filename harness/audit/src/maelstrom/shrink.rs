@@ -3,7 +3,7 @@
 //! This works as for our own protocols (`tribunal_simulator::shrink`), with one addition. If a node lacks an element at the end,
 //! that is wrong only if every message that was sent and not lost has arrived. Otherwise, the error could be produced
 //! by simply leaving out a delivery. So before the first final read, all messages in flight are delivered, and every
-//! node must be up.
+//! node must be up. A final read must also remain: without one, the checkers take the last read as final.
 
 use std::path::PathBuf;
 
@@ -25,11 +25,29 @@ use crate::pinned::Pinned;
 /// If more deliveries than this are needed at the end, the nodes will never stop sending.
 const DELIVERIES_MAX: usize = 5_000;
 
+/// What a smaller run must have in common with the original, besides the violated property.
+#[derive(Clone, Copy)]
+struct Symptoms {
+    is_duplicate: bool,
+    /// True if all messages were delivered before a final read, or if the property does not depend on that.
+    has_settled: bool,
+}
+
+impl Symptoms {
+    fn matches(self, original: Self) -> bool {
+        if original.is_duplicate {
+            self.is_duplicate
+        } else {
+            self.has_settled || !original.has_settled
+        }
+    }
+}
+
 struct AuditShrinker<'a> {
     setup: WorldSetup,
     violated: &'a str,
-    /// Whether the original failure is a duplicate. Removing steps must not turn it into a missing element.
-    is_duplicate: Option<bool>,
+    /// What the original run showed, once it has been repeated.
+    original: Option<Symptoms>,
     stop: &'a dyn Fn() -> bool,
     tried: usize,
 }
@@ -45,7 +63,7 @@ pub fn shrink(
     let mut shrinker = AuditShrinker {
         setup,
         violated: &trace.end.violated,
-        is_duplicate: None,
+        original: None,
         stop,
         tried: 0,
     };
@@ -81,13 +99,13 @@ impl DeltaDebugging for AuditShrinker<'_> {
         self.tried += 1;
         let mut world = MaelstromWorld::new(self.setup.clone(), true);
         let mut taken = Vec::with_capacity(steps.len());
-        let mut is_at_the_end = !takes_time(self.violated);
+        let mut has_settled = !takes_time(self.violated);
         for step in steps {
             let is_final =
                 matches!(step, Step::Invoke { call, .. } if call.function.starts_with("final-"));
             // This is the first final read. Earlier messages could be left out, but from now on all must have arrived.
-            if is_final && !is_at_the_end {
-                is_at_the_end = true;
+            if is_final && !has_settled {
+                has_settled = true;
                 deliver_all(&mut world, &mut taken)?;
             }
             if world.is_over() {
@@ -108,7 +126,11 @@ impl DeltaDebugging for AuditShrinker<'_> {
             .parts
             .iter()
             .any(|part| matches!(Anomaly::of(&history, part), Some(Anomaly::Duplicate { .. })));
-        if *self.is_duplicate.get_or_insert(is_duplicate) && !is_duplicate {
+        let symptoms = Symptoms {
+            is_duplicate,
+            has_settled,
+        };
+        if !symptoms.matches(*self.original.get_or_insert(symptoms)) {
             return None;
         }
         Some((taken, recorded(&mut world, &judged)?))
