@@ -22,8 +22,8 @@ impl Simulate {
         self
     }
 
-    /// Replays the steps of a `trace.jsonl`, and returns a line for each. Nothing else runs, so that what the
-    /// nodes print, or a debugger, shows this run alone.
+    /// Replays the steps of a `trace.jsonl`, and returns a line for each. No other run is made, so the
+    /// nodes' output and a debugger show only this one.
     ///
     /// # Errors
     /// If the file is not a trace of this protocol, or a step is not possible any more.
