@@ -15,7 +15,9 @@ use tribunal_engine::{sweep, workload};
 use tribunal_report::progress::note;
 
 use super::clock::Clock;
-use super::{LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, microseconds, milliseconds, nodes};
+use super::{
+    COMMON_FLAGS, LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, microseconds, milliseconds, nodes,
+};
 use crate::cli::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::values::seconds;
 use crate::cli::{AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupted, jobs};
@@ -40,19 +42,7 @@ const HELP: Help = Help {
             "with crashes",
         ),
     ],
-    common: &[
-        "workload",
-        "nodes",
-        "faults",
-        "clients",
-        "time-limit",
-        "real-time",
-        "seed",
-        "seeds",
-        "jobs",
-        "quiet",
-        "verbose",
-    ],
+    common: COMMON_FLAGS,
     notes: "A program without timers is stepped: it gets one message at a time, and failures are shrunk message by \
             message. A program with timers runs in virtual time if possible, and otherwise in real time. The first run \
             decides.\n\nMaelstrom's own flags, such as --node-count, --concurrency and --nemesis, work too. See \

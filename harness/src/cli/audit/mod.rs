@@ -36,6 +36,21 @@ const HELP: Help = Help {
             built-in servers.",
 };
 
+/// The flags that `-h` shows for both kinds of audit.
+const COMMON_FLAGS: &[&str] = &[
+    "workload",
+    "nodes",
+    "faults",
+    "clients",
+    "time-limit",
+    "real-time",
+    "seed",
+    "seeds",
+    "jobs",
+    "quiet",
+    "verbose",
+];
+
 /// Test a real server or a Maelstrom program under faults
 #[derive(Debug, clap::Args)]
 #[command(with_help = HELP)]

@@ -1,0 +1,360 @@
+//! Turns the flags of `tribunal audit file` into plans: the subject, its faults, and the network and clock to use.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use tribunal_audit::server::{
+    EarlierFaults, NetworkKind, Plan, Settings, built_in, claimed, enter, entered_because,
+    has_clocks, has_disks, has_namespaces, inside, needs_disks,
+};
+use tribunal_audit::world::{ARGUMENTS, inner_run, is_in_world, worlds_have_disks};
+use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
+use tribunal_engine::quantity::counted;
+use tribunal_engine::spelling;
+use tribunal_report::progress::note;
+
+use super::Args;
+use crate::cli::audit::clock::Clock;
+use crate::cli::{Failure, Resolved};
+
+/// What to audit: a subject with its parameters, and the faults.
+pub(super) struct Audit {
+    pub(super) settings: Arc<Settings>,
+    nodes: usize,
+    faults: Faults,
+}
+
+/// The faults of a run.
+struct Faults {
+    nemesis: Selection,
+    /// The faults that the file wants at given times, unless the user asked for others.
+    schedule: Vec<ScheduledRound>,
+    /// The faults of an earlier run, which replace all others.
+    repeated: Option<EarlierFaults>,
+}
+
+/// How long operations continue after the last fault of a schedule.
+const AFTER_SCHEDULE: Duration = Duration::from_secs(5);
+
+impl Args {
+    pub(super) fn audit(&self, resolved: &Resolved) -> anyhow::Result<Audit> {
+        let (path, preset) = self.subject()?;
+        let mut settings = Settings::read(&path)?;
+        let given = self.set.iter().map(|(name, value)| (&**name, &**value));
+        for (name, value) in preset.into_iter().chain(given) {
+            settings.set(name, value).map_err(Failure::usage)?;
+        }
+
+        if let Some(hosts) = settings.other_machines().filter(|_| self.virtual_time) {
+            let why = format!(
+                "nodes on remote hosts ({hosts}) cannot run in virtual time; remove `--virtual-time`"
+            );
+            return Err(Failure::usage(why).into());
+        }
+
+        let nodes = self.nodes.unwrap_or(settings.nodes);
+        settings.check(nodes).map_err(Failure::usage)?;
+        let faults = self.faults(&settings, nodes, resolved)?;
+        Ok(Audit {
+            settings: Arc::new(settings),
+            nodes,
+            faults,
+        })
+    }
+
+    /// Returns the time in which runs are made. Unless the user chose one, that is virtual time, if nothing prevents
+    /// it.
+    pub(super) fn clock(&self, audit: &Audit) -> Clock {
+        let Audit {
+            settings, faults, ..
+        } = audit;
+        let real = |why: &str| Clock::Real(why.to_owned());
+        if self.virtual_time {
+            Clock::Virtual
+        } else if self.real_time {
+            Clock::real_as_asked()
+        } else if let Some(why) = entered_because() {
+            Clock::Real(why)
+        } else if let Some(hosts) = settings.other_machines() {
+            Clock::Real(format!("nodes are on remote hosts: {hosts}"))
+        } else if self.pcap {
+            real("needed for --pcap")
+        } else if needs_disks(&claimed(&faults.nemesis, &settings.survives))
+            && let Err(why) = worlds_have_disks()
+        {
+            Clock::Real(why)
+        } else {
+            Clock::virtual_if_possible()
+        }
+    }
+
+    /// Returns the subject file. For a built-in server, unpacks it, and also returns the parameter that its name sets.
+    fn subject(&self) -> Result<(PathBuf, Option<built_in::Parameter>), Failure> {
+        // `etcd`, `etdc` and `redis/failover` are names. `a.toml` and `dir/a` are paths.
+        let is_name = |name: &&str| built_in::is_named(name) || !name.contains(['.', '/']);
+        let name = self.file.to_str().filter(|_| !self.file.is_file());
+        let Some(name) = name.filter(is_name) else {
+            return Ok((self.file.clone(), None));
+        };
+
+        let folder = if is_in_world() {
+            // In a world, the output directory is read-only.
+            std::env::temp_dir().join("subjects")
+        } else {
+            self.answer.report.out.join("subjects")
+        };
+        let unpacked = built_in::unpack(name, &folder).map_err(|error| {
+            Failure::io(format!(
+                "cannot write the files of `{name}` to {}: {error}; choose another directory with `--out-dir DIR`",
+                folder.display()
+            ))
+        })?;
+        unpacked.ok_or_else(|| {
+            let names = built_in::names().into_iter();
+            Failure::usage(spelling::unknown(
+                "subject file or built-in server ",
+                name,
+                names,
+            ))
+        })
+    }
+
+    /// Checks that a built-in server is installed.
+    pub(super) fn check_installed(&self) -> Result<(), Failure> {
+        let name = self.file.to_str().filter(|_| !self.file.is_file());
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        name.map_or(Ok(()), |name| built_in::check_installed(name, &path))
+            .map_err(Failure::unavailable)
+    }
+
+    /// Returns the network for the nodes. If the nodes need their own addresses, this program may have to start again
+    /// in namespaces, and this function does not return.
+    fn network(&self, settings: &Settings, clock: &Clock) -> Result<NetworkKind, Failure> {
+        let wanted = self.network.unwrap_or(settings.network);
+        let Clock::Real(because) = clock else {
+            if self.pcap {
+                let why = "`--pcap` cannot capture packets in virtual time; use `--real-time`";
+                return Err(Failure::usage(why));
+            }
+            return Ok(wanted);
+        };
+
+        // This program was started again by [`enter`], and already has the namespaces that it needs.
+        if let Some(network) = inside() {
+            return Ok(network);
+        }
+
+        if self.pcap && wanted == NetworkKind::Loopback {
+            let why = "`--pcap` cannot capture packets on loopback; add `--network namespaces`";
+            return Err(Failure::usage(why));
+        }
+
+        if wanted == NetworkKind::Loopback {
+            return Ok(wanted);
+        }
+        let why = match has_namespaces(wanted) {
+            Ok(()) => enter(wanted, because).to_string(),
+            Err(why) => why,
+        };
+        if self.network.is_some() {
+            let why =
+                format!("network namespaces are unavailable: {why}; use `--network loopback`");
+            return Err(Failure::unavailable(why));
+        }
+
+        note(&format!(
+            "warning: network namespaces are unavailable ({why}); using loopback, where faults affect only TCP"
+        ));
+        Ok(NetworkKind::Loopback)
+    }
+
+    /// Returns the faults that the user asked for, or else those of the file's schedule, if it has one.
+    fn faults(
+        &self,
+        settings: &Settings,
+        nodes: usize,
+        resolved: &Resolved,
+    ) -> Result<Faults, Failure> {
+        if let Some(run) = &self.schedule_from {
+            LazyLock::force(&ARGUMENTS);
+            let why = |why| Failure::usage(format!("--schedule-from: {why}"));
+            let earlier = EarlierFaults::of(run).map_err(why)?;
+            return Ok(Faults {
+                nemesis: Selection::of_faults(earlier.faults.iter().map(|(_, fault)| fault)),
+                schedule: Vec::new(),
+                repeated: Some(earlier),
+            });
+        }
+
+        let schedule = if resolved.is_default("faults") {
+            settings.schedule(nodes).map_err(Failure::usage)?
+        } else {
+            Vec::new()
+        };
+        let nemesis = match &*schedule {
+            // The file may have faults of its own, so names are looked up when it has been read.
+            [] => self
+                .faults
+                .parse()
+                .map_err(|error| Failure::usage(format!("--faults {}: {error}", self.faults)))?,
+            rounds => Selection::Families(rounds.iter().map(|round| round.family).collect()),
+        };
+        Ok(Faults {
+            nemesis,
+            schedule,
+            repeated: None,
+        })
+    }
+
+    /// Returns the capabilities for faults of disks and clocks that this machine supports. Disks have to be mounted,
+    /// for which this program may have to start again in namespaces. Then this function does not return.
+    fn optional_faults(
+        &self,
+        settings: &Settings,
+        network: NetworkKind,
+        nemesis: &Selection,
+        clock: &Clock,
+    ) -> Result<BTreeSet<Capability>, Failure> {
+        if settings.other_machines().is_some() {
+            return Ok(BTreeSet::new());
+        }
+        let mut claimed = claimed(nemesis, &settings.survives);
+        let missing = |why: String, faults: &str| match nemesis {
+            Selection::Families(_) => {
+                let why = format!(
+                    "this machine cannot inject {faults} ({why}); remove them from `--faults {nemesis}`"
+                );
+                Err(Failure::unavailable(why))
+            }
+            _ => {
+                note(&format!("warning: skipping {faults}: {why}"));
+                Ok(())
+            }
+        };
+        if needs_disks(&claimed) {
+            let mounted = match (clock, inner_run()) {
+                (Clock::Real(why), _) => has_disks().and_then(|()| match inside() {
+                    Some(_) => Ok(()),
+                    None => Err(enter(network, why).to_string()),
+                }),
+                (_, None) => worlds_have_disks(),
+                // The process that started the world has checked already.
+                (_, Some(_)) => Ok(()),
+            };
+            if let Err(why) = mounted {
+                missing(why, "disk faults")?;
+                claimed.retain(|need| ![Capability::Disk, Capability::Space].contains(need));
+            }
+        }
+
+        if claimed.contains(&Capability::Clock)
+            && clock.is_real()
+            && let Err(why) = has_clocks()
+        {
+            missing(why, "clock faults")?;
+            claimed.remove(&Capability::Clock);
+        }
+        Ok(claimed)
+    }
+
+    /// Returns how long new operations begin. If there are faults, that is long enough for several rounds of them.
+    pub(super) fn time_limit(&self, audit: &Audit) -> Duration {
+        let faults = &audit.faults;
+        let Pace { calm_us, fault_us } = audit.settings.pace;
+        let rounds = Duration::from_micros(3 * (calm_us.1 + fault_us.1));
+        let repeated = faults.repeated.iter().flat_map(|earlier| &earlier.faults);
+        let repeated = repeated.map(|(at_us, _)| *at_us);
+        let ends = faults
+            .schedule
+            .iter()
+            .map(|round| round.at_us + round.duration_us)
+            .chain(repeated);
+        let usual = match (ends.max(), &faults.nemesis) {
+            (Some(end_us), _) => Duration::from_micros(end_us) + AFTER_SCHEDULE,
+            (None, Selection::None) => Duration::from_secs(10),
+            _ => rounds.clamp(Duration::from_secs(20), Duration::from_secs(30)),
+        };
+        self.time_limit.unwrap_or(usual)
+    }
+
+    /// Returns the plan for each workload. `directory` will contain a folder for each seed.
+    pub(super) fn plans(
+        &self,
+        audit: &Audit,
+        clock: &Clock,
+        directory: &Path,
+    ) -> Result<Vec<Plan>, Failure> {
+        let Audit {
+            settings,
+            nodes,
+            faults,
+        } = audit;
+        let network = self.network(settings, clock)?;
+        let claimed = self.optional_faults(settings, network, &faults.nemesis, clock)?;
+        let time_limit = self.time_limit(audit);
+        let names = match &*self.workload {
+            [] => vec![settings.workloads[0].name],
+            names => names.iter().map(|name| name.trim()).collect(),
+        };
+
+        let plan = |name| {
+            let workload = settings.workload(name).map_err(Failure::usage)?;
+            let plan = Plan {
+                settings: settings.clone(),
+                workload,
+                nodes: *nodes,
+                time: clock.time(),
+                network,
+                captures: self.pcap,
+                options: self.load.options(clock, *nodes, self.rate, time_limit),
+                nemesis: faults.nemesis.clone(),
+                schedule: faults.schedule.clone(),
+                repeated: faults.repeated.clone(),
+                claimed: claimed.clone(),
+                availability: self.load.availability,
+                isolation: self
+                    .load
+                    .level
+                    .clone()
+                    .filter(|_| workload.name.starts_with("txn-")),
+                directory: directory.to_owned(),
+                limits: Default::default(),
+                first: Default::default(),
+            };
+            plan.nemesis(0).map_err(Failure::usage)?;
+            Ok(plan)
+        };
+        names.into_iter().map(plan).collect()
+    }
+
+    pub(super) fn described(&self, plans: &[Plan], clock: &Clock) -> String {
+        let names: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
+        let parameters = plans[0].settings.parameters.iter();
+        let parameters = parameters.map(|(name, value)| format!(", {name} {value}"));
+        format!(
+            "{} ({}{}), {}{}, workload {}, {}, {clock}",
+            plans[0].settings.name,
+            plans[0].settings.path.display(),
+            parameters.collect::<String>(),
+            counted(plans[0].nodes as u64, "node"),
+            match (plans[0].settings.other_machines(), plans[0].network) {
+                (Some(hosts), _) => format!(" on {hosts}"),
+                (None, NetworkKind::Loopback) => String::new(),
+                (None, NetworkKind::Namespaces) => " in network namespaces".to_owned(),
+            },
+            names.join(","),
+            match &*plans[0].schedule {
+                [] if plans[0].repeated.is_some() => {
+                    format!("the faults of an earlier run ({})", plans[0].nemesis)
+                }
+                [] => format!("faults {}", plans[0].nemesis),
+                rounds => format!(
+                    "{} from the file's schedule",
+                    counted(rounds.len() as u64, "fault")
+                ),
+            },
+        )
+    }
+}
