@@ -31,7 +31,7 @@ pub const NOWHERE: Host = 0;
 pub(crate) const FILE: &str = "/dev/world-hosts";
 
 /// How packets between hosts are delayed. A connection loses nothing, because everything after a late packet waits for
-/// it. But a connection can be reset.
+/// it. But a connection can be reset, and a UDP datagram that is lost is not sent again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lateness {
     /// How many of a million packets are lost, and sent again after 200 ms.
@@ -93,6 +93,7 @@ pub(crate) enum Order {
     },
     Cut(Vec<(Host, Host)>),
     Disturb(Lateness),
+    Duplicate(u32),
     SetClock {
         host: Host,
         ahead_ns: i64,
@@ -164,6 +165,15 @@ pub fn cut(links: impl IntoIterator<Item = (Host, Host)>) -> io::Result<()> {
 /// If this program is not in a world.
 pub fn disturb(lateness: Lateness) -> io::Result<()> {
     order(&Order::Disturb(lateness))
+}
+
+/// Makes `ppm` of a million datagrams between hosts arrive twice from now on.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn duplicate(ppm: u32) -> io::Result<()> {
+    order(&Order::Duplicate(ppm))
 }
 
 /// Sets the date that a host's processes see. From now on it is ahead by `ahead_ns`, and runs at `rate_ppm` millionths

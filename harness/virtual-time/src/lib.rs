@@ -24,8 +24,8 @@
 //!
 //! # Limits
 //! Threads switch at system calls, so races between two instructions are not found. The world ends if a thread computes
-//! forever while another should continue ([`Ending::Computes`]), or if a program makes a system call that is not in the
-//! table ([`Ending::UnknownCall`]).
+//! forever while another should continue ([`Ending::Computes`]), or if a program fails after an unsupported system
+//! call has returned an error ([`Ending::UnknownCall`]).
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod calls;
@@ -49,7 +49,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 pub use outcome::{Ending, Error, Outcome};
-pub use world::{FOLDER, ServeDisk, World};
+pub use world::{FOLDER, REFUSED_CALLS, ServeDisk, World};
 
 /// Returns a digest of a file's content. Before a run is repeated, it shows whether the files that the run depends on
 /// have changed.
@@ -73,8 +73,9 @@ pub fn file_digest(path: &Path) -> io::Result<u64> {
 impl World {
     /// Runs the program to its end.
     ///
-    /// The calling process must have a single thread. It gets its own namespaces, so it can start only one world. To
-    /// run several worlds, start a process for each. If the process is killed, nothing of its world remains.
+    /// A process with several threads, such as a `#[test]`, can run any number of worlds: it forks a helper for each. A
+    /// process with a single thread enters the world's namespaces itself, so it can run only one. If the caller is
+    /// killed, nothing of its world remains.
     ///
     /// # Errors
     ///

@@ -50,7 +50,7 @@ pub enum Ending {
     TimeLimit,
     /// All threads wait for each other. For each, a text names the call in which it waits.
     Stuck(Vec<String>),
-    /// A program made a system call that is not in the table of this crate.
+    /// A program failed after a system call that virtual time does not support.
     UnknownCall {
         /// The program's name.
         program: String,
@@ -86,8 +86,7 @@ impl fmt::Display for Ending {
             Self::Stuck(threads) => write!(f, "all threads are blocked: {}", threads.join("; ")),
             Self::UnknownCall { program, call } => write!(
                 f,
-                "{program} made the system call {call}, which virtual time does not support (the supported calls are \
-                 in harness/virtual-time/src/calls/table.rs)"
+                "{program} failed after the system call {call}, which virtual time does not support"
             ),
             Self::Computes {
                 program,
@@ -111,7 +110,7 @@ pub enum Error {
     /// The system is not supported.
     #[error("virtual time needs Linux on x86-64")]
     OtherSystem,
-    /// The caller has more than one thread.
+    /// No longer returned: a caller may have any number of threads.
     #[error(
         "virtual time must be started from a single-threaded process, but this one has {0} threads"
     )]

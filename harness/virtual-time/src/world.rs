@@ -9,6 +9,10 @@ use std::time::Duration;
 /// The folder of a world, as its programs see it. At the beginning, it contains only the world's [files](World::file).
 pub const FOLDER: &str = "/tmp/world";
 
+/// The file among a world's [results](World::results) that lists the unsupported system calls that programs made. It
+/// exists only if there were any.
+pub const REFUSED_CALLS: &str = "refused-calls.txt";
+
 /// A function that serves a disk. It answers the requests that Linux sends to a FUSE device from the content of a
 /// folder, until the device is closed.
 pub type ServeDisk = fn(OwnedFd, File);

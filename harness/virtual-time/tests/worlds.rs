@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use tribunal_test_needs::needs;
+use tribunal_virtual_time::{Ending, Error, REFUSED_CALLS, World};
 
 /// Runs a program in virtual time.
 fn run(seed: u32, program: &[&str]) -> Output {
@@ -151,21 +152,54 @@ fn shells_wait_for_children_signals_and_pipes() {
 
 #[needs(ptrace, python3)]
 #[test]
-fn an_unknown_call_is_refused_by_its_name() {
-    // Call 300 is fanotify_init.
-    let output = run(
-        1,
-        &[
-            "python3",
-            "-c",
-            "import ctypes; ctypes.CDLL(None).syscall(300, 0, 0)",
-        ],
+fn system_calls_behave_as_in_linux_and_replay() {
+    let script = program("conformance.py");
+    let native = Command::new("python3").arg(&script).output().unwrap();
+    assert!(native.status.success(), "{}", text(&native.stderr));
+    assert_eq!(
+        text(&run_twice(&["python3", &script]).stdout),
+        text(&native.stdout)
     );
-    let said = text(&output.stderr);
-    assert!(
-        !output.status.success() && said.contains("fanotify_init") && said.contains("table.rs"),
-        "{said}"
-    );
+}
+
+#[needs(ptrace, python3)]
+#[test]
+fn an_unknown_call_fails_is_recorded_and_explains_a_failure() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |code: i32| {
+        // Call 300 is fanotify_init.
+        let script =
+            format!("import ctypes; print(ctypes.CDLL(None).syscall(300, 0, 0)); exit({code})");
+        World::new("python3")
+            .args(["-c", &script])
+            .results(folder.path())
+            .run()
+            .unwrap()
+    };
+
+    let survived = run(0);
+    assert_eq!(survived.ending, Ending::Exited { code: 0, signal: 0 });
+    assert_eq!(survived.stdout, b"-1\n");
+    let refused = std::fs::read_to_string(folder.path().join(REFUSED_CALLS)).unwrap();
+    assert!(refused.contains("fanotify_init: ENOSYS"), "{refused}");
+    assert!(matches!(run(1).ending, Ending::UnknownCall { call, .. } if call == "fanotify_init"));
+}
+
+#[needs(ptrace)]
+#[test]
+fn worlds_run_from_several_threads_at_once() {
+    let world = World::new("bash").args(["-c", "sleep 60; echo $RANDOM"]);
+    let [first, second] = std::thread::scope(|scope| {
+        [(); 2]
+            .map(|()| scope.spawn(|| world.run().unwrap()))
+            .map(|thread| thread.join().unwrap())
+    });
+    assert!(first.time.as_secs() == 60 && !first.stdout.is_empty());
+    assert_eq!(first, second);
+    assert!(matches!(
+        World::new("/no/such/program").run(),
+        Err(Error::Start { .. })
+    ));
 }
 
 #[needs(ptrace)]

@@ -5,7 +5,7 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::time::split;
+use super::time::{split, timeval};
 use super::{Call, Reply};
 use crate::kernel::{Alarm, SECOND, Time};
 use crate::supervisor::{Supervisor, memory};
@@ -73,8 +73,8 @@ impl Supervisor {
 }
 
 pub(super) fn alarm(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let delay = call.arguments[0] * SECOND;
-    let next = (delay > 0).then_some(world.kernel.now + delay);
+    let delay = u64::from(call.arguments[0] as u32) * SECOND;
+    let next = (delay > 0).then_some(world.kernel.now.saturating_add(delay));
     let [left, _] = world.set_alarm(call.process, OWN, next, 0)?;
     Ok(Reply::Result(left.div_ceil(SECOND) as i64))
 }
@@ -82,7 +82,13 @@ pub(super) fn alarm(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
 pub(super) fn setitimer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [which, new, old, ..] = call.arguments;
     // The other timers measure processor time, which never passes here.
+    if which > 2 {
+        return Err(Errno::EINVAL);
+    }
     if which != 0 {
+        if old != 0 {
+            memory::write_words(call.thread, old, &[0; 4])?;
+        }
         return Ok(Reply::Result(0));
     }
 
@@ -90,10 +96,10 @@ pub(super) fn setitimer(world: &mut Supervisor, call: &Call) -> Result<Reply, Er
         0 => vec![0; 4],
         _ => memory::read_words(call.thread, new, 4)?,
     };
-    let microseconds = |at: usize| words[at] * SECOND + words[at + 1] * 1000;
-    let delay = microseconds(2);
-    let next = (delay > 0).then_some(world.kernel.now + delay);
-    let [left, period] = world.set_alarm(call.process, OWN, next, microseconds(0))?;
+    let microseconds = |at: usize| timeval([words[at], words[at + 1]]);
+    let delay = microseconds(2)?;
+    let next = (delay > 0).then_some(world.kernel.now.saturating_add(delay));
+    let [left, period] = world.set_alarm(call.process, OWN, next, microseconds(0)?)?;
     if old != 0 {
         let words = [split(period, 1000), split(left, 1000)].concat();
         memory::write_words(call.thread, old, &words)?;
@@ -101,9 +107,22 @@ pub(super) fn setitimer(world: &mut Supervisor, call: &Call) -> Result<Reply, Er
     Ok(Reply::Result(0))
 }
 
+pub(super) fn getitimer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let now = world.kernel.now;
+    let [left, period] = match call.int(0) {
+        libc::ITIMER_REAL => world.alarm(call.process, OWN)?.left(now),
+        libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => [0; 2],
+        _ => return Err(Errno::EINVAL),
+    };
+    let words = [split(period, 1000), split(left, 1000)].concat();
+    memory::write_words(call.thread, call.arguments[1], &words)?;
+    Ok(Reply::Result(0))
+}
+
 pub(super) fn timer_create(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [_, event, number_at, ..] = call.arguments;
     let mut alarm = Alarm::new(libc::SIGALRM);
+    alarm.clock = call.int(0);
     if event != 0 {
         let words = memory::read_words(call.thread, event, 3)?;
         let (signal, how) = (words[1] as i32, (words[1] >> 32) as i32);
@@ -121,7 +140,7 @@ pub(super) fn timer_create(world: &mut Supervisor, call: &Call) -> Result<Reply,
 pub(super) fn timer_settime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [_, flags, new, old, ..] = call.arguments;
     let words = memory::read_words(call.thread, new, 4)?;
-    let clock = (flags & ABSOLUTE != 0).then_some(libc::CLOCK_MONOTONIC);
+    let clock = (flags & ABSOLUTE != 0).then_some(world.alarm(call.process, call.int(0))?.clock);
     let next = match words[2..] {
         [0, 0] => None,
         _ => Some(world.time_at(call, new + 16, clock)?),

@@ -26,9 +26,16 @@ impl Call {
     pub(crate) fn name(&self) -> String {
         let call = Sysno::new(self.number as usize);
         call.map_or_else(
-            || format!("system call {}", self.number),
+            || format!("number {}", self.number),
             |call| call.name().to_owned(),
         )
+    }
+
+    /// Returns whether the call takes a lock on a file. It waits a millisecond at a time, but has no timeout.
+    pub(crate) fn locks_file(&self) -> bool {
+        [Sysno::flock, Sysno::fcntl]
+            .iter()
+            .any(|call| call.id() as u64 == self.number)
     }
 
     /// Returns whether the call always fails when a signal interrupts it, even if the program's handler asks for a

@@ -1,277 +1,227 @@
-//! Files. The kernel handles them, except for what differs between runs: their times, random numbers, and texts about
-//! processes.
-//!
-//! For example, a program writes `data` and asks when the file was changed. The real answer is today, which another run
-//! would not repeat. So the program gets the date at which its world began. Files that are older than the run keep
-//! their times.
+//! Opening, syncing and locking files. The kernel handles them, except for FIFOs, random devices and texts about the
+//! machine.
 
-use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs;
-use std::path::PathBuf;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc;
 
 use super::{Call, Reply};
 use crate::hosts;
-use crate::kernel::{Address, BEGINNING, Kind, Link, NOWHERE, SECOND, Time, UPTIME};
-use crate::supervisor::{After, Awaited, Supervisor, memory};
+use crate::kernel::{Kind, ObjectId, PipeId};
+use crate::supervisor::{After, Awaited, Supervisor, TEXT_FILE, TEXT_FILE_NAME, memory};
+
+/// How long a thread waits before it asks again for a lock that is taken.
+const LOCK_PAUSE: u64 = 1_000_000;
+
+/// Returns the link in /proc to the folder at which a relative path begins.
+fn folder_link(call: &Call, folder: i32) -> PathBuf {
+    match folder {
+        libc::AT_FDCWD => format!("/proc/{}/cwd", call.thread).into(),
+        folder => format!("/proc/{}/fd/{folder}", call.thread).into(),
+    }
+}
+
+/// Returns a path by which the supervisor reaches the file that a program means.
+pub(super) fn seen_by(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
+    let path = Path::new(OsStr::from_bytes(path));
+    if let Ok(own) = path.strip_prefix("/proc/self") {
+        return Path::new(&format!("/proc/{}", call.process)).join(own);
+    }
+    folder_link(call, folder).join(path)
+}
 
 /// Returns the absolute path of an argument.
-fn path(call: &Call, folder: Option<usize>, argument: usize) -> Result<PathBuf, Errno> {
+fn path(call: &Call, folder: i32, argument: usize) -> Result<PathBuf, Errno> {
     let text = memory::read_text(call.thread, call.arguments[argument])?;
-    let path = PathBuf::from(String::from_utf8_lossy(&text).into_owned());
+    let path = PathBuf::from(OsStr::from_bytes(&text));
     if path.is_absolute() {
         return Ok(path);
     }
-    let process = call.process;
-    let from = match folder.map(|folder| call.int(folder)) {
-        None | Some(libc::AT_FDCWD) => format!("/proc/{process}/cwd"),
-        Some(descriptor) => format!("/proc/{process}/fd/{descriptor}"),
-    };
-    Ok(fs::read_link(from).map_or(path.clone(), |folder| folder.join(path)))
+    let folder = fs::read_link(folder_link(call, folder));
+    Ok(folder.map_or(path.clone(), |folder| folder.join(path)))
 }
 
 pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let is_at = call.number == libc::SYS_openat as u64;
-    let path = match is_at {
-        true => path(call, Some(0), 1)?,
-        false => path(call, None, 0)?,
+    let (path, flags) = match call.number as i64 {
+        libc::SYS_openat => (path(call, call.int(0), 1)?, call.int(2)),
+        libc::SYS_creat => (
+            path(call, libc::AT_FDCWD, 0)?,
+            libc::O_CREAT | libc::O_WRONLY,
+        ),
+        _ => (path(call, libc::AT_FDCWD, 0)?, call.int(1)),
     };
-
-    let flags = call.arguments[if is_at { 2 } else { 1 }];
-    let Some(name) = path.to_str() else {
+    if let Some(end) = world
+        .threads
+        .get(&call.thread)
+        .and_then(|thread| thread.opening)
+    {
+        return world.await_partner(call, end, flags);
+    }
+    if flags & (libc::O_PATH | libc::O_DIRECTORY) != 0 {
         return Ok(Reply::Kernel);
-    };
+    }
 
-    let kind = match name {
-        "/dev/urandom" | "/dev/random" => Kind::Random,
-        hosts::FILE => world.hosts_file(),
-        _ => match name
-            .strip_prefix("/proc/")
-            .and_then(|name| world.text_of(name, call.process))
-        {
-            Some(text) => Kind::Text {
-                text: text.into_bytes(),
-                read: 0,
-            },
-            None => {
-                // The outcome lists the files that a run used, so that a replay can tell which of them has changed.
-                // Paths below these folders are not real files.
-                if !["/proc", "/sys", "/dev"]
-                    .iter()
-                    .any(|other| path.starts_with(other))
-                {
-                    world.files.insert(path);
-                }
-                return Ok(Reply::Kernel);
-            }
-        },
-    };
-    world.open_object(kind, flags & libc::O_CLOEXEC as u64)
+    let name = path.to_str().unwrap_or_default();
+    if let Some(id) = world.object_at(name, call.process) {
+        return match world.kernel.object(id).kind {
+            Kind::Pipe(end) => world.open_fifo(call, end.pipe, flags, false),
+            Kind::Random => world.open_object(Kind::Random, flags as u64),
+            _ => Err(Errno::ENXIO),
+        };
+    }
+    match name {
+        "/dev/urandom" | "/dev/random" => return world.open_object(Kind::Random, flags as u64),
+        hosts::FILE => return world.open_object(world.hosts_file(), flags as u64),
+        _ => {}
+    }
+    if let Some(text) = world.text_of(name, call) {
+        return world.open_text(call, text, flags);
+    }
+    // Paths below these folders are not real files.
+    if ["/proc", "/sys", "/dev"]
+        .iter()
+        .any(|other| path.starts_with(other))
+        && !path.starts_with("/dev/shm")
+    {
+        return Ok(Reply::Kernel);
+    }
+
+    if flags & libc::O_EXCL == 0
+        && let Ok(file) = fs::metadata(&path)
+        && file.file_type().is_fifo()
+    {
+        let pipe = world.kernel.pipe_of(Some((file.dev(), file.ino())));
+        return world.open_fifo(call, pipe, flags, true);
+    }
+    // The outcome lists the files that a run used, so that a replay can tell which of them has changed.
+    if !path.starts_with("/dev") {
+        world.files.insert(path);
+    }
+    Ok(Reply::Kernel)
 }
 
 impl Supervisor {
-    /// Returns the text of a file in /proc whose content differs from run to run.
-    fn text_of(&self, name: &str, own: i32) -> Option<String> {
-        let uptime = (UPTIME + self.kernel.now) / SECOND;
-        Some(match name {
-            "net/tcp" | "self/net/tcp" => self.connections(own),
-            // Only the heading, because there is no IPv6.
-            "net/tcp6" | "self/net/tcp6" => CONNECTIONS.to_owned(),
-            "uptime" => format!("{uptime}.00 {uptime}.00\n"),
-            "loadavg" => "0.00 0.00 0.00 1/20 1\n".to_owned(),
-            "meminfo" => "MemTotal: 8388608 kB\nMemFree: 6291456 kB\nMemAvailable: 6291456 kB\n\
-                          Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
-                .to_owned(),
-            "stat" => {
-                let idle = uptime * 100;
-                let booted = (BEGINNING - UPTIME) / SECOND;
-                format!(
-                    "cpu  0 0 0 {idle} 0 0 0 0 0 0\ncpu0 0 0 0 {idle} 0 0 0 0 0 0\nctxt 0\nbtime {booted}\nprocesses 1\n"
-                )
-            }
-            "sys/kernel/random/uuid" => self.random_name(self.kernel.now),
-            "sys/kernel/random/boot_id" => self.random_name(0),
-            _ => {
-                let (process, file) = name.split_once('/')?;
-                let process = if process == "self" {
+    /// Opens a text as a real file, so that the program can also seek in it.
+    fn open_text(&mut self, call: &Call, text: String, flags: i32) -> Result<Reply, Errno> {
+        let flags = (flags & libc::O_CLOEXEC) as u64;
+        // The name is in the clock page, which a program may lack.
+        if memory::read(call.thread, TEXT_FILE_NAME, 1).is_err()
+            || fs::write(TEXT_FILE, &text).is_err()
+        {
+            let text = text.into_bytes();
+            return self.open_object(Kind::Text { text, read: 0 }, flags);
+        }
+        Ok(Reply::Instead {
+            number: libc::SYS_open as u64,
+            arguments: [TEXT_FILE_NAME, flags, 0, 0, 0, 0],
+            then: After::TextOpened,
+        })
+    }
+
+    /// Opens another end of a pipe. If the pipe `is_named`, a blocking call waits until the other side is open too.
+    fn open_fifo(
+        &mut self,
+        call: &Call,
+        pipe: PipeId,
+        flags: i32,
+        is_named: bool,
+    ) -> Result<Reply, Errno> {
+        let access = flags & libc::O_ACCMODE;
+        let id = self
+            .kernel
+            .open_pipe(pipe, access != libc::O_WRONLY, access != libc::O_RDONLY);
+        if is_named {
+            self.await_partner(call, id, flags)
+        } else {
+            Ok(self.open_as(id, flags as u64))
+        }
+    }
+
+    fn await_partner(&mut self, call: &Call, id: ObjectId, flags: i32) -> Result<Reply, Errno> {
+        let end = self.kernel.pipe_end(id).ok_or(Errno::EBADF)?;
+        let is_alone = !self.kernel.has_met_partner(end);
+        let waits = is_alone && flags & libc::O_NONBLOCK == 0;
+        if let Some(thread) = self.threads.get_mut(&call.thread) {
+            thread.opening = waits.then_some(id);
+        }
+
+        if waits {
+            return self.wait_for_object(call, id, None);
+        }
+        if is_alone && !end.reads {
+            self.kernel.release(id);
+            return Err(Errno::ENXIO);
+        }
+        Ok(self.open_as(id, flags as u64))
+    }
+
+    /// Returns the object that a path such as `/dev/fd/5`, `/dev/stdin` or `/proc/7/fd/5` names.
+    pub(super) fn object_at(&self, path: &str, own: i32) -> Option<ObjectId> {
+        let streams = ["/dev/stdin", "/dev/stdout", "/dev/stderr"];
+        let (process, descriptor) =
+            if let Some(number) = streams.iter().position(|name| *name == path) {
+                (own, number as i32)
+            } else if let Some(number) = path.strip_prefix("/dev/fd/") {
+                (own, number.parse().ok()?)
+            } else {
+                let (process, number) = path.strip_prefix("/proc/")?.split_once("/fd/")?;
+                let process = if process.ends_with("self") {
                     own
                 } else {
                     process.parse().ok()?
                 };
-                match file.rsplit('/').next()? {
-                    "stat" => self.process_stat(name, process)?,
-                    "statm" => "25600 10240 2560 0 0 0 0\n".to_owned(),
-                    "mountinfo" => mounts(process)?,
-                    "schedstat" => "0 0 0\n".to_owned(),
-                    _ => return None,
-                }
-            }
+                (process, number.parse().ok()?)
+            };
+        Some(
+            self.processes
+                .get(&process)?
+                .descriptors
+                .get(&descriptor)?
+                .object,
+        )
+    }
+
+    fn name_of_descriptor(&self, path: &str, own: i32) -> Option<String> {
+        let id = self
+            .object_at(path, own)
+            .filter(|_| path.contains("/fd/"))?;
+        match self.kernel.pipe_end(id) {
+            Some(end) => Some(format!("pipe:[{}]", end.pipe)),
+            None => self
+                .kernel
+                .socket(id)
+                .ok()
+                .map(|_| format!("socket:[{id}]")),
+        }
+    }
+
+    /// Asks for a lock by a call that does not wait, because no other thread could run while one waits in the kernel.
+    /// If the lock is taken, the thread pauses and asks again.
+    pub(super) fn try_lock(&mut self, call: &Call, arguments: [u64; 6]) -> Result<Reply, Errno> {
+        let now = self.kernel.now;
+        if let Some(thread) = self.threads.get_mut(&call.thread)
+            && std::mem::take(&mut thread.found_locked)
+        {
+            return self.wait_until(call, Awaited::Time, |_| Ok(now + LOCK_PAUSE));
+        }
+        Ok(Reply::Instead {
+            number: call.number,
+            arguments,
+            then: After::Retry,
         })
     }
-
-    /// Returns a random UUID of version 4.
-    fn random_name(&self, time: Time) -> String {
-        let bytes = self.randomness.bytes(16, u64::MAX, time);
-        let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        let parts = [
-            &text[..8],
-            &text[8..12],
-            &text[13..16],
-            &text[17..20],
-            &text[20..],
-        ];
-        let [first, second, third, fourth, last] = parts;
-        format!("{first}-{second}-4{third}-a{fourth}-{last}\n")
-    }
-
-    /// Returns the kernel's text about a process or thread, but with no processor time and a fixed amount of memory.
-    fn process_stat(&self, name: &str, process: i32) -> Option<String> {
-        let name = name.replacen("self", &process.to_string(), 1);
-        let text = fs::read_to_string(format!("/proc/{name}")).ok()?;
-        let known = self.processes.get(&process);
-        let is_paused = known.is_some_and(|process| process.is_paused);
-        let (name, fields) = text.rsplit_once(") ")?;
-        let state = if is_paused { "T" } else { "S" };
-
-        let fields = fields
-            .split_whitespace()
-            .enumerate()
-            .map(|(at, field)| match at {
-                0 if field != "Z" => state,
-                // These are flags, page faults, times, sizes, addresses, and the start time.
-                6..=14 | 19 | 22.. => "0",
-                20 => "104857600",
-                21 => "10240",
-                _ => field,
-            });
-        Some(format!(
-            "{name}) {}\n",
-            fields.collect::<Vec<_>>().join(" ")
-        ))
-    }
-
-    /// Returns the connections of a process's host, in the format of `/proc/net/tcp`.
-    fn connections(&self, process: i32) -> String {
-        let host = { self.processes.get(&process) }.map_or(NOWHERE, |process| process.host);
-        let ports_of = |host| self.kernel.network.ports_of(host);
-        let place = |address: &Address| match address {
-            Address::Internet { ip, port } => format!("{:08X}:{port:04X}", ip.swap_bytes()),
-            Address::Path(_) => String::new(),
-        };
-
-        let objects = self.kernel.objects();
-        let own = objects.filter(|(_, object)| ports_of(object.host) == ports_of(host));
-        let lines = own.filter_map(|(id, object)| {
-            let (own, other, state) = match &object.kind {
-                // The kernel's numbers for the states: 1 is established, 2 has sent a SYN, 8 waits for its own side to
-                // close, and 10 listens.
-                Kind::Listener { address, .. } => (address, &Address::NOWHERE, 0x0a),
-                Kind::Stream(stream) => {
-                    let state = match stream.link {
-                        Link::Connecting => 2,
-                        Link::Open if stream.ended => 8,
-                        Link::Open => 1,
-                        Link::Refused | Link::Reset => return None,
-                    };
-                    (&stream.own, &stream.other, state)
-                }
-                _ => return None,
-            };
-            let (own, other) = (place(own), place(other));
-            (!own.is_empty()).then(|| {
-                format!("   0: {own} {other} {state:02X} 00000000:00000000 00:00000000 00000000  1000        0 {id} 1 0000000000000000 20 4 30 10 -1\n")
-            })
-        });
-        CONNECTIONS.to_owned() + &lines.collect::<String>()
-    }
-
-    /// Creates the file of a local socket.
-    pub(super) fn touch_file(&self, call: &Call, name: &[u8]) -> Result<(), Errno> {
-        let path = PathBuf::from(String::from_utf8_lossy(name).into_owned());
-        let folder = fs::read_link(format!("/proc/{}/cwd", call.process)).unwrap_or_default();
-        let made = fs::OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .open(folder.join(path));
-        match made {
-            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {
-                Err(Errno::EADDRINUSE)
-            }
-            Err(error) => Err(Errno::from_raw(error.raw_os_error().unwrap_or(libc::EIO))),
-            Ok(_) => Ok(()),
-        }
-    }
 }
 
-/// Lists the mounted file systems, with our own numbers. The kernel's numbers count all mounts since the machine was
-/// started.
-fn mounts(process: i32) -> Option<String> {
-    let text = fs::read_to_string(format!("/proc/{process}/mountinfo")).ok()?;
-    let mut numbers = BTreeMap::new();
-    let mut renumbered = |old: &str| {
-        let next = numbers.len() + 1;
-        *numbers.entry(old.to_owned()).or_insert(next)
-    };
-    let lines = text.lines().filter_map(|line| {
-        // The number of the mount, the number of its parent, and its device.
-        let (mount, rest) = line.split_once(' ')?;
-        let (parent, rest) = rest.split_once(' ')?;
-        let (device, rest) = rest.split_once(' ')?;
-        let (mount, parent) = (renumbered(mount), renumbered(parent));
-        let device = match device.strip_prefix("0:") {
-            Some(_) => format!("0:{}", renumbered(device)),
-            None => device.to_owned(),
-        };
-        Some(format!("{mount} {parent} {device} {rest}\n"))
-    });
-    Some(lines.collect())
-}
-
-const CONNECTIONS: &str = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
-
-pub(super) fn stat(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let (argument, is_statx) = match call.number as i64 {
-        libc::SYS_statx => (4, true),
-        libc::SYS_newfstatat => (2, false),
-        _ => (1, false),
-    };
-    let address = call.arguments[argument];
-    Ok(Reply::KernelThen(After::FileTimes { address, is_statx }))
-}
-
-/// The offsets of the seconds of a file's times, beginning with the time of the last access.
-const STAT_TIMES: [u64; 3] = [72, 88, 104];
-const STATX_TIMES: [u64; 4] = [64, 80, 96, 112];
-
-impl Supervisor {
-    /// Rewrites the times that the kernel gave a program: the last access, and all times at which this run created or
-    /// changed the file.
-    pub(crate) fn settle_times(
-        &self,
-        thread: i32,
-        address: u64,
-        is_statx: bool,
-    ) -> Result<(), Errno> {
-        let offsets: &[u64] = if is_statx { &STATX_TIMES } else { &STAT_TIMES };
-        for (index, offset) in offsets.iter().enumerate() {
-            let at = address + offset;
-            if index == 0 || memory::read_u64(thread, at)? >= self.started_s {
-                memory::write_words(thread, at, &[BEGINNING / SECOND])?;
-                memory::write(thread, at + 8, &[0; 4])?;
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Names what a descriptor stands for. For the kernel, every socket is the `eventfd` in its place.
+/// Names what a descriptor stands for. The kernel would name its stand-in.
 pub(super) fn readlink(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let is_at = call.number == libc::SYS_readlinkat as u64;
-    let (path, out) = match is_at {
-        true => (path(call, Some(0), 1)?, 2),
-        false => (path(call, None, 0)?, 1),
+    let (path, out) = match call.number as i64 {
+        libc::SYS_readlinkat => (path(call, call.int(0), 1)?, 2),
+        _ => (path(call, libc::AT_FDCWD, 0)?, 1),
     };
     let named = path
         .to_str()
@@ -282,25 +232,6 @@ pub(super) fn readlink(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
     let length = name.len().min(call.arguments[out + 1] as usize);
     memory::write(call.thread, call.arguments[out], &name.as_bytes()[..length])?;
     Ok(Reply::Result(length as i64))
-}
-
-impl Supervisor {
-    fn name_of_descriptor(&self, path: &str, own: i32) -> Option<String> {
-        let (process, descriptor) = path.strip_prefix("/proc/")?.split_once("/fd/")?;
-        let process = if process == "self" {
-            own
-        } else {
-            process.parse().ok()?
-        };
-        let descriptors = &self.processes.get(&process)?.descriptors;
-        let object = descriptors.get(&descriptor.parse().ok()?)?.object;
-        let kind = match &self.kernel.find(object)?.kind {
-            Kind::Stream(stream) if stream.is_pipe() => "pipe",
-            Kind::Stream(_) | Kind::Listener { .. } | Kind::Socket { .. } => "socket",
-            _ => return None,
-        };
-        Some(format!("{kind}:[{object}]"))
-    }
 }
 
 /// Makes a file durable, which takes a while on a slow disk.
@@ -316,19 +247,11 @@ pub(super) fn sync(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
     }
 }
 
-/// Locks a file. If the lock is taken, the call is made again every millisecond.
-pub(super) fn flock(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+pub(super) fn flock(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    if call.int(1) & libc::LOCK_NB != 0 {
+        return Ok(Reply::Kernel);
+    }
     let mut arguments = call.arguments;
     arguments[1] |= libc::LOCK_NB as u64;
-    let is_patient = call.int(1) & libc::LOCK_NB == 0;
-    let then = if is_patient {
-        After::Retry
-    } else {
-        After::Nothing
-    };
-    Ok(Reply::Instead {
-        number: call.number,
-        arguments,
-        then,
-    })
+    world.try_lock(call, arguments)
 }

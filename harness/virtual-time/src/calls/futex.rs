@@ -1,26 +1,63 @@
 //! Locks: threads that wait until another thread changes a word of memory.
 
+use std::fs;
+
 use nix::errno::Errno;
 use nix::libc;
 
 use super::{Call, Reply};
-use crate::kernel::Waiter;
+use crate::kernel::{Waiter, Word};
 use crate::supervisor::{Awaited, Supervisor, memory};
 
 const ANY: u32 = u32::MAX;
+
+/// A robust mutex whose owner has died, and for which threads wait.
+const ABANDONED: u32 = 0xc000_0000;
+
+/// Finds the word at an address of a thread, if it is in a shared mapping.
+fn shared_word(thread: i32, address: u64) -> Option<Word> {
+    let maps = fs::read_to_string(format!("/proc/{thread}/maps")).ok()?;
+    let number = |text| u64::from_str_radix(text, 16).ok();
+    // 7ffff7fc1000-7ffff7fc2000 rw-s 00000000 00:01 1034 /memfd:shared
+    maps.lines()
+        .filter(|line| line.contains("s "))
+        .find_map(|line| {
+            let [range, access, offset, device, inode] =
+                line.split(' ').take(5).collect::<Vec<_>>()[..]
+            else {
+                return None;
+            };
+            let ((start, end), (major, minor)) = (range.split_once('-')?, device.split_once(':')?);
+            let start = number(start)?;
+            (access.ends_with('s') && (start..number(end)?).contains(&address)).then_some(
+                Word::Shared {
+                    file: (number(major)? << 32 | number(minor)?, inode.parse().ok()?),
+                    offset: number(offset)?.wrapping_add(address).wrapping_sub(start),
+                },
+            )
+        })
+}
 
 pub(super) fn futex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [address, operation, value, fourth, second, last] = call.arguments;
     let operation = operation as i32;
     let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
-    let waiter = |address, bits| Waiter {
+    let word = |address| {
+        // A call that is looked at again has found its word before.
+        let shared = (is_shared && call.again.is_none()).then(|| shared_word(call.thread, address));
+        shared.flatten().unwrap_or(Word::Private {
+            process: call.process,
+            address,
+        })
+    };
+    let first = word(address);
+    let waiter = |word, bits| Waiter {
         thread: call.thread,
-        process: call.process,
-        address,
-        is_shared,
+        word,
+        public_address: is_shared.then_some(address),
         bits,
     };
-    let all = waiter(address, ANY);
+    let all = waiter(first, ANY);
 
     let woken = match operation & libc::FUTEX_CMD_MASK {
         libc::FUTEX_WAIT => return wait(world, call, all, None),
@@ -32,13 +69,13 @@ pub(super) fn futex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
             } else {
                 libc::CLOCK_MONOTONIC
             };
-            return wait(world, call, waiter(address, last as u32), Some(clock));
+            return wait(world, call, waiter(first, last as u32), Some(clock));
         }
         libc::FUTEX_WAKE => world.wake(&all, value),
-        libc::FUTEX_WAKE_BITSET => world.wake(&waiter(address, last as u32), value),
+        libc::FUTEX_WAKE_BITSET => world.wake(&waiter(first, last as u32), value),
         libc::FUTEX_REQUEUE => {
             let woken = world.wake(&all, value);
-            world.futexes.requeue(&all, fourth as usize, second);
+            world.futexes.requeue(&all, fourth as usize, word(second));
             woken
         }
         // If all threads that wait for a condition variable were woken, they would only wait for its mutex. So one is
@@ -47,18 +84,18 @@ pub(super) fn futex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
             if memory::read_u32(call.thread, address)? != last as u32 {
                 return Err(Errno::EAGAIN);
             }
-            world.wake(&all, value) + world.futexes.requeue(&all, fourth as usize, second)
+            world.wake(&all, value) + world.futexes.requeue(&all, fourth as usize, word(second))
         }
         libc::FUTEX_WAKE_OP => {
             let is_met = operate(call.thread, second, last as u32)?;
             let others = if is_met {
-                world.wake(&waiter(second, ANY), fourth)
+                world.wake(&waiter(word(second), ANY), fourth)
             } else {
                 0
             };
             world.wake(&all, value) + others
         }
-        _ => return Err(Errno::ENOSYS),
+        other => return Err(world.refuse(call, &format!("operation {other}"), Errno::ENOSYS)),
     };
     Ok(Reply::Result(woken as i64))
 }
@@ -73,7 +110,7 @@ fn wait(
         None => {
             // The word has changed since the program read it, so the thread that changed it has already woken the
             // others.
-            if memory::read_u32(call.thread, waiter.address)? != call.arguments[2] as u32 {
+            if memory::read_u32(call.thread, call.arguments[0])? != call.arguments[2] as u32 {
                 return Err(Errno::EAGAIN);
             }
             world.futexes.wait(waiter);
@@ -126,6 +163,19 @@ fn operate(thread: i32, address: u64, encoded: u32) -> Result<bool, Errno> {
 }
 
 impl Supervisor {
+    /// Wakes the threads that wait for a robust mutex whose owner has just ended. Linux has marked it, but does not know
+    /// the waiters.
+    pub(crate) fn wake_heirs(&mut self) {
+        let is_heir = |waiter: &&Waiter| {
+            let address = waiter.public_address;
+            address.is_some_and(|address| memory::read_u32(waiter.thread, address) == Ok(ABANDONED))
+        };
+        let heirs: Vec<Waiter> = self.futexes.waiters().filter(is_heir).copied().collect();
+        for heir in heirs {
+            self.wake(&heir, 1);
+        }
+    }
+
     /// Wakes up to `most` threads that wait at an address.
     pub(crate) fn wake(&mut self, by: &Waiter, most: u64) -> usize {
         let woken = self.futexes.wake(by, most as usize);

@@ -25,7 +25,7 @@ impl Supervisor {
                 process.host = host;
             }
             Order::GiveAddress { host, address } => {
-                self.kernel.network.give_address(host, address.to_bits());
+                self.kernel.network.give_address(host, address);
             }
             Order::Replace { file, by } => {
                 let nothing = None::<&str>;
@@ -33,6 +33,7 @@ impl Supervisor {
             }
             Order::Cut(links) => self.kernel.cut(links),
             Order::Disturb(lateness) => self.kernel.network.disturb(lateness),
+            Order::Duplicate(ppm) => self.kernel.network.duplicated_ppm = ppm,
             Order::SetClock {
                 host,
                 ahead_ns,

@@ -3,9 +3,9 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::data::ready_at;
-use super::{Call, Reply};
-use crate::kernel::{Epoll, Interest, Kind, ObjectId, Time, ready};
+use super::time::{split, timeval};
+use super::{Call, Reply, is_open};
+use crate::kernel::{Epoll, Interest, Kind, NEVER, ObjectId, Time, ready};
 use crate::supervisor::{Awaited, Supervisor, Wait, memory};
 
 /// If a program polls this many times without waiting and finds nothing, the next poll waits for half a millisecond.
@@ -15,7 +15,57 @@ use crate::supervisor::{Awaited, Supervisor, Wait, memory};
 const EMPTY_POLLS_MAX: u32 = 8;
 const PATIENCE: Time = 500_000;
 
+/// The most descriptors that one call may ask about.
+const DESCRIPTORS_MAX: u64 = 1 << 20;
+
+/// Returns what can be done with a descriptor without waiting. A file that the kernel handles is always ready.
+fn ready_at(world: &Supervisor, call: &Call, descriptor: u64) -> (u32, Option<ObjectId>) {
+    match world.object_of(call, descriptor) {
+        Some(id) => (world.kernel.ready(id), Some(id)),
+        None if is_open(call, descriptor) => {
+            (ready::with_synonyms(ready::READ | ready::WRITE), None)
+        }
+        None => (ready::INVALID, None),
+    }
+}
+
+/// Reads the signal mask that a call wants while it waits. Returns its address too.
+fn temporary_mask(call: &Call) -> Result<Option<(u64, u64)>, Errno> {
+    let (address, size) = match (call.number as i64, call.arguments) {
+        (libc::SYS_ppoll, [_, _, _, address, size, _])
+        | (libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2, [.., address, size]) => (address, size),
+        (libc::SYS_pselect6, [.., pair]) if pair != 0 => {
+            let words = memory::read_words(call.thread, pair, 2)?;
+            (words[0], words[1])
+        }
+        _ => return Ok(None),
+    };
+    match (address, size) {
+        (0, _) => Ok(None),
+        (_, 8) => Ok(Some((memory::read_u64(call.thread, address)?, address))),
+        _ => Err(Errno::EINVAL),
+    }
+}
+
 impl Supervisor {
+    /// Writes back how much of its timeout a call has left, if it is a call that does so in Linux.
+    pub(crate) fn tell_time_left(&self, call: &Call) {
+        let (address, unit) = match (call.number as i64, call.arguments) {
+            (libc::SYS_select, [.., timeout, _]) => (timeout, 1000),
+            (libc::SYS_pselect6, [.., timeout, _]) | (libc::SYS_ppoll, [_, _, timeout, ..]) => {
+                (timeout, 1)
+            }
+            (libc::SYS_nanosleep, [_, left, ..]) => (left, 1),
+            (libc::SYS_clock_nanosleep, [_, flags, _, left, ..]) if flags & 1 == 0 => (left, 1),
+            _ => return,
+        };
+        if let Some(until) = call.again.filter(|until| *until != NEVER && address != 0) {
+            let left = split(until.saturating_sub(self.kernel.now), unit);
+            // Linux, too, ignores a timeout that it cannot write.
+            let _ = memory::write_words(call.thread, address, &left);
+        }
+    }
+
     /// Waits for one of the objects, unless the time is up.
     fn await_any(
         &mut self,
@@ -31,7 +81,11 @@ impl Supervisor {
             }
         };
         let what = Awaited::Objects(objects);
-        let waits = until > self.kernel.now;
+        let mask = temporary_mask(call)?;
+        if let Some(thread) = self.threads.get_mut(&call.thread) {
+            thread.temporary_mask = mask;
+        }
+        let waits = until > self.kernel.now || mask.is_some() && self.has_signal(call.thread);
         Ok(waits.then_some(Reply::Wait(Wait { what, until })))
     }
 
@@ -64,9 +118,9 @@ pub(super) fn epoll_create(world: &mut Supervisor, call: &Call) -> Result<Reply,
 
 pub(super) fn epoll_ctl(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [set, operation, descriptor, event, ..] = call.arguments;
-    let set = world.object_of(call, set).ok_or(Errno::EINVAL)?;
+    let set = world.object_or(call, set, Errno::EINVAL)?;
     // Files that the kernel handles are always ready. They are rejected, as in Linux.
-    let id = world.object_of(call, descriptor).ok_or(Errno::EPERM)?;
+    let id = world.object_or(call, descriptor, Errno::EPERM)?;
     let key = (descriptor as i32, id);
     if operation as i32 == libc::EPOLL_CTL_DEL {
         world.kernel.unwatch(set, key)?;
@@ -89,8 +143,11 @@ pub(super) fn epoll_ctl(world: &mut Supervisor, call: &Call) -> Result<Reply, Er
 
 pub(super) fn epoll_wait(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [set, events, most, timeout, ..] = call.arguments;
-    let set = world.object_of(call, set).ok_or(Errno::EBADF)?;
-    let report = world.kernel.report(set, most as usize)?;
+    let set = world.object_or(call, set, Errno::EINVAL)?;
+    if most as i32 <= 0 {
+        return Err(Errno::EINVAL);
+    }
+    let report = world.kernel.report(set, most as u32 as usize)?;
     if !report.is_empty() {
         world.found(call);
         // `struct epoll_event` is packed on x86-64: 4 bytes of events, and 8 of data.
@@ -116,6 +173,9 @@ pub(super) fn epoll_wait(world: &mut Supervisor, call: &Call) -> Result<Reply, E
 pub(super) fn poll(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     const ENTRY: usize = 8;
     let [list, count, timeout, ..] = call.arguments;
+    if count > DESCRIPTORS_MAX {
+        return Err(Errno::EINVAL);
+    }
     let mut entries = memory::read(call.thread, list, ENTRY * count as usize)?;
     let (mut objects, mut found) = (Vec::new(), 0);
     for entry in entries.chunks_exact_mut(ENTRY) {
@@ -125,7 +185,7 @@ pub(super) fn poll(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
             Ok(descriptor) => {
                 let (ready, object) = ready_at(world, call, descriptor);
                 objects.extend(object);
-                ready & (wanted | ready::ERROR | ready::HANG_UP)
+                ready & (wanted | ready::ERROR | ready::HANG_UP | ready::INVALID)
             }
             // A negative descriptor is skipped. That is how programs disable an entry.
             Err(_) => 0,
@@ -147,11 +207,15 @@ pub(super) fn poll(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         world.found(call);
     }
     memory::write(call.thread, list, &entries)?;
+    world.tell_time_left(call);
     Ok(Reply::Result(found))
 }
 
 pub(super) fn select(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let [count, reading, writing, failing, timeout, _] = call.arguments;
+    let count = u64::try_from(count as i32)
+        .or(Err(Errno::EINVAL))?
+        .min(DESCRIPTORS_MAX);
     let length = (count as usize).div_ceil(64) * 8;
     let wanted = [
         (reading, ready::READ | ready::HANG_UP | ready::ERROR),
@@ -165,6 +229,9 @@ pub(super) fn select(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno
         // One bit for each descriptor, beginning with the lowest.
         for descriptor in (0..count as usize).filter(|at| asked[at / 8] >> (at % 8) & 1 != 0) {
             let (ready, object) = ready_at(world, call, descriptor as u64);
+            if ready == ready::INVALID {
+                return Err(Errno::EBADF);
+            }
             objects.extend(object);
             if ready & events != 0 {
                 answer[descriptor / 8] |= 1 << (descriptor % 8);
@@ -181,7 +248,10 @@ pub(super) fn select(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno
             false => {
                 let words = memory::read_words(call.thread, timeout, 2)?;
                 // `select` has a `timeval`, in microseconds. `pselect` has a `timespec`.
-                Ok(world.kernel.now + words[0] * 1_000_000_000 + words[1] * 1000)
+                Ok(world
+                    .kernel
+                    .now
+                    .saturating_add(timeval([words[0], words[1]])?))
             }
         };
         if let Some(wait) = world.await_any(call, objects, until)? {
@@ -193,5 +263,6 @@ pub(super) fn select(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno
     for (address, answer) in answers {
         memory::write(call.thread, address, &answer)?;
     }
+    world.tell_time_left(call);
     Ok(Reply::Result(found))
 }

@@ -68,7 +68,7 @@ impl Supervisor {
     /// Applies the effects of the signal that a call has sent through the kernel.
     pub(crate) fn follow_signal(&mut self, call: &Call) {
         let thread = match call.number as i64 {
-            libc::SYS_tgkill => call.int(1),
+            libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => call.int(1),
             libc::SYS_tkill => call.int(0),
             _ => {
                 for target in targets(self, call) {
@@ -79,6 +79,18 @@ impl Supervisor {
         };
         self.interrupt_thread(thread);
     }
+}
+
+/// Notes whether a process wants to be killed when its parent ends, because it would otherwise die unnoticed.
+pub(super) fn prctl(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    if call.int(0) == libc::PR_SET_PDEATHSIG {
+        world
+            .processes
+            .entry(call.process)
+            .or_default()
+            .parent_death_signal = call.int(1);
+    }
+    Ok(Reply::Kernel)
 }
 
 /// Sends a signal to a single thread.

@@ -1,101 +1,73 @@
-//! Sockets: TCP over IPv4, and local sockets.
+//! Sockets: TCP and UDP over IPv4 and IPv6, Unix sockets, and netlink for the list of devices.
 
 use nix::errno::Errno;
 use nix::libc;
 
+use super::addresses::{destination, encode, new_name, tell};
 use super::{Call, Reply};
-use crate::kernel::{Address, Direction, Kind, Link, NOWHERE, ObjectId};
-use crate::supervisor::{Awaited, Supervisor, memory};
+use crate::kernel::{Link, ObjectId, Socket};
+use crate::supervisor::{Supervisor, memory};
 
 const TYPE_OF_SOCKET: i32 = 0xf;
 
-pub(super) fn socket(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let is_local = match (call.int(0), call.int(1) & TYPE_OF_SOCKET) {
-        (libc::AF_INET, libc::SOCK_STREAM) => false,
-        (libc::AF_UNIX, libc::SOCK_STREAM) => true,
-        _ => return Err(Errno::EAFNOSUPPORT),
+/// Returns the socket that the arguments of `socket` or `socketpair` describe.
+fn described(world: &mut Supervisor, call: &Call) -> Result<Socket, Errno> {
+    use libc::{
+        AF_INET, AF_INET6, AF_NETLINK, AF_UNIX, SOCK_DGRAM, SOCK_RAW, SOCK_SEQPACKET, SOCK_STREAM,
     };
-    let socket = world.kernel.create(Kind::Socket {
-        bound: None,
-        is_local,
-    });
-    let process = world.processes.get(&call.process);
-    let host = process.map_or(NOWHERE, |process| process.host);
-    world.kernel.place(socket, host);
+
+    let (domain, style, protocol) = (call.int(0), call.int(1) & TYPE_OF_SOCKET, call.int(2));
+    if call.int(1) & !(TYPE_OF_SOCKET | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK) != 0 {
+        return Err(Errno::EINVAL);
+    }
+    let error = match (domain, style, protocol) {
+        (AF_INET | AF_INET6, SOCK_STREAM, 0 | libc::IPPROTO_TCP)
+        | (AF_INET | AF_INET6, SOCK_DGRAM, 0 | libc::IPPROTO_UDP)
+        | (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET, 0 | 1)
+        | (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE) => {
+            return Ok(Socket::new(domain, style, call.process));
+        }
+        // Go tries Multipath TCP for every listener, and does without it.
+        (AF_INET | AF_INET6, SOCK_STREAM, libc::IPPROTO_MPTCP) => {
+            return Err(Errno::EPROTONOSUPPORT);
+        }
+        (AF_INET | AF_INET6 | AF_UNIX | AF_NETLINK, ..) => Errno::EPROTONOSUPPORT,
+        _ => Errno::EAFNOSUPPORT,
+    };
+    let detail = format!("family {domain}, type {style}, protocol {protocol}");
+    Err(world.refuse(call, &detail, error))
+}
+
+pub(super) fn socket(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let socket = described(world, call)?;
+    let socket = world.kernel.create_socket(socket, world.host_of(call));
     Ok(world.open_as(socket, call.arguments[1]))
 }
 
 pub(super) fn socketpair(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [_, kind, _, address, ..] = call.arguments;
-    if call.int(0) != libc::AF_UNIX {
+    let [_, flags, _, address, ..] = call.arguments;
+    let socket = described(world, call)?;
+    if socket.domain != libc::AF_UNIX {
         return Err(Errno::EOPNOTSUPP);
     }
-    Ok(world.open_pair([Direction::Both; 2], address, kind))
-}
-
-/// Reads a socket's address.
-fn address(call: &Call) -> Result<Address, Errno> {
-    let [_, at, length, ..] = call.arguments;
-    let bytes = memory::read(call.thread, at, (length as usize).min(128))?;
-    let family = bytes.get(..2).ok_or(Errno::EINVAL)?;
-    match i32::from(u16::from_ne_bytes([family[0], family[1]])) {
-        libc::AF_INET if bytes.len() >= 8 => Ok(Address::Internet {
-            port: u16::from_be_bytes([bytes[2], bytes[3]]),
-            ip: u32::from_be_bytes([bytes[4], bytes[5], bytes[6], bytes[7]]),
-        }),
-        libc::AF_UNIX => {
-            let name = &bytes[2..];
-            let ends = name.iter().skip(1).position(|byte| *byte == 0);
-            let is_path = name.first().is_some_and(|first| *first != 0);
-            let end = ends.filter(|_| is_path).map_or(name.len(), |end| end + 1);
-            Ok(Address::Path(name[..end].to_vec()))
-        }
-        _ => Err(Errno::EAFNOSUPPORT),
-    }
-}
-
-/// Writes an address, and its length, to where a program wants them. The address is cut off if there is not enough
-/// room.
-fn tell(call: &Call, told: &Address, at: u64, length_at: u64) -> Result<(), Errno> {
-    if at == 0 {
-        return Ok(());
-    }
-    let bytes = match told {
-        Address::Internet { ip, port } => {
-            let family = (libc::AF_INET as u16).to_ne_bytes();
-            [&family[..], &port.to_be_bytes(), &ip.to_be_bytes(), &[0; 8]].concat()
-        }
-        Address::Path(name) => {
-            let end: &[u8] = if name.first().is_some_and(|first| *first != 0) {
-                &[0]
-            } else {
-                &[]
-            };
-            [&(libc::AF_UNIX as u16).to_ne_bytes(), &name[..], end].concat()
-        }
-    };
-
-    // The length is always that of the whole address, even if only a part of it fits.
-    let room = memory::read_u32(call.thread, length_at)? as usize;
-    memory::write(call.thread, at, &bytes[..bytes.len().min(room)])?;
-    memory::write(call.thread, length_at, &(bytes.len() as u32).to_ne_bytes())
+    let ends = world.kernel.pair(socket);
+    Ok(world.open_pair(ends, address, flags))
 }
 
 /// Returns the socket that the first argument stands for.
-fn own(world: &Supervisor, call: &Call) -> Result<ObjectId, Errno> {
-    world
-        .object_of(call, call.arguments[0])
-        .ok_or(Errno::ENOTSOCK)
+pub(super) fn own(world: &Supervisor, call: &Call) -> Result<ObjectId, Errno> {
+    let id = world.object_or(call, call.arguments[0], Errno::ENOTSOCK)?;
+    world.kernel.socket(id).map(|_| id)
 }
 
 pub(super) fn bind(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
-    let address = address(call)?;
-    // Programs check that the file of a local socket exists.
-    if let Address::Path(name) = &address
-        && name.first().is_some_and(|first| *first != 0)
+    let socket = world.kernel.socket(id)?;
+    let address = new_name(call, socket)?;
+    if socket.domain == libc::AF_NETLINK
+        && memory::read_u32(call.thread, call.arguments[1] + 8)? != 0
     {
-        world.touch_file(call, name)?;
+        return Err(world.refuse(call, "netlink groups", Errno::EPERM));
     }
     world.kernel.bind(id, address)?;
     Ok(Reply::Result(0))
@@ -103,22 +75,42 @@ pub(super) fn bind(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
 
 pub(super) fn listen(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
-    world.kernel.listen(id)?;
+    world.kernel.socket_mut(id)?.process = call.process;
+    world.kernel.listen(id, call.int(1) as u32 as usize)?;
     Ok(Reply::Result(0))
 }
 
 pub(super) fn connect(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
-    if call.again.is_none() {
-        world.kernel.connect(id, address(call)?)?;
+    let socket = world.kernel.socket_mut(id)?;
+    socket.process = call.process;
+    let timeout = socket.send_timeout;
+    let to = destination(call, socket, call.arguments[1], call.arguments[2])?;
+    if world.kernel.datagrams(id).is_some() {
+        world.kernel.connect_datagrams(id, to)?;
+        return Ok(Reply::Result(0));
+    }
+    let Some(to) = to else {
+        return Err(world.refuse(call, "AF_UNSPEC", Errno::EAFNOSUPPORT));
+    };
+
+    let waits = !world.kernel.object(id).nonblocking;
+    if call.again.is_none() || world.kernel.stream(id).is_none() {
+        match world.kernel.connect(id, &to) {
+            Err(Errno::EAGAIN) if waits => {
+                let listener = world.kernel.local_receiver(id, &to)?;
+                return world.wait_for_object(call, listener, timeout);
+            }
+            Err(Errno::EALREADY) if waits => {}
+            begun => begun?,
+        }
     }
     match world.kernel.stream(id).map(|stream| stream.link) {
-        Some(Link::Connecting) if world.kernel.object(id).nonblocking => Err(Errno::EINPROGRESS),
-        Some(Link::Connecting) => {
-            let what = Awaited::Objects(vec![id]);
-            world.wait_until(call, what, |_| Ok(crate::kernel::NEVER))
-        }
-        Some(Link::Refused) => Err(Errno::ECONNREFUSED),
+        Some(Link::Connecting) if !waits => Err(Errno::EINPROGRESS),
+        Some(Link::Connecting) => world
+            .wait_for_object(call, id, timeout)
+            .or(Err(Errno::EINPROGRESS)),
+        Some(Link::Refused) => Err(world.kernel.forget_attempt(id)),
         _ => Ok(Reply::Result(0)),
     }
 }
@@ -126,26 +118,23 @@ pub(super) fn connect(world: &mut Supervisor, call: &Call) -> Result<Reply, Errn
 pub(super) fn accept(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
     let accepted = match world.kernel.accept(id) {
-        Err(Errno::EAGAIN) => return world.block(call, id, 0),
+        Err(Errno::EAGAIN) => return world.block(call, id, 0, |socket| socket.receive_timeout),
         accepted => accepted?,
     };
-    let other = world
-        .kernel
-        .stream(accepted)
-        .map(|stream| stream.other.clone());
     let [_, at, length_at, flags, ..] = call.arguments;
-    tell(call, &other.unwrap_or(Address::NOWHERE), at, length_at)?;
-    let flags = if call.number == libc::SYS_accept4 as u64 {
-        flags
-    } else {
-        0
-    };
-    Ok(world.open_as(accepted, flags))
+    if let Some(stream) = world.kernel.stream(accepted) {
+        let other = encode(&stream.other, world.kernel.socket(id)?.domain);
+        tell(call, &other, at, length_at)?;
+    }
+    let has_flags = call.number == libc::SYS_accept4 as u64;
+    Ok(world.open_as(accepted, if has_flags { flags } else { 0 }))
 }
 
 pub(super) fn shutdown(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
-    let how = call.int(1);
+    let how @ libc::SHUT_RD..=libc::SHUT_RDWR = call.int(1) else {
+        return Err(Errno::EINVAL);
+    };
     world
         .kernel
         .shut_down(id, how != libc::SHUT_WR, how != libc::SHUT_RD)?;
@@ -154,53 +143,23 @@ pub(super) fn shutdown(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
 
 pub(super) fn getsockname(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
-    let own = match &world.kernel.object(id).kind {
-        Kind::Stream(stream) => stream.own.clone(),
-        Kind::Listener { address, .. } => address.clone(),
-        Kind::Socket {
-            bound: Some(bound), ..
-        } => bound.clone(),
-        Kind::Socket { is_local: true, .. } => Address::Path(Vec::new()),
-        Kind::Socket { .. } => Address::NOWHERE,
-        _ => return Err(Errno::ENOTSOCK),
-    };
+    let own = encode(
+        &world.kernel.own_address(id)?,
+        world.kernel.socket(id)?.domain,
+    );
     tell(call, &own, call.arguments[1], call.arguments[2])?;
     Ok(Reply::Result(0))
 }
 
 pub(super) fn getpeername(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let id = own(world, call)?;
-    let stream = world
-        .kernel
+    let kernel = &world.kernel;
+    let stream = kernel
         .stream(id)
-        .filter(|stream| stream.link == Link::Open);
-    let other = stream.ok_or(Errno::ENOTCONN)?.other.clone();
+        .filter(|it| it.link == Link::Open || it.other.is_local());
+    let other = stream.map(|stream| &stream.other);
+    let other = other.or_else(|| kernel.datagrams(id)?.other.as_ref());
+    let other = encode(other.ok_or(Errno::ENOTCONN)?, kernel.socket(id)?.domain);
     tell(call, &other, call.arguments[1], call.arguments[2])?;
-    Ok(Reply::Result(0))
-}
-
-pub(super) fn getsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let [_, _, _, value_at, length_at, _] = call.arguments;
-    let object = world.kernel.object(id);
-    let value = match (call.int(1), call.int(2), &object.kind) {
-        (libc::SOL_SOCKET, libc::SO_ERROR, Kind::Stream(stream)) => match stream.link {
-            Link::Refused => Errno::ECONNREFUSED as i32,
-            Link::Reset => Errno::ECONNRESET as i32,
-            Link::Connecting | Link::Open => 0,
-        },
-        (libc::SOL_SOCKET, libc::SO_TYPE, _) => libc::SOCK_STREAM,
-        (libc::SOL_SOCKET, libc::SO_ACCEPTCONN, Kind::Listener { .. }) => 1,
-        (libc::SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF, _) => 1 << 18,
-        (libc::SOL_SOCKET, libc::SO_DOMAIN, kind) => match kind {
-            Kind::Stream(stream) if matches!(stream.own, Address::Path(_)) => libc::AF_UNIX,
-            Kind::Socket { is_local: true, .. } => libc::AF_UNIX,
-            _ => libc::AF_INET,
-        },
-        _ => 0,
-    };
-
-    memory::write(call.thread, value_at, &value.to_ne_bytes())?;
-    memory::write(call.thread, length_at, &4_u32.to_ne_bytes())?;
     Ok(Reply::Result(0))
 }

@@ -1,15 +1,16 @@
 //! One row for each system call.
 //!
-//! If a program makes a call that has no row, its world ends: `mysqld called fanotify_init, …`. There are three ways to
-//! add one. The kernel may make the call ([`Row::Kernel`]), but only if the call never waits for another
-//! process and has the same result in each run. If the program can do without the call, it fails
-//! ([`Row::Without`]). Otherwise, a function answers it.
+//! A call that has no row fails with `ENOSYS`, and is [recorded](super::refusals). There are three ways to add one. The
+//! kernel may make the call ([`Row::Kernel`]), but only if the call never waits for another process and has the same
+//! result in each run. If programs can do without the call, it fails ([`Row::Without`]). Otherwise, a function answers
+//! it.
 
 use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::{
-    Handler, alarms, children, data, descriptors, files, futex, poll, signals, sockets, time,
+    Handler, aio, alarms, children, data, descriptors, files, futex, inotify, options, poll,
+    signals, sockets, splice, status, time,
 };
 
 #[derive(Clone, Copy, Debug)]
@@ -18,18 +19,28 @@ pub(crate) enum Row {
     Kernel,
     /// The call succeeds without being made, and the thread does not stop for it.
     Succeeds,
-    /// The call fails with this error, and programs then do without it.
+    /// The call fails with this error, and programs then do without it. The refusal is recorded.
     Without(Errno),
+    /// The call fails with `ENOSYS`. Runtimes try it at every start and never need it, so it is not recorded.
+    Absent,
     /// This function answers it.
     Answer(Handler),
 }
 
-use Row::{Answer, Kernel, Succeeds, Without};
+use Row::{Absent, Answer, Kernel, Succeeds, Without};
 
 /// Returns the row of a call, given its number.
 pub(crate) fn row(number: u64) -> Option<Row> {
-    let found = ROWS.iter().find(|(call, _)| call.id() as u64 == number);
-    found.map(|(_, row)| *row)
+    const BY_NUMBER: &[Option<Row>] = &{
+        let mut rows = [None; 512];
+        let mut index = 0;
+        while index < ROWS.len() {
+            rows[ROWS[index].0.id() as usize] = Some(ROWS[index].1);
+            index += 1;
+        }
+        rows
+    };
+    *BY_NUMBER.get(number as usize)?
 }
 
 pub(crate) const ROWS: &[(Sysno, Row)] = &[
@@ -45,6 +56,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::sysinfo, Answer(time::sysinfo)),
     (Sysno::alarm, Answer(alarms::alarm)),
     (Sysno::setitimer, Answer(alarms::setitimer)),
+    (Sysno::getitimer, Answer(alarms::getitimer)),
     (Sysno::timer_create, Answer(alarms::timer_create)),
     (Sysno::timer_settime, Answer(alarms::timer_settime)),
     (Sysno::timer_gettime, Answer(alarms::timer_gettime)),
@@ -52,13 +64,16 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::timer_delete, Answer(alarms::timer_delete)),
     (Sysno::timerfd_create, Answer(time::timerfd_create)),
     (Sysno::timerfd_settime, Answer(time::timerfd_settime)),
+    (Sysno::timerfd_gettime, Answer(time::timerfd_gettime)),
+    (Sysno::adjtimex, Answer(time::adjtimex)),
+    (Sysno::clock_adjtime, Answer(time::adjtimex)),
     // Threads.
     (Sysno::futex, Answer(futex::futex)),
     (Sysno::sched_yield, Answer(time::sched_yield)),
     (Sysno::sched_getaffinity, Answer(time::sched_getaffinity)),
     (Sysno::sched_setaffinity, Succeeds),
     (Sysno::getcpu, Answer(time::getcpu)),
-    (Sysno::rseq, Without(Errno::ENOSYS)),
+    (Sysno::rseq, Absent),
     (Sysno::clone, Kernel),
     (Sysno::clone3, Kernel),
     (Sysno::exit, Kernel),
@@ -69,6 +84,8 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::get_robust_list, Kernel),
     (Sysno::membarrier, Kernel),
     (Sysno::sched_getparam, Kernel),
+    (Sysno::sched_getattr, Kernel),
+    (Sysno::sched_setattr, Kernel),
     (Sysno::sched_setparam, Kernel),
     (Sysno::sched_getscheduler, Kernel),
     (Sysno::sched_setscheduler, Kernel),
@@ -108,7 +125,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::setfsgid, Kernel),
     (Sysno::capget, Kernel),
     (Sysno::capset, Kernel),
-    (Sysno::prctl, Kernel),
+    (Sysno::prctl, Answer(signals::prctl)),
     (Sysno::arch_prctl, Kernel),
     (Sysno::seccomp, Without(Errno::EINVAL)),
     (Sysno::getrlimit, Kernel),
@@ -118,13 +135,14 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::personality, Kernel),
     (Sysno::ioprio_get, Kernel),
     (Sysno::ioprio_set, Kernel),
-    (Sysno::pidfd_open, Without(Errno::ENOSYS)),
-    (Sysno::pidfd_send_signal, Without(Errno::ENOSYS)),
+    (Sysno::pidfd_open, Absent),
+    (Sysno::pidfd_send_signal, Absent),
     (Sysno::pidfd_getfd, Without(Errno::ENOSYS)),
     // Signals.
     (Sysno::kill, Answer(signals::kill)),
     (Sysno::tgkill, Answer(signals::to_thread)),
     (Sysno::tkill, Answer(signals::to_thread)),
+    (Sysno::rt_tgsigqueueinfo, Answer(signals::to_thread)),
     (Sysno::rt_sigqueueinfo, Answer(signals::kill)),
     (Sysno::pause, Answer(signals::pause)),
     (Sysno::rt_sigsuspend, Answer(signals::rt_sigsuspend)),
@@ -155,7 +173,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::get_mempolicy, Kernel),
     (Sysno::set_mempolicy, Kernel),
     (Sysno::mbind, Kernel),
-    (Sysno::pkey_alloc, Without(Errno::ENOSYS)),
+    (Sysno::pkey_alloc, Absent),
     (Sysno::shmget, Kernel),
     (Sysno::shmat, Kernel),
     (Sysno::shmdt, Kernel),
@@ -176,17 +194,19 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::eventfd, Answer(descriptors::eventfd)),
     (Sysno::eventfd2, Answer(descriptors::eventfd)),
     // Data.
-    (Sysno::read, Answer(data::read)),
-    (Sysno::readv, Answer(data::readv)),
+    (Sysno::read, Answer(data::read_or_write)),
+    (Sysno::readv, Answer(data::read_or_write)),
     (Sysno::recvfrom, Answer(data::recvfrom)),
-    (Sysno::recvmsg, Answer(data::recvmsg)),
-    (Sysno::write, Answer(data::write)),
-    (Sysno::writev, Answer(data::writev)),
+    (Sysno::recvmsg, Answer(data::message)),
+    (Sysno::write, Answer(data::read_or_write)),
+    (Sysno::writev, Answer(data::read_or_write)),
     (Sysno::sendto, Answer(data::sendto)),
-    (Sysno::sendmsg, Answer(data::sendmsg)),
-    (Sysno::sendmmsg, Answer(data::sendmmsg)),
-    (Sysno::sendfile, Answer(data::between_files)),
-    (Sysno::splice, Answer(data::between_files)),
+    (Sysno::sendmsg, Answer(data::message)),
+    (Sysno::sendmmsg, Answer(data::messages)),
+    (Sysno::recvmmsg, Answer(data::messages)),
+    (Sysno::sendfile, Answer(splice::transfer)),
+    (Sysno::splice, Answer(splice::transfer)),
+    (Sysno::tee, Answer(splice::transfer)),
     (Sysno::copy_file_range, Kernel),
     (Sysno::pread64, Kernel),
     (Sysno::preadv, Kernel),
@@ -195,7 +215,12 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::pwritev, Kernel),
     (Sysno::pwritev2, Kernel),
     (Sysno::lseek, Kernel),
-    (Sysno::io_setup, Without(Errno::ENOSYS)),
+    (Sysno::io_setup, Answer(aio::setup)),
+    (Sysno::io_destroy, Answer(aio::destroy)),
+    (Sysno::io_submit, Answer(aio::submit)),
+    (Sysno::io_cancel, Answer(aio::cancel)),
+    (Sysno::io_getevents, Answer(aio::get_events)),
+    (Sysno::io_pgetevents, Absent),
     (Sysno::io_uring_setup, Without(Errno::ENOSYS)),
     // Waiting for several descriptors.
     (Sysno::epoll_create, Answer(poll::epoll_create)),
@@ -219,18 +244,17 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::shutdown, Answer(sockets::shutdown)),
     (Sysno::getsockname, Answer(sockets::getsockname)),
     (Sysno::getpeername, Answer(sockets::getpeername)),
-    // There are no packets to delay, and no buffers to resize.
-    (Sysno::setsockopt, Succeeds),
-    (Sysno::getsockopt, Answer(sockets::getsockopt)),
+    (Sysno::setsockopt, Answer(options::setsockopt)),
+    (Sysno::getsockopt, Answer(options::getsockopt)),
     // Files.
     (Sysno::open, Answer(files::open)),
     (Sysno::openat, Answer(files::open)),
-    (Sysno::openat2, Without(Errno::ENOSYS)),
-    (Sysno::stat, Answer(files::stat)),
-    (Sysno::lstat, Answer(files::stat)),
-    (Sysno::fstat, Answer(files::stat)),
-    (Sysno::newfstatat, Answer(files::stat)),
-    (Sysno::statx, Answer(files::stat)),
+    (Sysno::openat2, Absent),
+    (Sysno::stat, Answer(status::stat)),
+    (Sysno::lstat, Answer(status::stat)),
+    (Sysno::fstat, Answer(status::stat)),
+    (Sysno::newfstatat, Answer(status::stat)),
+    (Sysno::statx, Answer(status::stat)),
     (Sysno::readlink, Answer(files::readlink)),
     (Sysno::readlinkat, Answer(files::readlink)),
     (Sysno::flock, Answer(files::flock)),
@@ -240,7 +264,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     // The machine's own disks do not belong to the world.
     (Sysno::sync, Succeeds),
     (Sysno::sync_file_range, Succeeds),
-    (Sysno::creat, Kernel),
+    (Sysno::creat, Answer(files::open)),
     (Sysno::access, Kernel),
     (Sysno::faccessat, Kernel),
     (Sysno::faccessat2, Kernel),
@@ -264,6 +288,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::chmod, Kernel),
     (Sysno::fchmod, Kernel),
     (Sysno::fchmodat, Kernel),
+    (Sysno::fchmodat2, Absent),
     (Sysno::chown, Kernel),
     (Sysno::lchown, Kernel),
     (Sysno::fchown, Kernel),
@@ -276,27 +301,36 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::readahead, Kernel),
     (Sysno::getdents, Kernel),
     (Sysno::getdents64, Kernel),
-    (Sysno::statfs, Kernel),
-    (Sysno::fstatfs, Kernel),
-    (Sysno::utime, Kernel),
-    (Sysno::utimes, Kernel),
-    (Sysno::utimensat, Kernel),
+    (Sysno::statfs, Answer(status::statfs)),
+    (Sysno::fstatfs, Answer(status::statfs)),
+    (Sysno::utime, Answer(status::set_times)),
+    (Sysno::utimes, Answer(status::set_times)),
+    (Sysno::utimensat, Answer(status::set_times)),
+    (Sysno::futimesat, Answer(status::set_times)),
     (Sysno::getxattr, Kernel),
     (Sysno::lgetxattr, Kernel),
     (Sysno::fgetxattr, Kernel),
     (Sysno::setxattr, Kernel),
     (Sysno::fsetxattr, Kernel),
+    (Sysno::lsetxattr, Kernel),
+    (Sysno::removexattr, Kernel),
+    (Sysno::lremovexattr, Kernel),
+    (Sysno::fremovexattr, Kernel),
     (Sysno::listxattr, Kernel),
     (Sysno::llistxattr, Kernel),
     (Sysno::flistxattr, Kernel),
-    (Sysno::inotify_init, Without(Errno::EMFILE)),
-    (Sysno::inotify_init1, Without(Errno::EMFILE)),
+    (Sysno::inotify_init, Answer(inotify::init)),
+    (Sysno::inotify_init1, Answer(inotify::init)),
+    (Sysno::inotify_add_watch, Answer(inotify::add_watch)),
+    (Sysno::inotify_rm_watch, Answer(inotify::remove_watch)),
     (Sysno::name_to_handle_at, Without(Errno::EOPNOTSUPP)),
     // Calls that would reach outside the world.
     (Sysno::ptrace, Without(Errno::EPERM)),
     (Sysno::unshare, Without(Errno::EPERM)),
     (Sysno::setns, Without(Errno::EPERM)),
     (Sysno::mount, Without(Errno::EPERM)),
+    (Sysno::umount2, Without(Errno::EPERM)),
+    (Sysno::chroot, Without(Errno::EPERM)),
     (Sysno::perf_event_open, Without(Errno::EACCES)),
     (Sysno::bpf, Without(Errno::EPERM)),
 ];

@@ -8,7 +8,7 @@ use nix::libc;
 
 use super::children::RUSAGE;
 use super::{Call, Reply};
-use crate::kernel::{Kind, NEVER, SECOND, Time, UPTIME};
+use crate::kernel::{Kind, NEVER, ObjectId, SECOND, Time, UPTIME};
 use crate::supervisor::{Awaited, Supervisor, memory};
 
 const ABSOLUTE: u64 = 1;
@@ -75,6 +75,30 @@ impl Supervisor {
 /// Splits a time into seconds and a rest, which is in units of `unit` nanoseconds.
 pub(super) fn split(time: Time, unit: Time) -> [u64; 2] {
     [time / SECOND, time % SECOND / unit]
+}
+
+/// Converts a duration in seconds and microseconds.
+pub(super) fn timeval([seconds, microseconds]: [u64; 2]) -> Result<Time, Errno> {
+    if (seconds as i64) < 0 || (microseconds as i64) < 0 {
+        return Err(Errno::EINVAL);
+    }
+    Ok(seconds
+        .saturating_mul(SECOND)
+        .saturating_add(microseconds.saturating_mul(1000)))
+}
+
+/// Handles `adjtimex`. Programs may read the state of the clock, which is synchronized, but not set it.
+pub(super) fn adjtimex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let address = call.arguments[usize::from(call.number == libc::SYS_clock_adjtime as u64)];
+    if ![0, libc::ADJ_OFFSET_SS_READ].contains(&memory::read_u32(call.thread, address)?) {
+        return Err(Errno::EPERM);
+    }
+    let mut words = [0; 26];
+    [words[9], words[10]] = split(world.beginning(call.process) + world.kernel.now, 1000);
+    // The precision, and the microseconds of a tick.
+    (words[7], words[11]) = (1, 10_000);
+    memory::write_words(call.thread, address, &words)?;
+    Ok(Reply::Result(0))
 }
 
 pub(super) fn clock_gettime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
@@ -161,6 +185,7 @@ pub(super) fn getcpu(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
 
 pub(super) fn timerfd_create(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let timer = Kind::Timer {
+        clock: call.int(0),
         next: None,
         every: 0,
         expired: 0,
@@ -168,14 +193,39 @@ pub(super) fn timerfd_create(world: &mut Supervisor, call: &Call) -> Result<Repl
     world.open_object(timer, call.arguments[1])
 }
 
+/// Writes the period and the remaining time of the timer in the first argument to `address`, unless that is 0. Returns
+/// the timer and its clock.
+fn tell_timer(world: &mut Supervisor, call: &Call, address: u64) -> Result<(ObjectId, i32), Errno> {
+    let id = world.object_or(call, call.arguments[0], Errno::EINVAL)?;
+    let Kind::Timer {
+        clock, next, every, ..
+    } = world.kernel.object(id).kind
+    else {
+        return Err(Errno::EINVAL);
+    };
+    if address != 0 {
+        let left = next.map_or(0, |next| next.saturating_sub(world.kernel.now));
+        memory::write_words(
+            call.thread,
+            address,
+            &[split(every, 1), split(left, 1)].concat(),
+        )?;
+    }
+    Ok((id, clock))
+}
+
+pub(super) fn timerfd_gettime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    tell_timer(world, call, call.arguments[1])?;
+    Ok(Reply::Result(0))
+}
+
 pub(super) fn timerfd_settime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [descriptor, flags, new, old, ..] = call.arguments;
-    let id = world.object_of(call, descriptor).ok_or(Errno::EBADF)?;
+    let [_, flags, new, old, ..] = call.arguments;
     let words = memory::read_words(call.thread, new, 4)?;
+    let (id, clock) = tell_timer(world, call, old)?;
     let is_set = words[2] != 0 || words[3] != 0;
 
-    // Programs use monotonic timers, and both clocks run at the same rate.
-    let clock = (flags & ABSOLUTE != 0).then_some(libc::CLOCK_MONOTONIC);
+    let clock = (flags & ABSOLUTE != 0).then_some(clock);
     let first = match is_set {
         true => Some(
             world
@@ -184,9 +234,6 @@ pub(super) fn timerfd_settime(world: &mut Supervisor, call: &Call) -> Result<Rep
         ),
         false => None,
     };
-    if old != 0 {
-        memory::write_words(call.thread, old, &[0; 4])?;
-    }
 
     world
         .kernel

@@ -6,6 +6,8 @@ use super::time::Time;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Alarm {
     pub(crate) signal: i32,
+    /// The clock to which absolute times refer.
+    pub(crate) clock: i32,
     /// The thread that gets the signal. `None` if any thread of the process may take it.
     pub(crate) thread: Option<i32>,
     /// A value that the program wants to receive with the signal.
@@ -18,6 +20,7 @@ impl Alarm {
     pub(crate) fn new(signal: i32) -> Self {
         Self {
             signal,
+            clock: nix::libc::CLOCK_MONOTONIC,
             thread: None,
             value: 0,
             next: None,

@@ -1,92 +1,240 @@
-//! Opens and closes the ends of pipes, socket pairs and connections.
+//! How a socket listens, connects and closes.
+//!
+//! For example, a server binds port 2379 and listens. A client on the same host connects to 127.0.0.1:2379, and gets
+//! port 32769 for its own end. The kernel finds the listener when the request [arrives](super::travel).
+
+use std::collections::VecDeque;
 
 use nix::errno::Errno;
+use nix::libc;
 
-use super::stream::{Direction, Link, Stream};
-use super::{Address, Kernel, Kind, ObjectId, Packet};
+use super::{Address, Kernel, Kind, Link, NOWHERE, ObjectId, Packet, Socket, Stream};
+
+/// Linux's default for `net.core.somaxconn`.
+const BACKLOG_MAX: usize = 4096;
 
 impl Kernel {
-    pub(crate) fn stream(&self, id: ObjectId) -> Option<&Stream> {
-        match &self.objects.get(&id)?.kind {
-            Kind::Stream(stream) => Some(stream),
-            _ => None,
-        }
-    }
-
-    pub(super) fn stream_mut(&mut self, id: ObjectId) -> Option<&mut Stream> {
-        match &mut self.objects.get_mut(&id)?.kind {
-            Kind::Stream(stream) => Some(stream),
-            _ => None,
-        }
-    }
-
-    /// Creates the two ends of a pipe or socket pair. The first end of a pipe is the one for reading.
-    pub(crate) fn pair(&mut self, directions: [Direction; 2]) -> [ObjectId; 2] {
-        let nameless = || Address::Path(Vec::new());
-        let ends = directions.map(|direction| {
-            let stream = Stream::new(Link::Open, direction, nameless(), nameless());
-            self.create(Kind::Stream(stream))
-        });
+    /// Creates two Unix sockets that are connected to each other.
+    pub(crate) fn pair(&mut self, mut socket: Socket) -> [ObjectId; 2] {
+        socket.peer_process = Some(socket.process);
+        let ends = [socket.clone(), socket].map(|socket| self.create_socket(socket, NOWHERE));
         for (end, peer) in [(ends[0], ends[1]), (ends[1], ends[0])] {
-            if let Some(stream) = self.stream_mut(end) {
+            if let Ok(datagrams) = self.datagrams_mut(end) {
+                (datagrams.other, datagrams.peer) = (Some(Address::UNNAMED), Some(peer));
+            } else {
+                let mut stream =
+                    Stream::new(Link::Open, Address::UNNAMED, Address::UNNAMED, self.now);
                 stream.peer = Some(peer);
+                self.object(end).kind = Kind::Stream(stream);
             }
         }
         ends
     }
 
-    /// Closes one or both directions of a connection.
+    pub(crate) fn listen(&mut self, id: ObjectId, wanted: usize) -> Result<(), Errno> {
+        let wanted = wanted.min(BACKLOG_MAX);
+        match &mut self.object(id).kind {
+            Kind::Unconnected => {}
+            Kind::Listener { backlog, .. } => {
+                *backlog = wanted;
+                return Ok(());
+            }
+            Kind::Datagrams(_) => return Err(Errno::EOPNOTSUPP),
+            _ => return Err(Errno::EINVAL),
+        }
+        self.bind_if_needed(id)?;
+        if self.socket(id)?.bound.is_none() {
+            return Err(Errno::EINVAL);
+        }
+        if self.has_rival(id) {
+            return Err(Errno::EADDRINUSE);
+        }
+
+        self.object(id).kind = Kind::Listener {
+            backlog: wanted,
+            arrived: VecDeque::new(),
+        };
+        Ok(())
+    }
+
+    pub(super) fn is_backlog_full(&self, listener: ObjectId) -> bool {
+        let kind = self.find(listener).map(|object| &object.kind);
+        matches!(kind, Some(Kind::Listener { backlog, arrived }) if arrived.len() > *backlog)
+    }
+
+    /// Returns the address that the receiver at `to` sees for an Internet socket, which is bound if necessary.
+    pub(super) fn source(&mut self, id: ObjectId, to: &Address) -> Result<Address, Errno> {
+        let host = self.host_of(id);
+        let (target, _) = to.ip_and_port().ok_or(Errno::EAFNOSUPPORT)?;
+        self.network.ports_at(host, to).ok_or(Errno::ENETUNREACH)?;
+        self.bind_if_needed(id)?;
+
+        let (own, port) = self.own_address(id)?.ip_and_port().ok_or(Errno::EINVAL)?;
+        let ip = if own.is_unspecified() {
+            self.network.address_towards(host, target)
+        } else {
+            own
+        };
+        if !self.socket(id)?.covers(own, ip) || ip.is_ipv4() != target.is_ipv4() {
+            return Err(Errno::ENETUNREACH);
+        }
+        Ok(Address::Internet { ip, port })
+    }
+
+    /// Finds the Unix socket that a socket reaches at an address.
+    pub(crate) fn local_receiver(&self, id: ObjectId, to: &Address) -> Result<ObjectId, Errno> {
+        let style = self.socket(id)?.style;
+        let receiver = self.receiver_at((NOWHERE, &Address::UNNAMED), style, to);
+        let receiver = receiver.ok_or(Errno::ECONNREFUSED)?;
+        if self.socket(receiver)?.style != style {
+            return Err(Errno::EPROTOTYPE);
+        }
+        Ok(receiver)
+    }
+
+    /// Begins to connect a socket. Its link is `Connecting` until an answer arrives.
+    ///
+    /// # Errors
+    ///
+    /// `EAGAIN` if the backlog of a Unix socket is full.
+    pub(crate) fn connect(&mut self, id: ObjectId, to: &Address) -> Result<(), Errno> {
+        match self.stream(id).map(|stream| stream.link) {
+            Some(Link::Connecting) => return Err(Errno::EALREADY),
+            Some(Link::Refused) => return Err(self.forget_attempt(id)),
+            Some(Link::Open | Link::Reset) => return Err(Errno::EISCONN),
+            None if self.listens(id) => return Err(Errno::EISCONN),
+            None => {}
+        }
+
+        let mut to = to.as_destination();
+        let own = if to.is_local() {
+            let listener = self.local_receiver(id, &to)?;
+            if !self.listens(listener) {
+                return Err(Errno::ECONNREFUSED);
+            }
+            if self.is_backlog_full(listener) {
+                return Err(Errno::EAGAIN);
+            }
+            to = self.own_address(listener)?;
+            self.own_address(id)?
+        } else {
+            self.source(id, &to)?
+        };
+        self.object(id).kind = Kind::Stream(Stream::new(Link::Connecting, own, to, self.now));
+        self.send(id, Packet::Connect { from: id });
+        Ok(())
+    }
+
+    /// Returns why an attempt to connect has failed, and lets the socket try again.
+    pub(crate) fn forget_attempt(&mut self, id: ObjectId) -> Errno {
+        self.object(id).kind = Kind::Unconnected;
+        self.take_error(id).err().unwrap_or(Errno::ECONNABORTED)
+    }
+
+    /// Accepts a connection that has arrived.
+    pub(crate) fn accept(&mut self, listener: ObjectId) -> Result<ObjectId, Errno> {
+        // Clients of a Unix socket may be waiting for room in the backlog.
+        if self.is_backlog_full(listener) && !self.socket(listener)?.is_tcp() {
+            self.change(listener);
+        }
+        match &mut self.object(listener).kind {
+            Kind::Listener { arrived, .. } => arrived.pop_front().ok_or(Errno::EAGAIN),
+            Kind::Datagrams(_) => Err(Errno::EOPNOTSUPP),
+            _ => Err(Errno::EINVAL),
+        }
+    }
+
+    /// Closes one or both directions of a socket.
     pub(crate) fn shut_down(
         &mut self,
         id: ObjectId,
         reading: bool,
         writing: bool,
     ) -> Result<(), Errno> {
-        let stream = self.stream_mut(id).ok_or(Errno::ENOTCONN)?;
-        stream.ended |= reading;
-        let ends = writing && !stream.finished;
-        stream.finished |= writing;
-        if ends {
-            self.send(id, Packet::End);
-        }
+        let is_internet = self.socket(id)?.is_internet();
         self.change(id);
+        match &mut self.object(id).kind {
+            Kind::Listener { arrived, .. } if reading => {
+                let arrived = std::mem::take(arrived);
+                self.object(id).kind = Kind::Unconnected;
+                self.reset_unaccepted(arrived);
+            }
+            Kind::Listener { .. } => {}
+            Kind::Datagrams(datagrams) => {
+                datagrams.ended |= reading;
+                datagrams.finished |= writing;
+                if is_internet && datagrams.other.is_none() {
+                    return Err(Errno::ENOTCONN);
+                }
+            }
+            Kind::Stream(stream) if stream.link == Link::Connecting => {
+                self.break_connection(id, Errno::ECONNRESET);
+            }
+            Kind::Stream(stream) if stream.link == Link::Open => {
+                stream.ended |= reading;
+                let (ends, peer) = (writing && !stream.finished, stream.peer);
+                stream.finished |= writing;
+                if ends {
+                    self.send(id, Packet::End);
+                }
+                if let Some(peer) = peer.filter(|_| reading && !is_internet) {
+                    self.finish(peer);
+                }
+            }
+            _ if is_internet => return Err(Errno::ENOTCONN),
+            _ => {}
+        }
         Ok(())
     }
 
+    /// Makes the writes of a Unix socket fail, because the other side reads no more.
+    fn finish(&mut self, id: ObjectId) {
+        if let Some(stream) = self.stream_mut(id) {
+            stream.finished = true;
+            self.change(id);
+        }
+    }
+
+    pub(super) fn reset_unaccepted(&mut self, arrived: VecDeque<ObjectId>) {
+        for connection in arrived {
+            if let Ok(socket) = self.socket_mut(connection) {
+                socket.linger = Some(0);
+            }
+            self.release(connection);
+        }
+    }
+
     /// Tells the other side that this end is closed.
-    pub(super) fn hang_up(&mut self, stream: &Stream) {
-        let Some(peer) = stream.peer.filter(|_| stream.link == Link::Open) else {
-            return;
-        };
-        // If a connection is closed while it has unread bytes, it is reset. A pipe without a reader is broken.
-        let is_lost = match stream.direction {
-            Direction::Both => !stream.incoming.is_empty(),
-            Direction::ReadOnly => true,
-            Direction::WriteOnly => false,
-        };
-        let packet = if is_lost { Packet::Reset } else { Packet::End };
-        let at = self.arrival(stream, 0);
-        self.travel(peer, packet, at);
+    pub(super) fn hang_up(&mut self, socket: &Socket, stream: Stream) {
+        if let Some(peer) = stream.peer.filter(|_| stream.link == Link::Open) {
+            // If a connection is closed while it has unread bytes, it is reset.
+            let is_lost = !stream.incoming.is_empty() || socket.linger == Some(0);
+            let packet = if is_lost { Packet::Reset } else { Packet::End };
+            let at = self.arrival(&stream, 0);
+            self.travel(peer, packet, at);
+            if socket.domain == libc::AF_UNIX {
+                self.finish(peer);
+            }
+        }
+        for record in stream.records {
+            self.drop_passed(record.passed);
+        }
     }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::hosts::{Host, NOWHERE};
-    use crate::kernel::address::LOOPBACK;
-    use crate::kernel::ready;
-    use crate::kernel::stream::{CAPACITY, PIPE_CAPACITY};
+    use crate::hosts::Host;
+    use crate::kernel::{SECOND, ready};
 
-    fn port(port: u16) -> Address {
-        Address::Internet { ip: LOOPBACK, port }
+    pub(in crate::kernel) fn at(ip: u32, port: u16) -> Address {
+        let ip = std::net::Ipv4Addr::from_bits(ip).into();
+        Address::Internet { ip, port }
     }
 
-    fn socket(kernel: &mut Kernel) -> ObjectId {
-        let id = kernel.create(Kind::Socket {
-            bound: None,
-            is_local: false,
-        });
+    pub(in crate::kernel) fn socket(kernel: &mut Kernel, style: i32, host: Host) -> ObjectId {
+        let id = kernel.create_socket(Socket::new(libc::AF_INET, style, 2), host);
         kernel.hold(id);
         id
     }
@@ -102,14 +250,11 @@ pub(super) mod tests {
         server_host: Host,
     ) -> (Kernel, ObjectId, ObjectId) {
         let mut kernel = Kernel::new(1);
-        let (listener, client) = (socket(&mut kernel), socket(&mut kernel));
-        kernel.place(listener, server_host);
-        kernel.place(client, client_host);
-        kernel
-            .bind(listener, Address::Internet { ip: 0, port: 80 })
-            .unwrap();
-        kernel.listen(listener).unwrap();
-        kernel.connect(client, port(80)).unwrap();
+        let listener = socket(&mut kernel, libc::SOCK_STREAM, server_host);
+        let client = socket(&mut kernel, libc::SOCK_STREAM, client_host);
+        kernel.bind(listener, at(0, 80)).unwrap();
+        kernel.listen(listener, 8).unwrap();
+        kernel.connect(client, &at(0, 80)).unwrap();
         assert_eq!(
             kernel.accept(listener),
             Err(Errno::EAGAIN),
@@ -148,11 +293,11 @@ pub(super) mod tests {
     #[test]
     fn nobody_listens() {
         let mut kernel = Kernel::new(1);
-        let client = socket(&mut kernel);
-        kernel.connect(client, port(81)).unwrap();
+        let client = socket(&mut kernel, libc::SOCK_STREAM, NOWHERE);
+        kernel.connect(client, &at(0, 81)).unwrap();
         settle(&mut kernel);
-        assert_eq!(kernel.write(client, b"?"), Err(Errno::ECONNREFUSED));
         assert_ne!(kernel.ready(client) & ready::ERROR, 0);
+        assert_eq!(kernel.write(client, b"?"), Err(Errno::ECONNREFUSED));
     }
 
     #[test]
@@ -170,30 +315,33 @@ pub(super) mod tests {
     #[test]
     fn a_connection_is_full_until_somebody_reads() {
         let (mut kernel, client, server) = connected();
-        kernel.write(client, &[7; CAPACITY / 2]).unwrap();
+        let much = vec![7; 8 << 20];
+        assert_eq!(kernel.write(client, &much), Ok(2 << 20));
         settle(&mut kernel);
-        kernel.write(client, &[7; CAPACITY / 2]).unwrap();
+        assert_eq!(kernel.write(client, &much), Ok(128 << 10));
         assert_eq!(kernel.write(client, b"x"), Err(Errno::EAGAIN));
         kernel.take_changed();
-        kernel.read(server, CAPACITY).unwrap();
+        kernel.read(server, much.len()).unwrap();
         assert!(kernel.take_changed().contains(&client));
         kernel.write(client, b"x").unwrap();
     }
 
     #[test]
-    fn a_pipe_is_full_until_somebody_reads() {
-        let mut kernel = Kernel::new(1);
-        let [reader, writer] = kernel.pair([Direction::ReadOnly, Direction::WriteOnly]);
-        kernel.hold(reader);
-        kernel.hold(writer);
-        kernel.write(writer, &[7; PIPE_CAPACITY]).unwrap();
-        assert_eq!(kernel.write(writer, b"x"), Err(Errno::EAGAIN));
-        kernel.take_changed();
-        kernel.read(reader, 1).unwrap();
-        assert!(kernel.take_changed().contains(&writer));
-        kernel.write(writer, b"x").unwrap();
-
-        kernel.release(reader);
-        assert_eq!(kernel.write(writer, b"x"), Err(Errno::EPIPE));
+    fn keepalive_breaks_an_idle_connection_across_a_cut() {
+        let (mut kernel, client, server) = connected_between(1, 2);
+        kernel.socket_mut(client).unwrap().options.extend([
+            ((libc::SOL_SOCKET, libc::SO_KEEPALIVE), 1),
+            ((libc::IPPROTO_TCP, libc::TCP_KEEPIDLE), 10),
+            ((libc::IPPROTO_TCP, libc::TCP_KEEPINTVL), 5),
+            ((libc::IPPROTO_TCP, libc::TCP_KEEPCNT), 3),
+        ]);
+        kernel.now = 12 * SECOND;
+        kernel.cut([(1, 2)]);
+        settle(&mut kernel);
+        assert_eq!(kernel.now / SECOND, 35);
+        assert_eq!(kernel.read(client, 9), Err(Errno::ETIMEDOUT));
+        assert_eq!(kernel.read(server, 9), Err(Errno::EAGAIN));
+        kernel.cut([]);
+        assert_eq!(kernel.read(server, 9), Err(Errno::ECONNRESET));
     }
 }

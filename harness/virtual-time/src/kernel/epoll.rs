@@ -3,8 +3,7 @@
 //! For example, a socket is watched edge-triggered. 5 bytes arrive, which is reported once. Nobody reads them, and 3
 //! more arrive. That is reported again, because the socket's count of changes went from 2 to 3.
 
-use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::collections::{BTreeMap, BTreeSet};
 
 use nix::errno::Errno;
 
@@ -41,18 +40,32 @@ impl Interest {
 #[derive(Debug, Default)]
 pub(crate) struct Epoll {
     interests: BTreeMap<Key, Interest>,
+    /// The interests that may have events. An interest leaves when it is found to have none, and returns when its
+    /// object changes.
+    candidates: BTreeSet<Key>,
+    /// The descriptors under which each object is watched.
+    descriptors: BTreeMap<ObjectId, Vec<i32>>,
     /// The interest that was reported last. The next report begins after it, so that every object gets its turn.
     last: Option<Key>,
 }
 
 impl Epoll {
     pub(super) fn forget(&mut self, id: ObjectId) {
-        self.interests.retain(|(_, object), _| *object != id);
+        for descriptor in self.descriptors.remove(&id).unwrap_or_default() {
+            self.interests.remove(&(descriptor, id));
+            self.candidates.remove(&(descriptor, id));
+        }
+    }
+
+    pub(super) fn note_change(&mut self, id: ObjectId) {
+        let descriptors = self.descriptors.get(&id).into_iter().flatten();
+        self.candidates
+            .extend(descriptors.map(|descriptor| (*descriptor, id)));
     }
 
     pub(super) fn is_ready(&self, kernel: &Kernel) -> bool {
-        let mut interests = self.interests.iter();
-        interests.any(|(key, interest)| events(kernel, key.1, interest) != 0)
+        let mut candidates = self.candidates.iter();
+        candidates.any(|key| events(kernel, key.1, &self.interests[key]) != 0)
     }
 }
 
@@ -76,17 +89,35 @@ impl Kernel {
         }
     }
 
+    /// Returns whether a set contains an object, directly or through other sets.
+    fn is_watched_by(&self, id: ObjectId, set: ObjectId) -> bool {
+        let mut watchers = self
+            .find(id)
+            .into_iter()
+            .flat_map(|object| &object.watchers);
+        watchers.any(|watcher| *watcher == set || self.is_watched_by(*watcher, set))
+    }
+
     pub(crate) fn watch(
         &mut self,
         set: ObjectId,
         key: Key,
         interest: Interest,
     ) -> Result<(), Errno> {
-        let interests = &mut self.epoll(set)?.interests;
-        if interests.contains_key(&key) {
+        if set == key.1 {
+            return Err(Errno::EINVAL);
+        }
+        if self.is_watched_by(set, key.1) {
+            return Err(Errno::ELOOP);
+        }
+        let epoll = self.epoll(set)?;
+        if epoll.interests.contains_key(&key) {
             return Err(Errno::EEXIST);
         }
-        interests.insert(key, interest);
+
+        epoll.interests.insert(key, interest);
+        epoll.candidates.insert(key);
+        epoll.descriptors.entry(key.1).or_default().push(key.0);
         let watchers = &mut self.object(key.1).watchers;
         if !watchers.contains(&set) {
             watchers.push(set);
@@ -104,6 +135,7 @@ impl Kernel {
     ) -> Result<(), Errno> {
         let known = self.epoll(set)?.interests.get_mut(&key);
         *known.ok_or(Errno::ENOENT)? = interest;
+        self.epoll(set)?.candidates.insert(key);
         self.change(set);
         Ok(())
     }
@@ -111,7 +143,11 @@ impl Kernel {
     pub(crate) fn unwatch(&mut self, set: ObjectId, key: Key) -> Result<(), Errno> {
         let epoll = self.epoll(set)?;
         epoll.interests.remove(&key).ok_or(Errno::ENOENT)?;
-        if !epoll.interests.keys().any(|(_, object)| *object == key.1) {
+        epoll.candidates.remove(&key);
+        let descriptors = epoll.descriptors.entry(key.1).or_default();
+        descriptors.retain(|descriptor| *descriptor != key.0);
+        if descriptors.is_empty() {
+            epoll.descriptors.remove(&key.1);
             self.object(key.1)
                 .watchers
                 .retain(|watcher| *watcher != set);
@@ -125,19 +161,9 @@ impl Kernel {
 
         // The report begins after the object that was reported last. Otherwise, if the program asks for one event at a
         // time, a busy object at the front would hide the others.
-        let last = epoll.last;
-        let behind = last.map_or(Bound::Unbounded, Bound::Excluded);
-        let keys: Vec<Key> = epoll
-            .interests
-            .range((behind, Bound::Unbounded))
-            .map(|(key, _)| *key)
-            .collect();
-        let before = epoll
-            .interests
-            .keys()
-            .copied()
-            .take_while(|key| last.is_some_and(|last| *key <= last));
-        let keys: Vec<Key> = keys.into_iter().chain(before).collect();
+        let mut keys: Vec<Key> = epoll.candidates.iter().copied().collect();
+        let before = keys.partition_point(|key| Some(*key) <= epoll.last);
+        keys.rotate_left(before);
 
         let mut report = Vec::new();
         for key in keys {
@@ -149,6 +175,7 @@ impl Kernel {
             };
             let events = events(self, key.1, &interest);
             if events == 0 {
+                self.epoll(set)?.candidates.remove(&key);
                 continue;
             }
             report.push((events, interest.data));
@@ -166,14 +193,18 @@ impl Kernel {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Direction;
     use super::*;
+
+    fn pipe(kernel: &mut Kernel) -> [ObjectId; 2] {
+        let pipe = kernel.pipe_of(None);
+        [true, false].map(|reads| kernel.open_pipe(pipe, reads, !reads))
+    }
 
     /// Returns a set that watches the reading end of a pipe, and the pipe's writing end.
     fn watching(events: u32) -> (Kernel, ObjectId, ObjectId) {
         let mut kernel = Kernel::new(1);
         let set = kernel.create(Kind::Epoll(Epoll::default()));
-        let [reader, writer] = kernel.pair([Direction::ReadOnly, Direction::WriteOnly]);
+        let [reader, writer] = pipe(&mut kernel);
         for id in [set, reader, writer] {
             kernel.hold(id);
         }
@@ -208,7 +239,7 @@ mod tests {
     #[test]
     fn none_starves_where_few_are_asked_for() {
         let (mut kernel, set, writer) = watching(ready::READ);
-        let [reader, second] = kernel.pair([Direction::ReadOnly, Direction::WriteOnly]);
+        let [reader, second] = pipe(&mut kernel);
         kernel.hold(reader);
         kernel.hold(second);
         kernel

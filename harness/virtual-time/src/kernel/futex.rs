@@ -2,14 +2,20 @@
 
 use std::collections::VecDeque;
 
+/// Identifies a word of memory, wherever it is mapped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Word {
+    Private { process: i32, address: u64 },
+    Shared { file: super::FileId, offset: u64 },
+}
+
 /// A thread that waits until another thread wakes its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Waiter {
     pub(crate) thread: i32,
-    pub(crate) process: i32,
-    pub(crate) address: u64,
-    /// True if other processes that share the memory may wake the thread.
-    pub(crate) is_shared: bool,
+    pub(crate) word: Word,
+    /// The address of the word, if the call was not marked as private. Only such a word can be a robust mutex.
+    pub(crate) public_address: Option<u64>,
     /// The thread is woken only for one of these reasons.
     pub(crate) bits: u32,
 }
@@ -30,11 +36,16 @@ impl Futexes {
         self.0.iter().any(|waiter| waiter.thread == thread)
     }
 
+    pub(crate) fn waiters(&self) -> impl Iterator<Item = &Waiter> {
+        self.0.iter()
+    }
+
     /// Wakes up to `most` threads that wait at the same address as `by`.
     pub(crate) fn wake(&mut self, by: &Waiter, most: usize) -> Vec<i32> {
         let mut woken = Vec::new();
         self.0.retain(|waiter| {
-            let is_woken = woken.len() < most && waiter.bits & by.bits != 0 && meets(waiter, by);
+            let is_woken =
+                woken.len() < most && waiter.bits & by.bits != 0 && waiter.word == by.word;
             if is_woken {
                 woken.push(waiter.thread);
             }
@@ -44,24 +55,19 @@ impl Futexes {
     }
 
     /// Makes up to `most` threads wait at another address instead.
-    pub(crate) fn requeue(&mut self, by: &Waiter, most: usize, address: u64) -> usize {
+    pub(crate) fn requeue(&mut self, by: &Waiter, most: usize, word: Word) -> usize {
         let mut moved = 0;
         for waiter in self
             .0
             .iter_mut()
-            .filter(|waiter| meets(waiter, by))
+            .filter(|waiter| waiter.word == by.word)
             .take(most)
         {
-            waiter.address = address;
+            waiter.word = word;
             moved += 1;
         }
         moved
     }
-}
-
-fn meets(waiter: &Waiter, by: &Waiter) -> bool {
-    let is_theirs = waiter.process == by.process || waiter.is_shared && by.is_shared;
-    waiter.address == by.address && is_theirs
 }
 
 #[cfg(test)]
@@ -71,9 +77,11 @@ mod tests {
     fn at(thread: i32, address: u64) -> Waiter {
         Waiter {
             thread,
-            process: 1,
-            address,
-            is_shared: false,
+            word: Word::Private {
+                process: 1,
+                address,
+            },
+            public_address: None,
             bits: u32::MAX,
         }
     }
@@ -85,7 +93,7 @@ mod tests {
             futexes.wait(at(thread, 0x10));
         }
         assert_eq!(futexes.wake(&at(9, 0x10), 2), [1, 2]);
-        assert_eq!(futexes.requeue(&at(9, 0x10), 1, 0x20), 1);
+        assert_eq!(futexes.requeue(&at(9, 0x10), 1, at(9, 0x20).word), 1);
         assert_eq!(futexes.wake(&at(9, 0x10), 9), [4]);
         assert_eq!(futexes.wake(&at(9, 0x20), 9), [3]);
     }
@@ -95,15 +103,12 @@ mod tests {
         let mut futexes = Futexes::default();
         futexes.wait(at(1, 0x10));
         let other = Waiter {
-            process: 2,
-            is_shared: true,
+            word: Word::Private {
+                process: 2,
+                address: 0x10,
+            },
             ..at(9, 0x10)
         };
         assert_eq!(futexes.wake(&other, 9), [0; 0]);
-        futexes.wait(Waiter {
-            is_shared: true,
-            ..at(2, 0x10)
-        });
-        assert_eq!(futexes.wake(&other, 9), [2]);
     }
 }

@@ -9,16 +9,21 @@ mod address;
 mod alarm;
 mod clock;
 mod connection;
+mod datagram;
 mod epoll;
 mod futex;
+mod message;
 mod message_log;
 mod network;
 mod object_id;
 mod packet;
+mod pipe;
+mod ports;
 pub(crate) mod ready;
 mod socket;
 mod stream;
 mod time;
+mod timeouts;
 mod travel;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -26,17 +31,22 @@ use std::mem::take;
 
 use nix::errno::Errno;
 
-pub(crate) use address::Address;
+pub(crate) use address::{Address, FileId};
 pub(crate) use alarm::Alarm;
 pub(crate) use clock::{BEGINNING, HostClock, UPTIME};
+pub(crate) use datagram::Datagrams;
 pub(crate) use epoll::{Epoll, Interest};
-pub(crate) use futex::{Futexes, Waiter};
+pub(crate) use futex::{Futexes, Waiter, Word};
+pub(crate) use message::{Message, Passed};
 use message_log::MessageLog;
 pub(crate) use network::Network;
 pub(crate) use object_id::ObjectId;
 pub(crate) use packet::Packet;
-pub(crate) use stream::{Direction, Link, Stream};
+pub(crate) use pipe::{PipeEnd, PipeId};
+pub(crate) use socket::{BUFFER, Socket};
+pub(crate) use stream::{Link, Stream};
 pub(crate) use time::{NEVER, SECOND, Time};
+pub(crate) use timeouts::KEEPALIVE;
 
 use crate::draw::{self, Draws};
 use crate::hosts::Host;
@@ -47,6 +57,7 @@ pub(crate) use crate::hosts::NOWHERE;
 pub(crate) struct Object {
     pub(crate) kind: Kind,
     pub(crate) nonblocking: bool,
+    pub(crate) socket: Option<Socket>,
     /// The host of a socket.
     pub(crate) host: Host,
     /// How many descriptors stand for it.
@@ -59,17 +70,18 @@ pub(crate) struct Object {
 
 #[derive(Debug)]
 pub(crate) enum Kind {
-    /// A socket that neither listens nor is connected.
-    Socket {
-        bound: Option<Address>,
-        is_local: bool,
-    },
+    /// A stream socket that neither listens nor is connected.
+    Unconnected,
     Listener {
-        address: Address,
+        backlog: usize,
         /// Connections that were not accepted yet.
         arrived: VecDeque<ObjectId>,
     },
     Stream(Stream),
+    Datagrams(Datagrams),
+    Pipe(PipeEnd),
+    /// An inotify instance, with the events that were not read yet.
+    FileEvents(VecDeque<Vec<u8>>),
     /// An `eventfd`.
     Counter {
         value: u64,
@@ -77,6 +89,7 @@ pub(crate) enum Kind {
     },
     /// A `timerfd`.
     Timer {
+        clock: i32,
         next: Option<Time>,
         every: Time,
         expired: u64,
@@ -107,7 +120,13 @@ type AlarmId = (i32, i32);
 /// Something that happens at a certain time.
 #[derive(Debug)]
 enum Event {
-    Arrives { at: ObjectId, packet: Packet },
+    Arrives {
+        at: ObjectId,
+        packet: Packet,
+    },
+    Datagram(datagram::InTransit),
+    /// A connection may have timed out.
+    Timeout(ObjectId),
     Expires(ObjectId),
     Alarm(AlarmId),
 }
@@ -121,9 +140,8 @@ pub(crate) struct Kernel {
     events: BTreeMap<(Time, u64), Event>,
     last_event: u64,
     changed: Vec<ObjectId>,
-    /// The listening sockets, by their address and by the host that the port belongs to.
-    listeners: BTreeMap<(Host, Address), ObjectId>,
-    last_port: u16,
+    ports: ports::Ports,
+    pipes: BTreeMap<PipeId, pipe::Pipe>,
     latencies: Draws,
     pub(crate) network: Network,
     pub(crate) message_log: MessageLog,
@@ -142,8 +160,8 @@ impl Kernel {
             events: BTreeMap::new(),
             last_event: 0,
             changed: Vec::new(),
-            listeners: BTreeMap::new(),
-            last_port: 32_768,
+            ports: ports::Ports::default(),
+            pipes: BTreeMap::new(),
             latencies: Draws::new(seed, draw::Domain::Latency),
             network: Network::default(),
             message_log: MessageLog::default(),
@@ -157,6 +175,7 @@ impl Kernel {
         let object = Object {
             kind,
             nonblocking: false,
+            socket: None,
             host: NOWHERE,
             descriptors: 0,
             changes: 1,
@@ -197,17 +216,25 @@ impl Kernel {
         }
 
         let object = self.objects.remove(&id).expect("it was there just now");
-        match object.kind {
-            Kind::Stream(stream) => self.hang_up(&stream),
-            Kind::Listener { address, arrived } => {
-                if let Some(host) = self.network.ports_at(object.host, &address) {
-                    self.listeners.remove(&(host, address));
+        self.ports.free(id);
+        match (object.kind, &object.socket) {
+            (Kind::Stream(stream), Some(socket)) => self.hang_up(socket, stream),
+            (Kind::Listener { arrived, backlog }, _) => {
+                // Clients of a Unix socket may be waiting for room in the backlog.
+                if arrived.len() > backlog {
+                    self.changed.push(id);
                 }
-                // These connections will never be accepted. Their clients are told that they are closed.
-                for connection in arrived {
-                    self.release(connection);
+                self.reset_unaccepted(arrived);
+            }
+            (Kind::Datagrams(datagrams), _) => {
+                for sender in datagrams.waiting.into_iter().chain(datagrams.peer) {
+                    self.change(sender);
+                }
+                for message in datagrams.queue {
+                    self.drop_passed(message.passed);
                 }
             }
+            (Kind::Pipe(end), _) => self.close_pipe(id, end),
             _ => {}
         }
         for watcher in object.watchers {
@@ -225,6 +252,9 @@ impl Kernel {
         object.changes += 1;
         self.changed.push(id);
         for watcher in object.watchers.clone() {
+            if let Some(Kind::Epoll(epoll)) = self.objects.get_mut(&watcher).map(|o| &mut o.kind) {
+                epoll.note_change(id);
+            }
             self.change(watcher);
         }
     }
@@ -239,41 +269,52 @@ impl Kernel {
         let Some(object) = self.objects.get(&id) else {
             return 0;
         };
-        let readable = |is_readable| if is_readable { ready::READ } else { 0 };
-        match &object.kind {
-            Kind::Socket { .. } => ready::WRITE | ready::HANG_UP,
+        let readable = |is_readable| ready::when(is_readable, ready::READ);
+        let states = match &object.kind {
+            Kind::Unconnected => ready::WRITE | ready::HANG_UP,
             Kind::Listener { arrived, .. } => readable(!arrived.is_empty()),
             Kind::Counter { value, .. } => ready::WRITE | readable(*value > 0),
             Kind::Timer { expired, .. } => readable(*expired > 0),
             Kind::Epoll(epoll) => readable(epoll.is_ready(self)),
             Kind::Signals { is_there, .. } => readable(*is_there),
             Kind::Random | Kind::Text { .. } | Kind::Hosts { .. } => ready::READ | ready::WRITE,
-            Kind::Stream(stream) => {
-                let peer = stream.peer.and_then(|peer| self.stream(peer));
-                stream.ready(peer.map_or(0, |peer| peer.incoming.len()))
-            }
-        }
+            Kind::Stream(stream) => self.stream_ready(id, stream),
+            Kind::Datagrams(datagrams) => self.datagrams_ready(datagrams),
+            Kind::Pipe(end) => self.pipe_ready(*end),
+            Kind::FileEvents(events) => readable(!events.is_empty()),
+        };
+        let has_error = object.socket.as_ref().is_some_and(|it| it.error.is_some());
+        ready::with_synonyms(states) | ready::when(has_error, ready::ERROR)
     }
 
-    /// Reads up to `most` bytes.
+    /// Receives up to `most` bytes. If the caller `peeks` at a socket or pipe, they stay there.
     ///
     /// # Errors
     ///
     /// `EAGAIN` if there is nothing to read yet.
-    pub(crate) fn read(&mut self, id: ObjectId, most: usize) -> Result<Vec<u8>, Errno> {
-        let sender = self.stream(id).and_then(|stream| stream.peer);
-        let sender = sender.and_then(|sender| self.stream(sender));
-        let in_flight = sender.map_or(0, |sender| sender.in_flight);
-        match &mut self.object(id).kind {
-            Kind::Stream(stream) => {
-                let was_full = stream.is_full(in_flight);
-                let (bytes, peer) = (stream.read(most)?, stream.peer);
-                // The other side may be waiting for room.
-                if let Some(peer) = peer.filter(|_| was_full) {
-                    self.change(peer);
+    pub(crate) fn receive(
+        &mut self,
+        id: ObjectId,
+        most: usize,
+        peeks: bool,
+    ) -> Result<Message, Errno> {
+        let bytes = match &mut self.object(id).kind {
+            Kind::Stream(_) => return self.read_stream(id, most, peeks),
+            Kind::Datagrams(_) => return self.receive_datagram(id, most, peeks),
+            &mut Kind::Pipe(end) => self.read_pipe(end, most, peeks),
+            Kind::FileEvents(events) if events.is_empty() => Err(Errno::EAGAIN),
+            Kind::FileEvents(events) => {
+                let mut bytes = Vec::new();
+                while let Some(event) = events.pop_front_if(|it| bytes.len() + it.len() <= most) {
+                    bytes.extend(event);
                 }
-                Ok(bytes)
+                if bytes.is_empty() {
+                    Err(Errno::EINVAL)
+                } else {
+                    Ok(bytes)
+                }
             }
+            Kind::Counter { .. } | Kind::Timer { .. } if most < 8 => Err(Errno::EINVAL),
             Kind::Counter { value: 0, .. } | Kind::Timer { expired: 0, .. } => Err(Errno::EAGAIN),
             Kind::Counter {
                 value,
@@ -291,34 +332,46 @@ impl Kernel {
                 *read = end;
                 Ok(part)
             }
-            Kind::Socket { .. } | Kind::Listener { .. } => Err(Errno::ENOTCONN),
+            Kind::Unconnected | Kind::Listener { .. } => Err(Errno::ENOTCONN),
             Kind::Random | Kind::Epoll(_) | Kind::Signals { .. } => Err(Errno::EINVAL),
-        }
+        };
+        bytes.map(Message::from)
     }
 
-    /// Writes all given bytes.
+    #[cfg(test)]
+    fn read(&mut self, id: ObjectId, most: usize) -> Result<Vec<u8>, Errno> {
+        Ok(self.receive(id, most, false)?.bytes)
+    }
+
+    pub(crate) fn write(&mut self, id: ObjectId, bytes: &[u8]) -> Result<usize, Errno> {
+        self.transmit(id, &bytes.to_vec().into())
+    }
+
+    /// Sends as many bytes as fit, and returns their number.
     ///
     /// # Errors
     ///
     /// `EAGAIN` if the other side has not read enough yet, and `EPIPE` if there is no other side.
-    pub(crate) fn write(&mut self, id: ObjectId, bytes: &[u8]) -> Result<usize, Errno> {
-        let writable = self.ready(id) & ready::WRITE != 0;
+    pub(crate) fn transmit(&mut self, id: ObjectId, message: &Message) -> Result<usize, Errno> {
+        let bytes = message.bytes.as_slice();
+        let is_tcp = self.socket(id).is_ok_and(Socket::is_tcp);
         match &mut self.object(id).kind {
-            Kind::Stream(stream) => {
-                stream.may_write()?;
-                if !writable {
-                    return Err(Errno::EAGAIN);
-                }
-                stream.in_flight += bytes.len();
-                self.send(id, Packet::Bytes(bytes.to_vec()));
-            }
+            Kind::Stream(_) => return self.write_stream(id, message),
+            Kind::Datagrams(_) => return self.send_datagram(id, message),
+            &mut Kind::Pipe(end) => return self.write_pipe(end, bytes),
             Kind::Counter { value, .. } => {
                 let more = bytes.try_into().map_err(|_| Errno::EINVAL)?;
                 *value = value.saturating_add(u64::from_ne_bytes(more));
                 self.change(id);
             }
             Kind::Random => {}
-            Kind::Socket { .. } => return Err(Errno::ENOTCONN),
+            Kind::Unconnected | Kind::Listener { .. } => {
+                return Err(if is_tcp {
+                    Errno::EPIPE
+                } else {
+                    Errno::ENOTCONN
+                });
+            }
             _ => return Err(Errno::EINVAL),
         }
         Ok(bytes.len())
@@ -330,6 +383,7 @@ impl Kernel {
             next,
             every,
             expired,
+            ..
         } = &mut self.object(id).kind
         {
             (*next, *every, *expired) = (first, period, 0);
@@ -364,6 +418,8 @@ impl Kernel {
             let ((at, _), event) = entry.remove_entry();
             match event {
                 Event::Arrives { at, packet } => self.carry(at, packet),
+                Event::Datagram(datagram) => self.deliver(datagram),
+                Event::Timeout(connection) => self.check_timeouts(connection),
                 Event::Expires(timer) => self.expire(timer, at),
                 Event::Alarm(alarm) => alarms.push(alarm),
             }
@@ -376,6 +432,7 @@ impl Kernel {
             next,
             every,
             expired,
+            ..
         }) = self.objects.get_mut(&id).map(|object| &mut object.kind)
         else {
             return;
@@ -419,12 +476,16 @@ mod tests {
             is_semaphore: true,
         });
         assert_eq!(kernel.read(id, 8), Ok(1_u64.to_ne_bytes().to_vec()));
-        assert_eq!(kernel.ready(id), ready::READ | ready::WRITE);
+        assert_eq!(
+            kernel.ready(id),
+            ready::with_synonyms(ready::READ | ready::WRITE)
+        );
     }
 
     #[test]
     fn a_timer_counts_its_periods_until_it_is_set_anew() {
         let (mut kernel, id) = kernel_with(Kind::Timer {
+            clock: 0,
             next: None,
             every: 0,
             expired: 0,

@@ -7,9 +7,10 @@
 //! All hosts share the ports of one machine, unless they have addresses. Then 10.0.0.1 and 10.0.0.2 can both listen at
 //! port 7001.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
 
-use super::{Address, Kernel, Kind, ObjectId, Packet, Time};
+use super::{Address, Kernel, ObjectId, Packet, Time};
 use crate::draw::Draws;
 use crate::hosts::{Host, Lateness, LinkTraffic, NOWHERE};
 
@@ -22,12 +23,18 @@ const SENT_AGAIN: Time = 200_000_000;
 /// The longest delay of a packet that would be overtaken by others. Within a connection, the others wait for it.
 const OVERTAKEN: Time = 20_000_000;
 
+/// The address of the machine that all hosts without an address share.
+const SHARED: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
+
 #[derive(Debug, Default)]
 pub(crate) struct Network {
-    cuts: BTreeSet<LinkEnds>,
+    /// The links that are cut, and since when.
+    cuts: BTreeMap<LinkEnds, Time>,
     /// The addresses of the hosts that have one.
-    addresses: BTreeMap<Host, u32>,
+    addresses: BTreeMap<Host, Ipv4Addr>,
     lateness: Lateness,
+    /// How many of a million datagrams arrive twice.
+    pub(crate) duplicated_ppm: u32,
     /// What has arrived over links that are cut, in order, with the object that it is for.
     held: Vec<(LinkEnds, ObjectId, Packet)>,
     traffic: BTreeMap<LinkEnds, LinkTraffic>,
@@ -35,14 +42,34 @@ pub(crate) struct Network {
 
 impl Network {
     /// Gives a host its own address, and thereby its own ports.
-    pub(crate) fn give_address(&mut self, host: Host, ip: u32) {
+    pub(crate) fn give_address(&mut self, host: Host, ip: Ipv4Addr) {
         self.addresses.insert(host, ip);
     }
 
-    /// Returns the address that others see when a host connects to `ip`.
-    pub(super) fn address_towards(&self, host: Host, ip: u32) -> u32 {
-        let own = self.addresses.get(&host).filter(|_| !is_loopback(ip));
-        own.copied().unwrap_or(ip)
+    pub(crate) fn address_of(&self, host: Host) -> Ipv4Addr {
+        self.addresses.get(&host).copied().unwrap_or(SHARED)
+    }
+
+    /// Returns the address that others see when a host sends to `ip`.
+    pub(super) fn address_towards(&self, host: Host, ip: IpAddr) -> IpAddr {
+        if self.addresses.is_empty() || is_loopback(ip) {
+            ip
+        } else {
+            self.address_of(host).into()
+        }
+    }
+
+    pub(super) fn is_cut(&self, link: LinkEnds) -> bool {
+        self.cuts.contains_key(&link)
+    }
+
+    /// Returns since when one direction between two hosts has been cut.
+    pub(super) fn cut_since(&self, one: Host, other: Host) -> Option<Time> {
+        let links = [(one, other), (other, one)];
+        links
+            .iter()
+            .filter_map(|link| self.cuts.get(link).copied())
+            .min()
     }
 
     /// Returns the host whose ports a host uses: itself or, if it has no address, [`NOWHERE`].
@@ -55,15 +82,17 @@ impl Network {
 
     /// Returns the host whose ports a connection to an address reaches. Returns `None` if no host has the address.
     pub(super) fn ports_at(&self, from: Host, address: &Address) -> Option<Host> {
-        match address {
-            Address::Path(_) => Some(NOWHERE),
-            Address::Internet { ip, .. } if self.addresses.is_empty() || is_loopback(*ip) => {
-                Some(self.ports_of(from))
-            }
-            Address::Internet { ip, .. } => {
-                let mut addresses = self.addresses.iter();
-                let found = addresses.find(|(_, other)| *other == ip);
-                found.map(|(host, _)| *host)
+        match address.ip_and_port() {
+            None => Some(NOWHERE),
+            Some((ip, _)) if is_loopback(ip) => Some(self.ports_of(from)),
+            Some((IpAddr::V6(_), _)) => None,
+            Some((IpAddr::V4(ip), _)) if ip.is_multicast() || ip.is_broadcast() => None,
+            Some((ip, _)) => {
+                let found = self.addresses.iter().find(|(_, other)| **other == ip);
+                let is_shared = self.addresses.is_empty() || ip == SHARED;
+                found
+                    .map(|(host, _)| *host)
+                    .or(is_shared.then_some(NOWHERE))
             }
         }
     }
@@ -97,6 +126,26 @@ impl Network {
         ![link.0, link.1].contains(&NOWHERE) && broken_ppm > draws.below(1_000_000, key, 5)
     }
 
+    /// Returns the delay of each copy of a datagram that arrives: none if it is lost, and two if it is duplicated.
+    pub(super) fn copies(&mut self, link: LinkEnds, draws: Draws, key: u64) -> Vec<Time> {
+        if link.0 == link.1 {
+            return vec![0];
+        }
+        let happens = |ppm: u32, what| draws.below(1_000_000, key, what) < u64::from(ppm);
+        let mut copies = Vec::new();
+        if !happens(self.lateness.lost_ppm, 4) {
+            let delay = self.delay(link, draws, key);
+            copies.push(delay);
+            if happens(self.duplicated_ppm, 6) {
+                copies.push(delay + draws.below(OVERTAKEN, key, 7));
+            }
+        }
+        if copies != [0] {
+            self.count(link, |traffic| traffic.late += 1);
+        }
+        copies
+    }
+
     /// Returns how much a packet is delayed. `key` identifies the packet's random decisions.
     pub(super) fn delay(&self, link: LinkEnds, draws: Draws, key: u64) -> Time {
         let Lateness {
@@ -122,34 +171,39 @@ impl Network {
     }
 }
 
-/// Returns whether an address means the host itself: 127.…, or none.
-fn is_loopback(ip: u32) -> bool {
-    ip == 0 || ip >> 24 == 127
+/// Returns whether an address means the host itself: a loopback address, or the wildcard.
+fn is_loopback(ip: IpAddr) -> bool {
+    ip.is_unspecified() || ip.is_loopback()
 }
 
 impl Kernel {
     /// Cuts exactly these links from now on. What other links had held back arrives.
     pub(crate) fn cut(&mut self, links: impl IntoIterator<Item = LinkEnds>) {
-        self.network.cuts = links.into_iter().collect();
+        let since = |link| self.network.cuts.get(&link).copied().unwrap_or(self.now);
+        self.network.cuts = links.into_iter().map(|link| (link, since(link))).collect();
         let (cuts, held) = (&self.network.cuts, &mut self.network.held);
         let free: Vec<_> = held
-            .extract_if(.., |(link, ..)| !cuts.contains(link))
+            .extract_if(.., |(link, ..)| !cuts.contains_key(link))
             .collect();
         for (_, id, packet) in free {
             self.arrive(id, packet);
+        }
+        for id in self.objects.keys().copied().collect::<Vec<_>>() {
+            self.check_timeouts(id);
         }
     }
 
     /// Delivers a packet to an object, unless a cut holds it back.
     pub(super) fn carry(&mut self, id: ObjectId, packet: Packet) {
         let link = self.link_of(id, &packet);
-        let is_cut = self.network.cuts.contains(&link);
+        let is_cut = self.network.is_cut(link);
         if let Packet::Bytes(bytes) = &packet {
             self.message_log.note(self.now, link, is_cut, bytes);
         }
         if is_cut {
             self.network.count(link, |traffic| traffic.held += 1);
             self.network.held.push((link, id, packet));
+            self.check_timeouts(id);
             return;
         }
         self.network.count(link, |traffic| traffic.passed += 1);
@@ -165,7 +219,7 @@ impl Kernel {
         let own = self.host_of(id);
         match (packet, self.stream(id)) {
             (Packet::Connect { .. }, Some(stream)) => {
-                let listener = self.listener_at(own, &stream.other);
+                let listener = self.listener_for(id);
                 let to = match listener {
                     Some(listener) => Some(self.host_of(listener)),
                     None => self.network.ports_at(own, &stream.other),
@@ -177,22 +231,15 @@ impl Kernel {
             (_, None) => (NOWHERE, NOWHERE),
         }
     }
-
-    /// Puts a socket on a host.
-    pub(crate) fn place(&mut self, id: ObjectId, host: Host) {
-        let object = self.object(id);
-        if matches!(object.kind, Kind::Socket { .. }) {
-            object.host = host;
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use nix::errno::Errno;
+    use nix::libc;
 
     use super::super::Link;
-    use super::super::connection::tests::{connected_between, settle};
+    use super::super::connection::tests::{at, connected_between, settle, socket};
     use super::*;
 
     #[test]
@@ -202,7 +249,8 @@ mod tests {
         kernel.write(client, b"one ").unwrap();
         kernel.write(client, b"two").unwrap();
         kernel.write(server, b"three").unwrap();
-        settle(&mut kernel);
+        kernel.now += 1_000_000;
+        kernel.advance();
         assert_eq!(kernel.read(server, 9), Err(Errno::EAGAIN));
         assert_eq!(kernel.read(client, 9), Ok(b"three".to_vec()));
 
@@ -215,27 +263,20 @@ mod tests {
     #[test]
     fn hosts_with_addresses_have_ports_of_their_own() {
         let mut kernel = Kernel::new(1);
-        let at = |ip| Address::Internet { ip, port: 80 };
-        let [first, second, nobody, itself] = [0x0a00_0001, 0x0a00_0002, 0x0a00_0003, 0x7f00_0001];
-        let socket = |kernel: &mut Kernel, host| {
-            let id = kernel.create(Kind::Socket {
-                bound: None,
-                is_local: false,
-            });
-            kernel.hold(id);
-            kernel.place(id, host);
-            id
-        };
-        kernel.network.give_address(1, first);
-        kernel.network.give_address(2, second);
+        let at = |ip| at(ip, 80);
+        let [first, second, nobody, itself] =
+            [0x0a00_0001_u32, 0x0a00_0002, 0x0a00_0003, 0x7f00_0001];
+        let socket = |kernel: &mut Kernel, host| socket(kernel, libc::SOCK_STREAM, host);
+        kernel.network.give_address(1, first.into());
+        kernel.network.give_address(2, second.into());
         let listener = socket(&mut kernel, 2);
         assert_eq!(kernel.bind(listener, at(first)), Err(Errno::EADDRNOTAVAIL));
         kernel.bind(listener, at(0)).unwrap();
-        kernel.listen(listener).unwrap();
+        kernel.listen(listener, 8).unwrap();
 
         let mut reached = |from, ip| {
             let client = socket(&mut kernel, from);
-            kernel.connect(client, at(ip))?;
+            kernel.connect(client, &at(ip))?;
             settle(&mut kernel);
             let stream = kernel.stream(client).unwrap();
             Ok(stream.link)
@@ -245,6 +286,35 @@ mod tests {
         // By a loopback address, a host reaches itself.
         assert!(matches!(reached(2, itself), Ok(Link::Open)));
         assert!(matches!(reached(1, itself), Ok(Link::Refused)));
+    }
+
+    #[test]
+    fn datagrams_are_dropped_by_cuts_and_loss_and_can_be_duplicated() {
+        let arrived = |fault: fn(&mut Kernel)| {
+            let mut kernel = Kernel::new(1);
+            let [sender, receiver] = [1, 2].map(|host| socket(&mut kernel, libc::SOCK_DGRAM, host));
+            kernel.bind(receiver, at(0, 53)).unwrap();
+            kernel.connect_datagrams(sender, Some(at(0, 53))).unwrap();
+            fault(&mut kernel);
+            for number in 0..100 {
+                kernel.write(sender, &[number]).unwrap();
+            }
+            settle(&mut kernel);
+            kernel.cut([]);
+            std::iter::from_fn(|| kernel.read(receiver, 9).ok())
+                .flatten()
+                .collect::<Vec<u8>>()
+        };
+        assert_eq!(arrived(|_| {}), (0..100).collect::<Vec<_>>());
+        assert!(arrived(|kernel| kernel.cut([(1, 2)])).is_empty());
+        assert!(
+            (30..70).contains(&arrived(|kernel| kernel.network.lateness.lost_ppm = 500_000).len())
+        );
+        assert_eq!(
+            arrived(|kernel| kernel.network.duplicated_ppm = 1_000_000).len(),
+            200
+        );
+        assert!(!arrived(|kernel| kernel.network.lateness.overtaken_ppm = 500_000).is_sorted());
     }
 
     #[test]

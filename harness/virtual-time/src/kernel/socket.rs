@@ -1,145 +1,140 @@
-//! How a socket comes to listen or to connect.
-//!
-//! For example, a server binds port 2379 and listens. A client on the same host connects to 127.0.0.1:2379, and gets
-//! port 32768 for its own end. The kernel finds the listener when the request [arrives](super::travel).
+//! What every socket has, whether or not it is connected: a type, an address, options and a pending error.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use nix::errno::Errno;
+use nix::libc;
 
-use super::address::LOOPBACK;
-use super::stream::{Direction, Link, Stream};
-use super::{Address, Kernel, Kind, NOWHERE, ObjectId, Packet};
+use super::{Address, Datagrams, Kernel, Kind, ObjectId, Time};
 use crate::hosts::Host;
 
+/// Linux's default size for the buffers of Unix and UDP sockets, and the most that a program may ask for.
+pub(crate) const BUFFER: usize = 212_992;
+/// The sizes to which Linux lets the buffers of a TCP connection grow while the receiver reads nothing.
+const TCP_SEND_BUFFER: usize = 2 << 20;
+const TCP_RECEIVE_BUFFER: usize = 128 << 10;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Socket {
+    /// One of `AF_…`.
+    pub(crate) domain: i32,
+    /// One of `SOCK_…`.
+    pub(crate) style: i32,
+    pub(crate) bound: Option<Address>,
+    /// The integer options that were set, by level and name.
+    pub(crate) options: BTreeMap<(i32, i32), i32>,
+    pub(crate) receive_timeout: Option<Time>,
+    pub(crate) send_timeout: Option<Time>,
+    /// The seconds of `SO_LINGER`, if it is on.
+    pub(crate) linger: Option<i32>,
+    /// The error that the next call reports, once.
+    pub(crate) error: Option<Errno>,
+    /// The process that created the socket, or that made it listen or connect.
+    pub(crate) process: i32,
+    pub(crate) peer_process: Option<i32>,
+}
+
+impl Socket {
+    pub(crate) fn new(domain: i32, style: i32, process: i32) -> Self {
+        Self {
+            domain,
+            style,
+            bound: None,
+            options: BTreeMap::new(),
+            receive_timeout: None,
+            send_timeout: None,
+            linger: None,
+            error: None,
+            process,
+            peer_process: None,
+        }
+    }
+
+    pub(crate) fn option(&self, level: i32, name: i32) -> Option<i32> {
+        self.options.get(&(level, name)).copied()
+    }
+
+    pub(crate) fn is_on(&self, level: i32, name: i32) -> bool {
+        self.option(level, name).is_some_and(|value| value != 0)
+    }
+
+    pub(crate) fn is_internet(&self) -> bool {
+        matches!(self.domain, libc::AF_INET | libc::AF_INET6)
+    }
+
+    pub(crate) fn is_tcp(&self) -> bool {
+        self.is_internet() && self.style == libc::SOCK_STREAM
+    }
+
+    /// Returns the size of the buffer `SO_SNDBUF` or `SO_RCVBUF`.
+    pub(crate) fn buffer(&self, name: i32) -> usize {
+        match self.option(libc::SOL_SOCKET, name) {
+            Some(size) => size as usize,
+            None if !self.is_tcp() => BUFFER,
+            None if name == libc::SO_SNDBUF => TCP_SEND_BUFFER,
+            None => TCP_RECEIVE_BUFFER,
+        }
+    }
+
+    /// Returns the address that the socket has before it is bound.
+    pub(crate) fn wildcard(&self) -> Address {
+        let ip = match self.domain {
+            libc::AF_INET => Ipv4Addr::UNSPECIFIED.into(),
+            libc::AF_INET6 => Ipv6Addr::UNSPECIFIED.into(),
+            libc::AF_NETLINK => return Address::Netlink(0),
+            _ => return Address::UNNAMED,
+        };
+        Address::Internet { ip, port: 0 }
+    }
+
+    /// Returns whether the socket, when it is bound to `own`, receives what is sent to `ip`.
+    pub(super) fn covers(&self, own: IpAddr, ip: IpAddr) -> bool {
+        let is_dual = own.is_ipv6() && !self.is_on(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY);
+        own == ip || own.is_unspecified() && (is_dual || own.is_ipv4() == ip.is_ipv4())
+    }
+}
+
 impl Kernel {
-    /// Gives a socket its address. Port 0 stands for a free port.
-    pub(crate) fn bind(&mut self, id: ObjectId, address: Address) -> Result<(), Errno> {
-        let host = self.host_of(id);
-        if self.network.ports_at(host, &address) != Some(self.ports_for(host, &address)) {
-            return Err(Errno::EADDRNOTAVAIL);
-        }
-        let address = match address {
-            Address::Internet { ip, port: 0 } => Address::Internet {
-                ip,
-                port: self.free_port(),
-            },
-            taken if self.listener_at(host, &taken).is_some() => return Err(Errno::EADDRINUSE),
-            free => free,
+    pub(crate) fn create_socket(&mut self, socket: Socket, host: Host) -> ObjectId {
+        let kind = match socket.style {
+            libc::SOCK_STREAM | libc::SOCK_SEQPACKET => Kind::Unconnected,
+            _ => Kind::Datagrams(Datagrams::default()),
         };
-        match &mut self.object(id).kind {
-            Kind::Socket {
-                bound: bound @ None,
-                ..
-            } => *bound = Some(address),
-            _ => return Err(Errno::EINVAL),
-        }
-        Ok(())
+        let id = self.create(kind);
+        let object = self.object(id);
+        (object.socket, object.host) = (Some(socket), host);
+        id
     }
 
-    /// Returns the host that owns a port if a host listens at an address. All hosts share the names of local sockets.
-    fn ports_for(&self, host: Host, address: &Address) -> Host {
-        match address {
-            Address::Internet { .. } => self.network.ports_of(host),
-            Address::Path(_) => NOWHERE,
+    pub(crate) fn socket(&self, id: ObjectId) -> Result<&Socket, Errno> {
+        let socket = self.find(id).and_then(|object| object.socket.as_ref());
+        socket.ok_or(Errno::ENOTSOCK)
+    }
+
+    pub(crate) fn socket_mut(&mut self, id: ObjectId) -> Result<&mut Socket, Errno> {
+        let object = self.objects.get_mut(&id);
+        let socket = object.and_then(|object| object.socket.as_mut());
+        socket.ok_or(Errno::ENOTSOCK)
+    }
+
+    /// Fails with a socket's pending error, and clears it.
+    pub(crate) fn take_error(&mut self, id: ObjectId) -> Result<(), Errno> {
+        self.socket_mut(id)?.error.take().map_or(Ok(()), Err)
+    }
+
+    pub(super) fn set_error(&mut self, id: ObjectId, error: Errno) {
+        if let Ok(socket) = self.socket_mut(id) {
+            socket.error = Some(error);
+            self.change(id);
         }
     }
 
-    fn free_port(&mut self) -> u16 {
-        self.last_port = self.last_port.checked_add(1).unwrap_or(32_768);
-        self.last_port
-    }
-
-    /// Finds the listener that a connection from a host to an address reaches. It listens at that address or at all
-    /// addresses.
-    pub(super) fn listener_at(&self, from: Host, address: &Address) -> Option<ObjectId> {
-        let host = self.network.ports_at(from, address)?;
-        let exact = self.listeners.get(&(host, address.clone()));
-        let anywhere = || match address {
-            Address::Internet { port, .. } => {
-                let anywhere = Address::Internet { ip: 0, port: *port };
-                self.listeners.get(&(host, anywhere))
-            }
-            Address::Path(_) => None,
-        };
-        exact.or_else(anywhere).copied()
-    }
-
-    pub(crate) fn listen(&mut self, id: ObjectId) -> Result<(), Errno> {
-        let address = match &self.object(id).kind {
-            Kind::Socket { bound, .. } => bound.clone(),
-            Kind::Listener { .. } => return Ok(()),
-            _ => return Err(Errno::EINVAL),
-        };
-        let address = address.unwrap_or_else(|| Address::Internet {
-            ip: 0,
-            port: self.free_port(),
-        });
-        let place = (self.ports_for(self.host_of(id), &address), address.clone());
-        if self.listeners.contains_key(&place) {
-            return Err(Errno::EADDRINUSE);
-        }
-
-        self.listeners.insert(place, id);
-        self.object(id).kind = Kind::Listener {
-            address,
-            arrived: VecDeque::new(),
-        };
-        Ok(())
-    }
-
-    /// Begins to connect a socket. Its link is `Connecting` until an answer arrives.
-    pub(crate) fn connect(&mut self, id: ObjectId, to: Address) -> Result<(), Errno> {
-        let bound = match &self.object(id).kind {
-            Kind::Socket { bound, .. } => bound.clone(),
-            Kind::Stream(stream) => {
-                return Err(match stream.link {
-                    Link::Connecting => Errno::EALREADY,
-                    Link::Refused => Errno::ECONNREFUSED,
-                    Link::Open | Link::Reset => Errno::EISCONN,
-                });
-            }
-            _ => return Err(Errno::EINVAL),
-        };
-
-        // A client may connect to the address 0.0.0.0, which means its own host.
-        let to = match to {
-            Address::Internet { ip: 0, port } => Address::Internet { ip: LOOPBACK, port },
-            other => other,
-        };
-        let host = self.host_of(id);
-        if self.network.ports_at(host, &to).is_none() {
-            return Err(Errno::ENETUNREACH);
-        }
-        let own = match &to {
-            Address::Path(_) if self.listener_at(host, &to).is_none() => {
-                return Err(Errno::ECONNREFUSED);
-            }
-            Address::Path(_) => bound.unwrap_or(Address::Path(Vec::new())),
-            Address::Internet { ip, .. } => match bound {
-                Some(Address::Internet { ip: own, port }) if own != 0 => {
-                    Address::Internet { ip: own, port }
-                }
-                bound => Address::Internet {
-                    ip: self.network.address_towards(host, *ip),
-                    port: match bound {
-                        Some(Address::Internet { port, .. }) => port,
-                        _ => self.free_port(),
-                    },
-                },
-            },
-        };
-        let stream = Stream::new(Link::Connecting, Direction::Both, own, to);
-        self.object(id).kind = Kind::Stream(stream);
-        self.send(id, Packet::Connect { from: id });
-        Ok(())
-    }
-
-    /// Accepts a connection that has arrived.
-    pub(crate) fn accept(&mut self, listener: ObjectId) -> Result<ObjectId, Errno> {
-        match &mut self.object(listener).kind {
-            Kind::Listener { arrived, .. } => arrived.pop_front().ok_or(Errno::EAGAIN),
-            _ => Err(Errno::EINVAL),
-        }
+    /// Returns a socket's own address.
+    pub(crate) fn own_address(&self, id: ObjectId) -> Result<Address, Errno> {
+        let socket = self.socket(id)?;
+        let connected = self.stream(id).map(|stream| stream.own.clone());
+        let own = connected.or_else(|| socket.bound.clone());
+        Ok(own.unwrap_or_else(|| socket.wildcard()))
     }
 }

@@ -1,4 +1,4 @@
-//! The ends of pipes, socket pairs and connections.
+//! The ends of socket pairs and connections.
 //!
 //! For example, a client has sent `GET` and then closed its direction. Its end is [`finished`](Stream::finished). At the
 //! server's end, `GET` is [`incoming`](Stream::incoming), and nothing comes after it: the end has
@@ -7,28 +7,27 @@
 use std::collections::VecDeque;
 
 use nix::errno::Errno;
+use nix::libc;
 
-use super::{Address, ObjectId, Time, ready};
+use super::{Address, Kernel, Kind, Message, NEVER, ObjectId, Packet, Passed, Time, ready};
 use crate::hosts::{Host, NOWHERE};
-
-/// About how many bytes are sent to a side that reads nothing.
-pub(super) const CAPACITY: usize = 2 << 20;
-pub(super) const PIPE_CAPACITY: usize = 64 << 10;
-
-/// In which directions an end can be used.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Direction {
-    Both,
-    ReadOnly,
-    WriteOnly,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Link {
     Connecting,
+    /// The attempt to connect has failed.
     Refused,
     Open,
     Reset,
+}
+
+/// Incoming bytes that belong together: a record of `SOCK_SEQPACKET`, or bytes that came with descriptors.
+#[derive(Debug)]
+pub(super) struct Record {
+    /// Its position among all bytes of the stream.
+    start: usize,
+    length: usize,
+    pub(super) passed: Vec<Passed>,
 }
 
 /// One end of a connection.
@@ -36,8 +35,10 @@ pub(crate) enum Link {
 pub(crate) struct Stream {
     pub(crate) peer: Option<ObjectId>,
     pub(crate) link: Link,
-    pub(crate) direction: Direction,
     pub(crate) incoming: VecDeque<u8>,
+    pub(super) records: VecDeque<Record>,
+    /// The number of bytes that were read.
+    consumed: usize,
     /// The number of bytes that were sent from here and have not arrived.
     pub(crate) in_flight: usize,
     /// True if the other side will write no more.
@@ -54,15 +55,22 @@ pub(crate) struct Stream {
     pub(super) last_arrival: Time,
     /// The number of packets so far, on which their latencies depend.
     pub(super) packets: u64,
+    /// When a packet last arrived here.
+    pub(super) last_heard: Time,
+    /// When the other side last took bytes from here, or had none to take.
+    pub(super) last_progress: Time,
+    /// When the [timeouts](super::timeouts) are checked next.
+    pub(super) next_check: Time,
 }
 
 impl Stream {
-    pub(super) fn new(link: Link, direction: Direction, own: Address, other: Address) -> Self {
+    pub(super) fn new(link: Link, own: Address, other: Address, now: Time) -> Self {
         Self {
             peer: None,
             link,
-            direction,
             incoming: VecDeque::new(),
+            records: VecDeque::new(),
+            consumed: 0,
             in_flight: 0,
             ended: false,
             finished: false,
@@ -72,86 +80,184 @@ impl Stream {
             is_far: false,
             last_arrival: 0,
             packets: 0,
+            last_heard: now,
+            last_progress: now,
+            next_check: NEVER,
         }
     }
 
-    pub(crate) fn is_pipe(&self) -> bool {
-        self.direction != Direction::Both
+    fn has_data(&self) -> bool {
+        !self.incoming.is_empty() || !self.records.is_empty()
+    }
+}
+
+/// Returns up to `most` bytes from the front of a buffer, and removes them unless the caller only peeks.
+pub(super) fn front(buffer: &mut VecDeque<u8>, most: usize, peeks: bool) -> Vec<u8> {
+    let count = most.min(buffer.len());
+    let (first, second) = buffer.as_slices();
+    let split = count.min(first.len());
+    let bytes = [&first[..split], &second[..count - split]].concat();
+    if !peeks {
+        buffer.drain(..count);
+    }
+    bytes
+}
+
+impl Kernel {
+    pub(crate) fn stream(&self, id: ObjectId) -> Option<&Stream> {
+        match &self.objects.get(&id)?.kind {
+            Kind::Stream(stream) => Some(stream),
+            _ => None,
+        }
     }
 
-    /// Returns whether the other side must wait before it sends more, given how many of its bytes are in flight.
-    pub(super) fn is_full(&self, in_flight: usize) -> bool {
-        self.incoming.len() + in_flight >= self.capacity()
+    pub(super) fn stream_mut(&mut self, id: ObjectId) -> Option<&mut Stream> {
+        match &mut self.objects.get_mut(&id)?.kind {
+            Kind::Stream(stream) => Some(stream),
+            _ => None,
+        }
     }
 
-    fn capacity(&self) -> usize {
-        if self.is_pipe() {
-            PIPE_CAPACITY
+    /// Returns how many bytes occupy the send buffer. For TCP, these are the bytes in flight and those that do not fit
+    /// into the receive buffer of the other side.
+    pub(crate) fn unsent(&self, stream: &Stream) -> usize {
+        let peer = stream
+            .peer
+            .and_then(|peer| self.stream(peer).zip(self.socket(peer).ok()));
+        let waiting = peer.map_or(0, |(peer, socket)| {
+            let window = if socket.is_tcp() {
+                socket.buffer(libc::SO_RCVBUF)
+            } else {
+                0
+            };
+            peer.incoming.len().saturating_sub(window)
+        });
+        stream.in_flight + waiting
+    }
+
+    fn room(&self, id: ObjectId) -> usize {
+        let both = self.stream(id).zip(self.socket(id).ok());
+        both.map_or(0, |(stream, socket)| {
+            socket
+                .buffer(libc::SO_SNDBUF)
+                .saturating_sub(self.unsent(stream))
+        })
+    }
+
+    pub(super) fn stream_ready(&self, id: ObjectId, stream: &Stream) -> u32 {
+        use ready::{HANG_UP, READ, READ_HANG_UP, WRITE, when};
+
+        match stream.link {
+            Link::Connecting => 0,
+            Link::Refused | Link::Reset => READ | WRITE | READ_HANG_UP | HANG_UP,
+            Link::Open => {
+                when(stream.has_data() || stream.ended, READ)
+                    | when(stream.finished || self.room(id) > 0, WRITE)
+                    | when(stream.ended, READ_HANG_UP)
+                    | when(stream.ended && stream.finished, HANG_UP)
+            }
+        }
+    }
+
+    pub(super) fn read_stream(
+        &mut self,
+        id: ObjectId,
+        most: usize,
+        peeks: bool,
+    ) -> Result<Message, Errno> {
+        let has_records = self.socket(id)?.style == libc::SOCK_SEQPACKET;
+        let (now, stream) = (self.now, self.stream(id).ok_or(Errno::ENOTCONN)?);
+        if !stream.has_data() {
+            let is_over = stream.ended || matches!(stream.link, Link::Refused | Link::Reset);
+            if !stream.ended || stream.other.is_local() {
+                self.take_error(id)?;
+            }
+            return (is_over || most == 0)
+                .then(Message::default)
+                .ok_or(Errno::EAGAIN);
+        }
+        let peer = stream.peer;
+        let blocked = peer.filter(|peer| !peeks && self.room(*peer) == 0);
+
+        let stream = self.stream_mut(id).ok_or(Errno::ENOTCONN)?;
+        // A read never continues past the end of a record.
+        let (mut count, mut passed) = (most, Vec::new());
+        let next = stream.records.front();
+        if let Some(record) = next.filter(|it| has_records || it.start < stream.consumed + most) {
+            let rest = record.start + record.length - stream.consumed;
+            count = if has_records { rest } else { rest.min(most) };
+            passed.clone_from(&record.passed);
+            if !peeks {
+                stream.records.pop_front();
+            }
+        }
+        let mut message = Message::from(front(&mut stream.incoming, count, peeks));
+        if peeks {
+            passed = self.hold_passed(&passed);
         } else {
-            CAPACITY
+            stream.consumed += message.bytes.len();
+            if let Some(sender) = peer.and_then(|peer| self.stream_mut(peer)) {
+                sender.last_progress = now;
+            }
         }
+        if let Some(sender) = blocked {
+            self.change(sender);
+        }
+
+        message.truncate(most);
+        message.passed = passed;
+        Ok(message)
     }
 
-    pub(super) fn read(&mut self, most: usize) -> Result<Vec<u8>, Errno> {
-        if !self.incoming.is_empty() {
-            let count = most.min(self.incoming.len());
-            return Ok(self.incoming.drain(..count).collect());
+    /// Sends as many bytes as fit into the send buffer.
+    pub(super) fn write_stream(&mut self, id: ObjectId, message: &Message) -> Result<usize, Errno> {
+        let socket = self.socket(id)?;
+        let (is_tcp, is_record) = (socket.is_tcp(), socket.style == libc::SOCK_SEQPACKET);
+        if is_record && message.bytes.len() > socket.buffer(libc::SO_SNDBUF) {
+            return Err(Errno::EMSGSIZE);
         }
-        match self.link {
-            Link::Refused => Err(Errno::ECONNREFUSED),
-            Link::Reset if !self.is_pipe() => Err(Errno::ECONNRESET),
-            Link::Connecting => Err(Errno::EAGAIN),
-            _ if self.direction == Direction::WriteOnly => Err(Errno::EBADF),
-            Link::Open if !self.ended && most > 0 => Err(Errno::EAGAIN),
-            Link::Open | Link::Reset => Ok(Vec::new()),
+        if is_tcp {
+            self.take_error(id)?;
         }
-    }
-
-    pub(super) fn may_write(&self) -> Result<(), Errno> {
-        match self.link {
-            Link::Refused => Err(Errno::ECONNREFUSED),
-            Link::Reset => Err(Errno::EPIPE),
-            _ if self.finished => Err(Errno::EPIPE),
-            _ if self.direction == Direction::ReadOnly => Err(Errno::EBADF),
-            Link::Connecting | Link::Open => Ok(()),
+        let (now, room) = (self.now, self.room(id));
+        let stream = self.stream(id).ok_or(Errno::ENOTCONN)?;
+        match stream.link {
+            Link::Connecting => return Err(Errno::EAGAIN),
+            Link::Open if !stream.finished => {}
+            _ => return Err(Errno::EPIPE),
         }
-    }
+        if message.bytes.is_empty() && !is_record {
+            return Ok(0);
+        }
+        if room == 0 {
+            return Err(Errno::EAGAIN);
+        }
 
-    /// Returns what can be done here without waiting, given how many bytes the other side has not read.
-    pub(super) fn ready(&self, unread: usize) -> u32 {
-        use ready::{ERROR, HANG_UP, READ, READ_HANG_UP, WRITE};
-
-        let is_over = match self.link {
-            Link::Connecting => return 0,
-            Link::Refused => return READ | WRITE | ERROR | HANG_UP,
-            Link::Reset => true,
-            Link::Open => false,
+        let length = if is_record {
+            message.bytes.len()
+        } else {
+            message.bytes.len().min(room)
         };
-        let has_room = is_over || unread + self.in_flight < self.capacity();
-        let readable = !self.incoming.is_empty() || self.ended || is_over;
-        match self.direction {
-            Direction::WriteOnly => {
-                (if has_room { WRITE } else { 0 }) | if is_over { ERROR } else { 0 }
-            }
-            Direction::ReadOnly => {
-                let has_bytes = !self.incoming.is_empty();
-                (if has_bytes { READ } else { 0 }) | if self.ended { HANG_UP } else { 0 }
-            }
-            Direction::Both => {
-                (if readable { READ } else { 0 })
-                    | (if has_room { WRITE } else { 0 })
-                    | (if self.ended || is_over {
-                        READ_HANG_UP
-                    } else {
-                        0
-                    })
-                    | (if is_over { ERROR } else { 0 })
-                    | if is_over || self.ended && self.finished {
-                        HANG_UP
-                    } else {
-                        0
-                    }
-            }
+        let (peer, was_idle) = (stream.peer, self.unsent(stream) == 0);
+        if is_record || !message.passed.is_empty() {
+            let passed = self.hold_passed(&message.passed);
+            let peer = peer
+                .and_then(|peer| self.stream_mut(peer))
+                .ok_or(Errno::EPIPE)?;
+            let start = peer.consumed + peer.incoming.len();
+            peer.records.push_back(Record {
+                start,
+                length,
+                passed,
+            });
         }
+        let stream = self.stream_mut(id).ok_or(Errno::ENOTCONN)?;
+        stream.in_flight += length;
+        if was_idle {
+            stream.last_progress = now;
+        }
+        self.send(id, Packet::Bytes(message.bytes[..length].to_vec()));
+        self.check_timeouts(id);
+        Ok(length)
     }
 }

@@ -1,16 +1,18 @@
 //! Packets on their way between the two ends of a connection.
 //!
 //! For example, a client connects to port 2379. `Connect` travels for 30 µs. The listener creates the other end, and
-//! `Accepted` travels back. If nobody listens, `Refused` does. In a pipe, nothing has to travel: what is written has
-//! arrived.
+//! `Accepted` travels back. If nobody listens, `Refused` does. Between Unix sockets, nothing has to travel: what is
+//! written has arrived.
 
-use super::stream::{Direction, Link, Stream};
-use super::{Address, Event, Kernel, Kind, NOWHERE, ObjectId, Packet, Time};
+use nix::errno::Errno;
+use nix::libc;
+
+use super::{Address, Event, Kernel, Kind, Link, NOWHERE, ObjectId, Packet, SECOND, Stream, Time};
 
 /// The shortest time that a packet takes, and how much longer it can take, on the same host. [`FAR`] is for two hosts.
 /// Without such delays, transactions would hardly ever overlap.
-const NEAR: (Time, Time) = (10_000, 20_000);
-const FAR: (Time, Time) = (100_000, 400_000);
+pub(super) const NEAR: (Time, Time) = (10_000, 20_000);
+pub(super) const FAR: (Time, Time) = (100_000, 400_000);
 
 impl Kernel {
     /// Sends a packet from one end to the other.
@@ -26,7 +28,7 @@ impl Kernel {
         let link = (self.host_of(from), stream.other_host);
         let key = self.key(stream);
         if stream.link == Link::Open && self.network.breaks(link, self.latencies, key) {
-            self.break_connection(from);
+            self.break_connection(from, Errno::ECONNRESET);
             return;
         }
         let late = self.network.delay(link, self.latencies, key);
@@ -45,13 +47,17 @@ impl Kernel {
     }
 
     /// Resets a connection. This side notices it at once, and the other when a packet from here would have arrived.
-    fn break_connection(&mut self, id: ObjectId) {
+    pub(super) fn break_connection(&mut self, id: ObjectId, error: Errno) {
         let Some(stream) = self.stream_mut(id) else {
             return;
         };
-        stream.link = Link::Reset;
+        stream.link = if stream.link == Link::Connecting {
+            Link::Refused
+        } else {
+            Link::Reset
+        };
         let peer = stream.peer;
-        self.change(id);
+        self.set_error(id, error);
         if let (Some(peer), Some(stream)) = (peer, self.stream(id)) {
             let at = self.arrival(stream, 0);
             self.travel(peer, Packet::Reset, at);
@@ -60,10 +66,7 @@ impl Kernel {
 
     /// Returns the number on which the random decisions about the next packet from this end depend.
     fn key(&self, stream: &Stream) -> u64 {
-        let port = |address: &Address| match address {
-            Address::Internet { port, .. } => u64::from(*port),
-            Address::Path(_) => 0,
-        };
+        let port = |address: &Address| address.ip_and_port().map_or(0, |(_, port)| u64::from(port));
         let link = port(&stream.own) << 16 | port(&stream.other);
         self.latencies.of(link, stream.packets)
     }
@@ -94,11 +97,18 @@ impl Kernel {
             return;
         }
 
-        if let Packet::Bytes(bytes) = &packet {
-            let sender = self.stream(id).and_then(|stream| stream.peer);
-            if let Some(sender) = sender.and_then(|sender| self.stream_mut(sender)) {
+        let now = self.now;
+        if let Packet::Bytes(bytes) = &packet
+            && let Some(sender) = self.stream(id).and_then(|stream| stream.peer)
+        {
+            let was_blocked = self.ready(sender) & super::ready::WRITE == 0;
+            if let Some(stream) = self.stream_mut(sender) {
                 // The sender may send this many bytes more.
-                sender.in_flight = sender.in_flight.saturating_sub(bytes.len());
+                stream.in_flight = stream.in_flight.saturating_sub(bytes.len());
+                stream.last_progress = now;
+            }
+            if was_blocked {
+                self.change(sender);
             }
         }
 
@@ -114,20 +124,40 @@ impl Kernel {
             }
             return;
         };
+        stream.last_heard = now;
         match packet {
             Packet::Connect { .. } => {}
+            // The client has given up in the meantime.
+            Packet::Accepted { by } if stream.link != Link::Connecting => {
+                self.travel(by, Packet::Reset, now);
+            }
             Packet::Accepted { by } => {
                 stream.other_host = other_host;
                 stream.is_far = own_host != other_host;
                 stream.link = Link::Open;
                 stream.peer = Some(by);
             }
-            Packet::Refused => stream.link = Link::Refused,
+            Packet::Refused => {
+                stream.link = Link::Refused;
+                self.set_error(id, Errno::ECONNREFUSED);
+            }
             // Bytes that were in flight when the connection was reset are lost.
             Packet::Bytes(_) if stream.link == Link::Reset => {}
             Packet::Bytes(bytes) => stream.incoming.extend(bytes),
             Packet::End => stream.ended = true,
-            Packet::Reset => stream.link = Link::Reset,
+            Packet::Reset if stream.link == Link::Reset => {}
+            Packet::Reset => {
+                stream.link = Link::Reset;
+                let was_closed = stream.ended && !stream.other.is_local();
+                self.set_error(
+                    id,
+                    if was_closed {
+                        Errno::EPIPE
+                    } else {
+                        Errno::ECONNRESET
+                    },
+                );
+            }
         }
         self.change(id);
     }
@@ -142,24 +172,51 @@ impl Kernel {
         }
     }
 
+    /// Finds the listener that a connecting socket reaches.
+    pub(super) fn listener_for(&self, id: ObjectId) -> Option<ObjectId> {
+        let stream = self.stream(id)?;
+        if stream.other.is_local() {
+            return self.local_receiver(id, &stream.other).ok();
+        }
+        self.receiver_at(
+            (self.host_of(id), &stream.own),
+            libc::SOCK_STREAM,
+            &stream.other,
+        )
+    }
+
     /// Connects a client to the listener at its address.
     fn connect_to_listener(&mut self, from: ObjectId) {
-        let Some(stream) = self.stream(from) else {
+        let Some(stream) = self.stream(from).filter(|it| it.link == Link::Connecting) else {
             return;
         };
         let (client, server) = (stream.own.clone(), stream.other.clone());
-        let at = self.arrival(stream, 0);
-        let Some(listener) = self.listener_at(self.host_of(from), &server) else {
+        let (at, waited) = (self.arrival(stream, 0), self.now - stream.last_heard);
+        let listener = self.listener_for(from);
+        let Some((listener, mut socket)) =
+            listener.and_then(|id| Some((id, self.socket(id).ok()?.clone())))
+        else {
             self.travel(from, Packet::Refused, at);
             return;
         };
+        if self.is_backlog_full(listener) {
+            // The request is dropped, and the client repeats it after 1 s, 2 s, 4 s and so on.
+            self.travel(from, Packet::Connect { from }, self.now + waited + SECOND);
+            self.check_timeouts(from);
+            return;
+        }
 
-        let mut stream = Stream::new(Link::Open, Direction::Both, server, client);
+        // The new socket inherits the listener's options.
+        if let Ok(client) = self.socket_mut(from) {
+            client.peer_process = Some(socket.process);
+            socket.peer_process = Some(client.process);
+        }
+        let mut stream = Stream::new(Link::Open, server, client, self.now);
         stream.peer = Some(from);
         stream.other_host = self.host_of(from);
         stream.is_far = stream.other_host != self.host_of(listener);
-        let accepted = self.create(Kind::Stream(stream));
-        self.object(accepted).host = self.host_of(listener);
+        let accepted = self.create_socket(socket, self.host_of(listener));
+        self.object(accepted).kind = Kind::Stream(stream);
         if let Kind::Listener { arrived, .. } = &mut self.object(listener).kind {
             arrived.push_back(accepted);
         }

@@ -3,17 +3,17 @@
 use std::io::Write;
 
 use nix::errno::Errno;
-use nix::libc::user_regs_struct;
+use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use super::clock_page::READING;
 use super::registers::{NO_CALL, make_anew, set_call};
+use super::signals::SignalSets;
 use super::system::{self, Until};
 use super::{After, Awaited, CALL, Stopped, Supervisor, Turn, Wait};
-use crate::Ending;
 use crate::calls::table::{self, Row};
-use crate::calls::{Call, Reply};
+use crate::calls::{Call, Reply, status};
 use crate::kernel::BEGINNING;
 
 /// A result that tells the kernel "a signal arrived". The kernel then restarts the call or lets it fail with `EINTR`,
@@ -83,33 +83,52 @@ impl Supervisor {
         Turn::Ran
     }
 
-    /// Answers a call. Returns `None` if the call ends the world.
+    /// Answers a call. Returns `None` if its thread is gone.
     fn reply(&mut self, call: &Call) -> Option<Reply> {
         let thread = self.threads.get_mut(&call.thread)?;
         if std::mem::take(&mut thread.is_interrupted) {
-            return Some(Reply::Instead {
-                // There is no call with this number. The kernel notices the signal when it returns to the program, and
-                // runs the handler.
-                number: NO_CALL,
-                arguments: call.arguments,
-                then: After::Interrupted,
-            });
+            return Some(self.interrupt_call(call));
         }
 
         let reply = match table::row(call.number) {
             Some(Row::Answer(handler)) => handler(self, call),
             Some(Row::Kernel) => Ok(Reply::Kernel),
             Some(Row::Succeeds) => Ok(Reply::Result(0)),
-            Some(Row::Without(error)) => Err(error),
-            None => {
-                self.ending = Some(Ending::UnknownCall {
-                    program: super::start::program(call.process),
-                    call: call.name(),
-                });
-                return None;
-            }
+            Some(Row::Absent) => Err(Errno::ENOSYS),
+            Some(Row::Without(error)) => Err(self.refuse(call, "", error)),
+            None => Err(self.refuse(call, "", Errno::ENOSYS)),
         };
         Some(reply.unwrap_or_else(|error| Reply::Result(-(error as i64))))
+    }
+
+    /// Ends a waiting call for which a signal has arrived.
+    fn interrupt_call(&mut self, call: &Call) -> Reply {
+        let mut mask = None;
+        if let Some(thread) = self.threads.get_mut(&call.thread) {
+            if thread.progress > 0 {
+                return Reply::Result(thread.progress as i64);
+            }
+            if let Some(end) = thread.opening.take() {
+                self.kernel.release(end);
+            }
+            mask = thread.temporary_mask;
+        }
+        self.tell_time_left(call);
+
+        let (number, arguments) = match mask {
+            // This returns at once. The kernel runs the handler under the call's mask, and then restores the thread's.
+            Some((mask, address)) if SignalSets::of(call.thread).is_let_in_by(mask) => {
+                (libc::SYS_rt_sigsuspend as u64, [address, 8, 0, 0, 0, 0])
+            }
+            // There is no call with this number. The kernel notices the signal when it returns to the program, and runs
+            // the handler.
+            _ => (NO_CALL, call.arguments),
+        };
+        Reply::Instead {
+            number,
+            arguments,
+            then: After::Interrupted,
+        }
     }
 
     fn wait(&mut self, mut call: Call, registers: Box<user_regs_struct>, mut wait: Wait) {
@@ -139,8 +158,16 @@ impl Supervisor {
     /// Sets the result of a call. The thread does not continue yet.
     fn finish(&mut self, call: &Call, registers: &mut user_regs_struct, result: i64) {
         self.record(call, result);
+        self.forget_call(call.thread);
         (registers.orig_rax, registers.rax) = (NO_CALL, result as u64);
         self.set_registers(call.thread, registers);
+    }
+
+    /// Clears what a thread has kept for the call that it has finished.
+    fn forget_call(&mut self, id: i32) {
+        if let Some(thread) = self.threads.get_mut(&id) {
+            (thread.progress, thread.temporary_mask) = (0, None);
+        }
     }
 
     fn let_kernel(&mut self, after: After, call: Call, registers: Box<user_regs_struct>) {
@@ -152,7 +179,13 @@ impl Supervisor {
 
     /// Restores the registers of a thread whose call the kernel has made, with the result of the call.
     pub(super) fn call_ended(&mut self, id: i32) {
-        let takes_signal = self.has_signal(id);
+        let stopped = self.threads.get(&id).map(|thread| &thread.stopped);
+        let may_end = matches!(
+            stopped,
+            Some(Stopped::InKernel(After::Interrupted | After::Retry, ..))
+        );
+        let takes_signal = may_end && self.has_signal(id);
+        self.forget_call(id);
         let Some(thread) = self.threads.get_mut(&id) else {
             return;
         };
@@ -164,7 +197,7 @@ impl Supervisor {
         let Ok(current) = ptrace::getregs(Pid::from_raw(id)) else {
             return;
         };
-        let result = current.rax as i64;
+        let mut result = current.rax as i64;
         // The kernel changes these two registers in every call.
         (registers.rcx, registers.r11) = (current.rcx, current.r11);
         (registers.orig_rax, registers.rax) = (NO_CALL, current.rax);
@@ -176,16 +209,31 @@ impl Supervisor {
             }
             // Another thread has taken the signal, so the call is made again.
             After::Interrupted => make_anew(&mut registers, call.number),
-            After::Retry if result == -(Errno::EAGAIN as i64) => {
-                make_anew(&mut registers, call.number);
-                let until = self.kernel.now + 1_000_000;
-                thread.wait = Some(Wait {
-                    what: Awaited::Time,
-                    until,
-                });
-                self.next_deadline = self.next_deadline.min(until);
+            After::Retry if result == -(Errno::EAGAIN as i64) && takes_signal => {
+                (registers.orig_rax, registers.rax) = (call.number, RESTARTS as u64);
             }
-            _ if result >= 0 => self.follow(&call, after, result as i32),
+            // The thread goes straight back to its call and pauses there, where a signal can interrupt it.
+            After::Retry if result == -(Errno::EAGAIN as i64) => {
+                thread.found_locked = true;
+                make_anew(&mut registers, call.number);
+                self.set_registers(id, &registers);
+                return self.go(id, Until::NextStop);
+            }
+            After::Received(arrival) => {
+                result = self
+                    .take_over(&call, *arrival)
+                    .unwrap_or_else(|error| -(error as i64));
+                registers.rax = result as u64;
+            }
+            // A name that remains is overwritten by the next text.
+            After::TextOpened => drop(std::fs::remove_file(super::TEXT_FILE)),
+            _ if result >= 0 => self.follow(&call, &after, result as i32),
+            // An object that got no descriptor is closed.
+            After::Descriptor { object, .. } => {
+                self.kernel.hold(object);
+                self.kernel.release(object);
+            }
+            After::Pair { ends, .. } => ends.into_iter().for_each(|end| self.kernel.release(end)),
             _ => {}
         }
         self.record(&call, result);
@@ -193,8 +241,8 @@ impl Supervisor {
     }
 
     /// Records the changes that a successful call has made.
-    fn follow(&mut self, call: &Call, after: After, result: i32) {
-        match after {
+    fn follow(&mut self, call: &Call, after: &After, result: i32) {
+        match *after {
             After::Descriptor {
                 object,
                 closes_on_exec,
@@ -223,13 +271,16 @@ impl Supervisor {
                     self.attach(call.process, number as i32, descriptor);
                 }
             }
-            After::FileTimes { address, is_statx } => {
-                // This cannot fail, because the kernel has just written there.
-                let _ = self.settle_times(call.thread, address, is_statx);
-            }
+            // These cannot fail, because the kernel has just written there.
+            After::FileStatus => self.settle_status(call).unwrap_or(()),
+            After::DiskSpace => status::settle_space(call).unwrap_or(()),
             After::Signals => self.follow_signal(call),
             After::SignalsRead => self.look_for_signals(call.process),
-            After::Interrupted | After::Retry | After::Nothing => {}
+            After::Interrupted
+            | After::Retry
+            | After::TextOpened
+            | After::Received(_)
+            | After::Nothing => {}
         }
     }
 
@@ -284,8 +335,9 @@ fn interrupted(call: &Call) -> i64 {
     let has_deadline = call
         .again
         .is_some_and(|until| until != crate::kernel::NEVER);
-    match has_deadline || call.never_restarts() {
-        true => RESTARTS_WITHOUT_HANDLER,
-        false => RESTARTS,
+    if has_deadline && !call.locks_file() || call.never_restarts() {
+        RESTARTS_WITHOUT_HANDLER
+    } else {
+        RESTARTS
     }
 }

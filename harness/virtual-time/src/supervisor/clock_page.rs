@@ -8,6 +8,9 @@
 //! | address | what is there |
 //! |---|---|
 //! | `0x10000` | nanoseconds since the world began; the date then; the uptime then; how long a reading takes |
+//! | `0x10020` | how many readings are left until the thread yields |
+//! | `0x10100` | the path of [`TEXT_FILE`] |
+//! | `0x10400` | zeros: [`SPARE`] |
 //! | `0x11000` | `clock_gettime`, and behind it the other functions |
 
 #![expect(
@@ -39,6 +42,20 @@ const ADDRESS: u64 = 0x10000;
 
 const PATH: &str = "/dev/shm/world-clock";
 
+/// The file that a program opens in place of a simulated one, and the address at which programs have its path.
+pub(crate) const TEXT_FILE: &str = "/dev/shm/world-text";
+pub(crate) const TEXT_FILE_NAME: u64 = ADDRESS + 0x100;
+
+/// The address of 3 KiB of zeros in every program.
+pub(crate) const SPARE: u64 = ADDRESS + 0x400;
+
+/// A thread yields after this many readings in one turn, so that a loop on the clock lets other threads run.
+const READINGS_PER_TURN: u64 = 1000;
+const READINGS_LEFT_AT: usize = 4;
+
+/// The `arch_prctl` that makes `cpuid` raise SIGSEGV.
+const ARCH_SET_CPUID: u64 = 0x1012;
+
 /// How long each reading takes, so that a loop which waits for a certain time ends.
 pub(super) const READING: Time = 40;
 
@@ -59,6 +76,14 @@ std::arch::global_asm!(
     ".pushsection .rodata",
     ".balign 16",
     ".globl tribunal_clock_code, tribunal_clock_places",
+    // Counts a reading, and calls sched_yield after the last one. It needs no stack, of which Go has little.
+    ".macro tribunal_count_reading",
+    "dec qword ptr [0x10020]",
+    "jg 9f",
+    "mov eax, 24",
+    "syscall",
+    "9:",
+    ".endm",
     "tribunal_clock_code:",
     // clock_gettime(edi: clock, rsi: result). For the clocks of processes and threads, it calls the kernel.
     "10: cmp edi, 2",
@@ -67,6 +92,7 @@ std::arch::global_asm!(
     "je 12f",
     "cmp edi, 11",
     "ja 12f",
+    "tribunal_count_reading",
     "mov rcx, [0x10010]",
     "test edi, edi",
     "je 11f",
@@ -92,6 +118,7 @@ std::arch::global_asm!(
     // gettimeofday(rdi: result)
     "20: test rdi, rdi",
     "je 21f",
+    "tribunal_count_reading",
     "mov rax, [0x10000]",
     "mov rdx, [0x10018]",
     "add [0x10000], rdx",
@@ -108,7 +135,8 @@ std::arch::global_asm!(
     "21: xor eax, eax",
     "ret",
     // time(rdi: result)
-    "30: mov rax, [0x10000]",
+    "30: tribunal_count_reading",
+    "mov rax, [0x10000]",
     "mov rdx, [0x10018]",
     "add [0x10000], rdx",
     "add rax, [0x10008]",
@@ -137,6 +165,7 @@ std::arch::global_asm!(
     ".quad 40b - tribunal_clock_code",
     ".quad 50b - tribunal_clock_code",
     ".quad 60b - tribunal_clock_code",
+    ".purgem tribunal_count_reading",
     ".popsection",
 );
 
@@ -151,7 +180,7 @@ unsafe extern "C" {
 /// The time, which all programs of the world read.
 #[derive(Debug)]
 pub(super) struct ClockPage {
-    words: &'static [AtomicU64; READING_AT + 1],
+    words: &'static [AtomicU64; READINGS_LEFT_AT + 1],
 }
 
 impl ClockPage {
@@ -165,6 +194,7 @@ impl ClockPage {
         file.set_len(2 * PAGE as u64)?;
         let times = [0, BEGINNING, UPTIME].map(u64::to_le_bytes);
         file.write_all_at(&times.concat(), 0)?;
+        file.write_all_at(TEXT_FILE.as_bytes(), TEXT_FILE_NAME - ADDRESS)?;
         file.write_all_at(&CODE, PAGE as u64)?;
 
         let length = NonZeroUsize::new(PAGE).expect("a page is not empty");
@@ -174,7 +204,7 @@ impl ClockPage {
         // atomic.
         let words = unsafe {
             let page = mmap(None, length, access, MapFlags::MAP_SHARED, &file, 0)?;
-            page.cast::<[AtomicU64; READING_AT + 1]>().as_ref()
+            page.cast::<[AtomicU64; READINGS_LEFT_AT + 1]>().as_ref()
         };
         Ok(Self { words })
     }
@@ -184,6 +214,7 @@ impl ClockPage {
         self.words[0].store(now, Ordering::Relaxed);
         self.words[1].store(beginning, Ordering::Relaxed);
         self.words[READING_AT].store(reading, Ordering::Relaxed);
+        self.words[READINGS_LEFT_AT].store(READINGS_PER_TURN, Ordering::Relaxed);
     }
 
     pub(super) fn get(&self) -> Time {
@@ -242,6 +273,14 @@ fn map(id: i32, at: u64) -> io::Result<()> {
     let pages = [ADDRESS, 2 * PAGE as u64, access as u64, how as u64, file, 0];
     call(id, at, &before, libc::SYS_mmap, pages)?;
     call(id, at, &before, libc::SYS_close, [file, 0, 0, 0, 0, 0])?;
+    // Every `execve` allows `cpuid` again. Some processors cannot forbid it, and programs then see the real answers.
+    let _ = call(
+        id,
+        at,
+        &before,
+        libc::SYS_arch_prctl,
+        [ARCH_SET_CPUID, 0, 0, 0, 0, 0],
+    );
     ptrace::setregs(pid, before)?;
     Ok(())
 }

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `/tmp` | the machine's, with changes that only the world sees |
 //! | `/tmp/world` | an empty folder in memory, whose final content the caller copies |
+//! | `/etc/hosts` | the machine's, and a line for the name `world` |
 //! | `/dev/shm`, `/proc` | its own |
 
 use std::collections::BTreeSet;
@@ -19,29 +20,36 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::UNIX_EPOCH;
 
+use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, CpuSet, sched_getcpu, sched_setaffinity, unshare};
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
-use nix::unistd::{ForkResult, Pid, getgid, getuid, pipe2, sethostname};
+use nix::unistd::{ForkResult, Pid, Whence, getgid, getuid, lseek, pipe2, sethostname};
 use serde::{Deserialize, Serialize};
 
 use super::clock_page::ClockPage;
 use super::disks::DiskServer;
 use super::{Process, Supervisor, Thread, start, system, watchdog};
-use crate::{Ending, Error, FOLDER, Outcome, World};
+use crate::{Ending, Error, FOLDER, Outcome, REFUSED_CALLS, World};
 
 /// The user of the programs. It is an ordinary user, because some servers refuse to run as root.
 const USER: u32 = 1000;
+
+/// The name of the machine.
+const NAME: &str = "world";
+const HOSTS: &str = "/etc/hosts";
 
 /// The file with the standard output of the first program.
 const STDOUT: &str = "stdout";
 const STDERR: &str = "stderr";
 
+pub(super) const NO_RESULT: &str = "it reported no result";
+
 /// Why the supervisor has no outcome.
 #[derive(Debug, Serialize, Deserialize)]
-enum Refusal {
+enum Failure {
     Start(String),
     Obstacle { what: String, error: i32 },
 }
@@ -50,7 +58,7 @@ enum Refusal {
 const REMEDIES: [(&str, &str); 4] = [
     (
         "cannot create a user namespace",
-        "Allow them: sysctl kernel.unprivileged_userns_clone=1 or kernel.apparmor_restrict_unprivileged_userns=0; a \
+        "Allow user namespaces with sysctl kernel.unprivileged_userns_clone=1 or kernel.apparmor_restrict_unprivileged_userns=0; a \
          container needs --security-opt seccomp=unconfined",
     ),
     (
@@ -60,11 +68,11 @@ const REMEDIES: [(&str, &str); 4] = [
     ),
     (
         "cannot trace a process",
-        "Allow ptrace: sysctl kernel.yama.ptrace_scope=1; a container needs --cap-add SYS_PTRACE",
+        "Allow ptrace with sysctl kernel.yama.ptrace_scope=1; a container needs --cap-add SYS_PTRACE",
     ),
     (
         "cannot read the clock",
-        "The machine's clock is before 1970",
+        "Set the machine's clock to a date after 1970",
     ),
 ];
 const NAMESPACE: usize = 0;
@@ -81,12 +89,21 @@ fn obstacle_at(step: usize) -> impl Fn(io::Error) -> Error {
     }
 }
 
+pub(super) fn obstacle_named(what: &str, code: i32) -> Error {
+    let step = REMEDIES.iter().position(|(known, _)| *known == what);
+    obstacle_at(step.unwrap_or(MOUNT))(io::Error::from_raw_os_error(code))
+}
+
 /// Runs a world and collects its results.
 pub(crate) fn run(world: &World) -> Result<Outcome, Error> {
-    let threads = fs::read_dir("/proc/self/task").map_or(1, Iterator::count);
-    if threads != 1 {
-        return Err(Error::Threads(threads));
+    match fs::read_dir("/proc/self/task").map_or(1, Iterator::count) {
+        1 => run_alone(world),
+        _ => super::helper::run(world),
     }
+}
+
+/// Runs a world from a process that has a single thread.
+pub(super) fn run_alone(world: &World) -> Result<Outcome, Error> {
     let program = find(world).ok_or_else(|| Error::Start {
         program: world.program.to_string_lossy().into_owned(),
         error: "no such program".to_owned(),
@@ -121,8 +138,8 @@ pub(crate) fn run(world: &World) -> Result<Outcome, Error> {
     let disk_server = disks.map(|disks| disks.process);
     let mut text = String::new();
     File::from(heard).read_to_string(&mut text).map_err(lost)?;
-    let report = serde_json::from_str::<Result<Outcome, Refusal>>(&text);
-    let report = report.map_err(|_| Error::Supervisor("it said nothing".to_owned()))?;
+    let report = serde_json::from_str::<Result<Outcome, Failure>>(&text);
+    let report = report.map_err(|_| Error::Supervisor(NO_RESULT.to_owned()))?;
 
     let outcome = match report {
         Ok(mut outcome) => {
@@ -146,16 +163,11 @@ pub(crate) fn run(world: &World) -> Result<Outcome, Error> {
             }
             Ok(outcome)
         }
-        Err(Refusal::Start(error)) => Err(Error::Start {
+        Err(Failure::Start(error)) => Err(Error::Start {
             program: program.display().to_string(),
             error,
         }),
-        Err(Refusal::Obstacle { what, error }) => {
-            let step = REMEDIES.iter().position(|(known, _)| *known == what);
-            Err(obstacle_at(step.unwrap_or(MOUNT))(
-                io::Error::from_raw_os_error(error),
-            ))
-        }
+        Err(Failure::Obstacle { what, error }) => Err(obstacle_named(&what, error)),
     };
     drop(release);
     for child in [Some(child), disk_server].into_iter().flatten() {
@@ -190,7 +202,7 @@ fn enter_namespaces() -> io::Result<()> {
             | CloneFlags::CLONE_NEWIPC
             | CloneFlags::CLONE_NEWUTS,
     )?;
-    sethostname("world")?;
+    sethostname(NAME)?;
     Ok(())
 }
 
@@ -230,9 +242,9 @@ fn live(
     program: &Path,
     trace: Option<File>,
     disks: Option<DiskServer>,
-) -> Result<Outcome, Refusal> {
+) -> Result<Outcome, Failure> {
     let obstacle = |step: usize| {
-        move |error: io::Error| Refusal::Obstacle {
+        move |error: io::Error| Failure::Obstacle {
             what: REMEDIES[step].0.to_owned(),
             error: error.raw_os_error().unwrap_or(0),
         }
@@ -241,11 +253,9 @@ fn live(
     // The time at which this folder was created, by the same clock that the kernel uses for files.
     let made = fs::metadata(FOLDER).and_then(|folder| folder.modified());
     let started = made.map_err(obstacle(CLOCK))?.duration_since(UNIX_EPOCH);
-    let started_s = started
-        .map_err(|_| obstacle(CLOCK)(io::ErrorKind::InvalidData.into()))?
-        .as_secs();
+    let started = started.map_err(|_| obstacle(CLOCK)(io::ErrorKind::InvalidData.into()))?;
 
-    let cannot = |error: io::Error| Refusal::Start(error.to_string());
+    let cannot = |error: io::Error| Failure::Start(error.to_string());
     for (name, text) in &world.files {
         fs::write(Path::new(FOLDER).join(name), text).map_err(cannot)?;
     }
@@ -270,13 +280,20 @@ fn live(
     })?;
 
     system::interrupt_every(watchdog::TICK).map_err(cannot)?;
-    let mut supervisor = Supervisor::new(world, clock, started_s, trace);
+    let mut supervisor = Supervisor::new(world, clock, started, trace);
     supervisor.disks = disks;
     supervisor.first = first;
     supervisor.processes.insert(first, Process::default());
     supervisor.threads.insert(first, Thread::new(first, 0));
     supervisor.started_program(first);
+    // Files that the supervisor creates for a program get that program's mask.
+    nix::sys::stat::umask(nix::sys::stat::Mode::empty());
     let ending = supervisor.run();
+    if !supervisor.refused.is_empty() {
+        let lines: String = supervisor.refused.iter().map(String::as_str).collect();
+        // The list is only a diagnostic, and the world's folder may be full.
+        let _ = fs::write(Path::new(FOLDER).join(REFUSED_CALLS), lines);
+    }
     Ok(Outcome {
         files: std::mem::take(&mut supervisor.files),
         messages: std::mem::take(&mut supervisor.kernel.message_log.messages),
@@ -336,6 +353,12 @@ fn mount_all() -> io::Result<()> {
         MsFlags::empty(),
         Some(&*layers),
     )?;
+    // Programs look up the machine's own name. A machine without the file stays without it.
+    if let Ok(known) = fs::read_to_string(HOSTS) {
+        let hosts = format!("{hidden}/hosts");
+        fs::write(&hosts, format!("{}\n127.0.0.1 {NAME}\n", known.trim_end()))?;
+        mount(Some(&*hosts), HOSTS, NOTHING, MsFlags::MS_BIND, NOTHING)?;
+    }
     umount2(hidden, MntFlags::MNT_DETACH)?;
 
     memory(hidden)?;
@@ -363,17 +386,24 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Copies a file without its blocks of zeros. For example, a log of etcd has 64 MB of zeros before it has an entry.
 fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
-    let (mut source, target) = (File::open(from)?, File::create(to)?);
-    let mut block = vec![0; 64 << 10];
-    let mut length = 0;
+    let (source, target) = (File::open(from)?, File::create(to)?);
+    let (mut block, zeros) = (vec![0; 64 << 10], vec![0; 64 << 10]);
+    let mut at = 0;
     loop {
-        let read = source.read(&mut block)?;
+        at = match lseek(&source, at as i64, Whence::SeekData) {
+            Ok(data) => data as u64,
+            Err(Errno::ENXIO) => break,
+            // The file system cannot tell where its holes are.
+            Err(_) => at,
+        };
+        let read = source.read_at(&mut block, at)?;
         if read == 0 {
-            return target.set_len(length);
+            break;
         }
-        if block[..read].iter().any(|byte| *byte != 0) {
-            target.write_all_at(&block[..read], length)?;
+        if block[..read] != zeros[..read] {
+            target.write_all_at(&block[..read], at)?;
         }
-        length += read as u64;
+        at += read as u64;
     }
+    target.set_len(source.metadata()?.len())
 }

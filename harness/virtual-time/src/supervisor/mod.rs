@@ -7,6 +7,8 @@
 mod answer;
 mod clock_page;
 mod disks;
+mod exec;
+mod helper;
 mod launch;
 pub(crate) mod memory;
 mod process;
@@ -15,21 +17,27 @@ mod signals;
 mod spin;
 mod start;
 mod stops;
-mod system;
+pub(crate) mod system;
 mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::PathBuf;
+use std::time::Duration;
 
+pub(crate) use clock_page::{SPARE, TEXT_FILE, TEXT_FILE_NAME};
 pub(crate) use launch::run;
 pub(crate) use process::{After, Awaited, Descriptor, Process, Stopped, Thread, Wait};
+pub(crate) use start::program as program_name;
 
 use clock_page::ClockPage;
 use disks::DiskServer;
 
+use crate::calls::Inotify;
+use crate::calls::instructions::Processor;
+use crate::calls::status::FileStatus;
 use crate::draw::{Digest, Domain, Draws};
-use crate::kernel::{Futexes, Kernel, NEVER, Time};
+use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
 use crate::{Ending, World};
 
 /// How long each call takes. Computing takes no time.
@@ -52,9 +60,11 @@ pub(crate) struct Supervisor {
     pub(crate) processes: BTreeMap<i32, Process>,
     pub(crate) digest: Digest,
     pub(crate) randomness: Draws,
-    /// The real time when the world began, in seconds since 1970. Files that were changed later were changed by this
-    /// run.
-    pub(crate) started_s: u64,
+    pub(crate) file_status: FileStatus,
+    pub(crate) inotify: BTreeMap<ObjectId, Inotify>,
+    /// A line for each kind of call that was refused.
+    pub(crate) refused: BTreeSet<String>,
+    processor: Processor,
     /// The files that programs have opened or run.
     pub(crate) files: BTreeSet<PathBuf>,
     clock: ClockPage,
@@ -84,7 +94,7 @@ enum Turn {
 }
 
 impl Supervisor {
-    fn new(world: &World, clock: ClockPage, started_s: u64, trace: Option<File>) -> Self {
+    fn new(world: &World, clock: ClockPage, started: Duration, trace: Option<File>) -> Self {
         let mut kernel = Kernel::new(world.seed);
         kernel.message_log.listens = world.listens;
         Self {
@@ -94,7 +104,10 @@ impl Supervisor {
             processes: BTreeMap::new(),
             digest: Digest::default(),
             randomness: Draws::new(world.seed, Domain::Random),
-            started_s,
+            file_status: FileStatus::new(started),
+            inotify: BTreeMap::new(),
+            refused: BTreeSet::new(),
+            processor: Processor::default(),
             files: BTreeSet::new(),
             clock,
             disks: None,
@@ -147,6 +160,7 @@ impl Supervisor {
 
     /// Delivers everything that has arrived by now, and wakes threads whose waiting time is over.
     fn let_time_pass(&mut self) {
+        self.collect_file_events();
         for alarm in self.kernel.advance() {
             self.ring(alarm);
         }
@@ -178,6 +192,10 @@ impl Supervisor {
             let process = self.processes.get(&thread.process);
             thread.wait.is_none() && process.is_some_and(|process| !process.is_paused)
         })
+    }
+
+    pub(crate) fn is_watcher(&self, process: i32) -> bool {
+        self.first_watches && process == self.first
     }
 
     /// Returns whether a thread belongs to the watching program.
@@ -216,8 +234,14 @@ impl Supervisor {
             return Some(current);
         }
 
-        let ready = self.threads.keys().copied().filter(|id| self.can_run(*id));
-        let mut ready: Vec<i32> = ready.collect();
+        let awake = self
+            .threads
+            .iter()
+            .filter(|(_, thread)| thread.wait.is_none());
+        let mut ready: Vec<i32> = awake
+            .map(|(id, _)| *id)
+            .filter(|id| self.can_run(*id))
+            .collect();
         if turn == Turn::Yielded && ready.len() > 1 {
             ready.retain(|id| *id != current);
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use nix::libc::user_regs_struct;
 
-use crate::calls::Call;
+use crate::calls::{Arrival, Call, Refusal, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
 
@@ -27,6 +27,14 @@ pub(crate) struct Thread {
     pub(crate) empty_polls: u32,
     /// The call that a signal interrupted, and until when it waited. If no handler ran, it keeps waiting until then.
     pub(crate) resumes: Option<(u64, u64, Time)>,
+    /// How many bytes its current call has moved before it had to wait.
+    pub(crate) progress: usize,
+    /// The signal mask that its current call wants while it waits, and the mask's address.
+    pub(crate) temporary_mask: Option<(u64, u64)>,
+    /// The end of a FIFO that its current call opens, once the other side is open too.
+    pub(crate) opening: Option<ObjectId>,
+    /// True if its last call asked for a lock on a file that was taken.
+    pub(crate) found_locked: bool,
     /// Set if it waits in a loop without a call.
     pub(crate) spin: Option<Spin>,
 }
@@ -51,7 +59,7 @@ pub(crate) enum Stopped {
 }
 
 /// What the supervisor does after the kernel has made a call.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum After {
     /// The new descriptor stands for an object.
     Descriptor {
@@ -64,11 +72,14 @@ pub(crate) enum After {
         address: u64,
         closes_on_exec: bool,
     },
-    /// The times in a `stat` or `statx` must be replaced by those that every run sees.
-    FileTimes {
-        address: u64,
-        is_statx: bool,
-    },
+    /// A `stat` or `statx` must be changed to what every run sees.
+    FileStatus,
+    /// The same for a `statfs`.
+    DiskSpace,
+    /// The file with a simulated text is open, and its name is removed.
+    TextOpened,
+    /// Descriptors have arrived with a message.
+    Received(Box<Arrival>),
     /// The call ends as if a signal had interrupted it.
     Interrupted,
     /// Signals were sent. Threads that wait for one, or would handle one, continue.
@@ -120,6 +131,10 @@ impl Thread {
             clears,
             empty_polls: 0,
             resumes: None,
+            progress: 0,
+            temporary_mask: None,
+            opening: None,
+            found_locked: false,
             spin: None,
         }
     }
@@ -143,5 +158,12 @@ pub(crate) struct Process {
     /// True if a signal was sent to it that it may not have taken yet.
     pub(crate) has_signals: bool,
     pub(crate) alarms: BTreeMap<i32, Alarm>,
+    /// Its contexts for asynchronous I/O.
+    pub(crate) contexts: BTreeMap<u64, aio::Context>,
+    /// The signal that it gets when its parent ends, or 0.
+    pub(crate) parent_death_signal: i32,
+    /// The number of calls of all its threads.
+    pub(crate) calls: u64,
+    pub(crate) refusal: Option<Refusal>,
     pub(crate) has_ended: bool,
 }

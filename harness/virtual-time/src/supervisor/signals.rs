@@ -24,7 +24,14 @@ impl Supervisor {
             }
             // The kernel sees every process as stopped while another one runs.
             libc::SIGSTOP => self.processes.entry(process).or_default().is_paused = true,
-            _ => self.processes.entry(process).or_default().is_paused = false,
+            _ => {
+                self.processes.entry(process).or_default().is_paused = false;
+                let sets = SignalSets::of(process);
+                if (sets.handled | sets.blocked) & bit(libc::SIGCONT) != 0 {
+                    let _ = kill(Pid::from_raw(process), Signal::SIGCONT);
+                    self.interrupt_process(process);
+                }
+            }
         }
     }
 
@@ -89,7 +96,7 @@ impl Supervisor {
     }
 
     /// Returns whether there is a signal that a thread would take.
-    pub(super) fn has_signal(&mut self, id: i32) -> bool {
+    pub(crate) fn has_signal(&mut self, id: i32) -> bool {
         let Some(process) = self.threads.get(&id).map(|thread| thread.process) else {
             return false;
         };
@@ -113,7 +120,16 @@ impl Supervisor {
 
     pub(crate) fn takes_signal(&self, thread: i32) -> bool {
         let sets = SignalSets::of(thread);
-        sets.pending & !sets.blocked != 0
+        let thread = self.threads.get(&thread);
+        let mask = thread.and_then(|thread| thread.temporary_mask);
+        let mut blocked = mask.map_or(sets.blocked, |(mask, _)| mask);
+        // The kernel keeps even ignored signals for a traced process. They must not cut a write short.
+        if thread.is_some_and(|thread| thread.progress > 0) {
+            let harmless =
+                bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINCH) | bit(libc::SIGCONT);
+            blocked |= sets.ignored | harmless & !sets.handled;
+        }
+        sets.pending & !blocked != 0
     }
 
     /// Returns the signals that the kernel keeps for a thread or its process, one bit each.
@@ -138,11 +154,17 @@ impl Supervisor {
 pub(super) struct SignalSets {
     pending: u64,
     blocked: u64,
+    ignored: u64,
     /// The signals for which the program has a handler.
     pub(super) handled: u64,
 }
 
 impl SignalSets {
+    /// Returns whether a mask lets a pending signal in that the thread's own mask blocks.
+    pub(super) fn is_let_in_by(&self, mask: u64) -> bool {
+        self.pending & self.blocked & !mask != 0
+    }
+
     pub(super) fn of(thread: i32) -> Self {
         let text = fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();
         let mut sets = Self::default();
@@ -155,6 +177,7 @@ impl SignalSets {
                 // Only the watchdog sends SIGSTOP through the kernel.
                 "SigPnd" | "ShdPnd" => sets.pending |= set() & !bit(libc::SIGSTOP),
                 "SigBlk" => sets.blocked = set(),
+                "SigIgn" => sets.ignored = set(),
                 "SigCgt" => sets.handled = set(),
                 _ => {}
             }

@@ -86,7 +86,13 @@ fn next_instruction(id: i32, registers: &user_regs_struct) -> Option<Instruction
     // An instruction that pushes the flags would reveal the single steps.
     let is_special = matches!(
         instruction.code(),
-        Code::Syscall | Code::Rdtsc | Code::Rdtscp | Code::Pushfq | Code::Pushfw | Code::INVALID
+        Code::Syscall
+            | Code::Cpuid
+            | Code::Rdtsc
+            | Code::Rdtscp
+            | Code::Pushfq
+            | Code::Pushfw
+            | Code::INVALID
     );
     (!is_special).then_some(instruction)
 }
@@ -134,6 +140,16 @@ fn written(instruction: &Instruction, registers: &user_regs_struct) -> Option<Ve
 
 /// Lets a thread take steps until its registers are the same again, and checks whether anything else has changed.
 fn look(id: i32, most: usize) -> io::Result<Found> {
+    // If SIGTRAP is blocked at a step, Linux unblocks it and removes the program's handler.
+    let mask = system::signal_mask(id)?;
+    system::set_signal_mask(id, mask & !crate::calls::bit(libc::SIGTRAP))?;
+    let found = follow_loop(id, most);
+    // This fails if the thread was killed in the meantime.
+    let _ = system::set_signal_mask(id, mask);
+    found
+}
+
+fn follow_loop(id: i32, most: usize) -> io::Result<Found> {
     let pid = Pid::from_raw(id);
     let mut registers = ptrace::getregs(pid)?;
     let (start, vectors_then) = (state(&registers), vectors(id)?);

@@ -101,7 +101,7 @@ pub(super) fn mapped_files(id: i32) -> Vec<PathBuf> {
 }
 
 /// Returns the name of the program that a process runs.
-pub(super) fn program(process: i32) -> String {
+pub(crate) fn program(process: i32) -> String {
     let name = fs::read_to_string(format!("/proc/{process}/comm"));
     name.map_or_else(
         |_| format!("process {process}"),

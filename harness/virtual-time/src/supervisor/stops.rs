@@ -10,8 +10,8 @@ use super::registers::arguments;
 use super::signals::SignalSets;
 use super::system::{self, Status, Until};
 use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, memory, start};
-use crate::calls::{Call, bit, time_stamp};
-use crate::kernel::Waiter;
+use crate::calls::{Call, bit, instructions};
+use crate::kernel::{Waiter, Word};
 
 impl Supervisor {
     /// Waits until the running thread stops, and records why.
@@ -58,6 +58,7 @@ impl Supervisor {
         };
 
         thread.calls += 1;
+        self.processes.entry(thread.process).or_default().calls += 1;
         let call = Call {
             thread: id,
             process: thread.process,
@@ -84,6 +85,19 @@ impl Supervisor {
         }
     }
 
+    /// Executes `cpuid` for a thread that has stopped at it. Returns whether it had.
+    pub(super) fn identifies_processor(&mut self, id: i32) -> bool {
+        let Ok(mut registers) = ptrace::getregs(Pid::from_raw(id)) else {
+            return false;
+        };
+        let code = memory::read(id, registers.rip, 2).unwrap_or_default();
+        let is_executed = self.processor.identify(&code, &mut registers);
+        if is_executed {
+            self.set_registers(id, &registers);
+        }
+        is_executed
+    }
+
     /// Handles a thread that stopped because it read the processor's time stamp counter. Returns whether that was the
     /// reason.
     fn reads_time_stamp(&mut self, id: i32) -> bool {
@@ -92,7 +106,7 @@ impl Supervisor {
         };
         let code = memory::read(id, registers.rip, 3).unwrap_or_default();
         let mut now = self.kernel.now;
-        let is_read = time_stamp::read(&code, &mut registers, &mut now);
+        let is_read = instructions::read_counter(&code, &mut registers, &mut now);
         if !self.watches(id) {
             self.kernel.now = now;
         }
@@ -210,13 +224,16 @@ impl Supervisor {
         if clears != 0 {
             let by = Waiter {
                 thread: id,
-                process,
-                address: clears,
-                is_shared: true,
+                word: Word::Private {
+                    process,
+                    address: clears,
+                },
+                public_address: None,
                 bits: u32::MAX,
             };
             self.wake(&by, 1);
         }
+        self.wake_heirs();
     }
 
     /// Ends the process of a thread that ended without announcing it, because it was killed.
@@ -226,15 +243,47 @@ impl Supervisor {
         }
     }
 
+    /// Releases what a thread held while it waited.
+    pub(super) fn forget_thread(&mut self, id: i32, thread: &Thread) {
+        self.futexes.forget(id);
+        if let Some(end) = thread.opening {
+            self.kernel.release(end);
+        }
+    }
+
+    /// Applies the signals that the children of an ended process have asked for.
+    fn orphan_children(&mut self, process: i32) {
+        let children = self
+            .processes
+            .iter()
+            .filter(|(_, it)| it.parent == process && !it.has_ended);
+        let children: Vec<_> = children
+            .map(|(id, it)| (*id, it.parent_death_signal))
+            .collect();
+        for (child, signal) in children {
+            match signal {
+                0 => {}
+                libc::SIGKILL => self.force(child, signal),
+                _ => self.interrupt_process(child),
+            }
+        }
+    }
+
     /// Ends a process with all its threads. Its descriptors are closed, and its parent is told.
     pub(super) fn end_process(&mut self, process: i32, code: i32, signal: i32) {
         let threads = self
             .threads
             .extract_if(.., |_, thread| thread.process == process);
+        let threads: Vec<_> = threads.collect();
+        for (id, thread) in &threads {
+            self.forget_thread(*id, thread);
+        }
         // The first thread of the process is the last to end.
-        let others = threads.map(|(id, _)| id).filter(|id| *id != process);
-        for thread in others.collect::<Vec<_>>().into_iter().chain([process]) {
-            self.futexes.forget(thread);
+        let others = threads
+            .iter()
+            .map(|(id, _)| *id)
+            .filter(|id| *id != process);
+        for thread in others.chain([process]) {
             let _ = system::resume(thread, Until::NextStop, 0);
             while !matches!(system::wait_for(thread), Ok(Status::Ended { .. }) | Err(_)) {
                 let _ = system::resume(thread, Until::NextStop, 0);
@@ -247,11 +296,17 @@ impl Supervisor {
         for descriptor in std::mem::take(&mut known.descriptors).into_values() {
             self.kernel.release(descriptor.object);
         }
+        for context in std::mem::take(&mut known.contexts).into_values() {
+            self.kernel.release(context.signal);
+        }
         self.give_back_memory(process);
-        if process == self.first {
-            self.ending = Some(crate::Ending::Exited { code, signal });
+        let exited = (process == self.first).then_some(crate::Ending::Exited { code, signal });
+        if let Some(ending) = self.explain_failure(process, code, signal).or(exited) {
+            self.ending = Some(ending);
             return;
         }
+        self.wake_heirs();
+        self.orphan_children(process);
 
         for thread in self
             .threads

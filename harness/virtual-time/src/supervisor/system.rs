@@ -1,5 +1,5 @@
-//! All calls of Linux that need `unsafe`: to fork, to prepare a child, to trace it, to make mounts read-only, and to
-//! receive files from another process.
+//! All calls of Linux that need `unsafe`: to fork, to prepare a child, to trace it, to make mounts read-only, to
+//! watch files, and to exchange files with another process.
 //!
 //! Each function explains why its call is sound. Nothing else in the crate is `unsafe`.
 
@@ -9,17 +9,22 @@
 )]
 
 use std::ffi::CStr;
-use std::io::{self, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 use std::ptr;
 use std::time::Duration;
 
+use nix::NixPath;
+use nix::errno::Errno;
 use nix::libc;
 use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
-use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
+use nix::sys::socket::{
+    ControlMessage, ControlMessageOwned, MsgFlags, UnixAddr, bind, recvmsg, sendmsg,
+};
 use nix::unistd::{ForkResult, fork};
 use seccompiler::BpfProgram;
 
@@ -30,6 +35,21 @@ pub(super) fn fork_alone() -> io::Result<ForkResult> {
     // SAFETY: the caller has checked that there is only one thread, so no other thread can hold a lock that the child
     // would wait for.
     unsafe { fork() }.map_err(io::Error::from)
+}
+
+/// Forks a process that may have other threads. The child keeps only the standard descriptors and `kept`.
+pub(super) fn fork_beside_threads(kept: &OwnedFd) -> io::Result<ForkResult> {
+    // SAFETY: the C library keeps its allocator usable in the child. The child takes no other lock that a thread of the
+    // parent could hold, except that it reads the environment, which a program with threads must not change.
+    let forked = unsafe { fork() }?;
+    if forked.is_child() {
+        let kept = kept.as_raw_fd().cast_unsigned();
+        for (first, last) in [(3, kept.saturating_sub(1)), (3.max(kept + 1), u32::MAX)] {
+            // SAFETY: the owners of these descriptors never run again in the child, which ends by `exit`.
+            unsafe { libc::syscall(libc::SYS_close_range, first, last, 0) };
+        }
+    }
+    Ok(forked)
 }
 
 /// Starts a program so that it is traced, is always at the same addresses, and has filters for its calls.
@@ -87,6 +107,20 @@ pub(super) fn resume(thread: i32, until: Until, signal: i32) -> io::Result<()> {
     };
     // SAFETY: both requests take only numbers. (nix has no names for real-time signals, which C libraries use.)
     let result = unsafe { libc::ptrace(request, thread, 0_usize, signal as usize) };
+    checked(result).map(drop)
+}
+
+/// Returns the signals that a stopped thread blocks.
+pub(super) fn signal_mask(thread: i32) -> io::Result<u64> {
+    let mut mask = 0_u64;
+    // SAFETY: the call writes 8 bytes to a variable that outlives it.
+    let result = unsafe { libc::ptrace(libc::PTRACE_GETSIGMASK, thread, 8_usize, &raw mut mask) };
+    checked(result).map(|_| mask)
+}
+
+pub(super) fn set_signal_mask(thread: i32, mask: u64) -> io::Result<()> {
+    // SAFETY: the call reads 8 bytes from a variable that outlives it.
+    let result = unsafe { libc::ptrace(libc::PTRACE_SETSIGMASK, thread, 8_usize, &raw const mask) };
     checked(result).map(drop)
 }
 
@@ -240,6 +274,74 @@ pub(super) fn receive_files(socket: &OwnedFd) -> io::Result<Option<[OwnedFd; 2]>
     });
     // SAFETY: the kernel has just created these descriptors for this process, and nothing else knows their numbers.
     Ok(files.map(|files| files.map(|file| unsafe { OwnedFd::from_raw_fd(file) })))
+}
+
+/// Returns a descriptor for the same open file as a descriptor of a traced process.
+pub(crate) fn copy_descriptor(process: i32, descriptor: i32) -> Result<OwnedFd, Errno> {
+    // SAFETY: both calls take only numbers, and return a new descriptor that nothing else knows.
+    unsafe {
+        let process = Errno::result(libc::syscall(libc::SYS_pidfd_open, process, 0))?;
+        let process = OwnedFd::from_raw_fd(process as RawFd);
+        let copy = libc::syscall(libc::SYS_pidfd_getfd, process.as_raw_fd(), descriptor, 0);
+        Ok(OwnedFd::from_raw_fd(Errno::result(copy)? as RawFd))
+    }
+}
+
+/// Queues an empty message with files at a Unix datagram socket. `number` makes the socket's name unique.
+pub(crate) fn send_to_itself<'a>(
+    socket: &OwnedFd,
+    number: u32,
+    files: impl Iterator<Item = &'a OwnedFd>,
+) -> Result<(), Errno> {
+    let socket = socket.as_raw_fd();
+    let unspecified = libc::sockaddr {
+        sa_family: libc::AF_UNSPEC as u16,
+        sa_data: [0; 14],
+    };
+    // One of a pair accepts only messages of the other, until it is disconnected.
+    // SAFETY: the address outlives the call, and its size is passed.
+    Errno::result(unsafe {
+        libc::connect(
+            socket,
+            &raw const unspecified,
+            size_of_val(&unspecified) as u32,
+        )
+    })?;
+
+    let name = UnixAddr::new_abstract(&number.to_ne_bytes())?;
+    // This fails if an earlier message has given the socket its name.
+    let _ = bind(socket, &name);
+    let files: Vec<RawFd> = files.map(AsRawFd::as_raw_fd).collect();
+    let message = [ControlMessage::ScmRights(&files)];
+    sendmsg(
+        socket,
+        &[IoSlice::new(&[])],
+        &message,
+        MsgFlags::MSG_DONTWAIT,
+        Some(&name),
+    )
+    .map(drop)
+}
+
+/// Creates an inotify instance whose reads never wait.
+pub(crate) fn inotify() -> Result<OwnedFd, Errno> {
+    // SAFETY: the call takes only a number, and returns a new descriptor that nothing else knows.
+    unsafe {
+        let descriptor = Errno::result(libc::inotify_init1(libc::IN_NONBLOCK | libc::IN_CLOEXEC))?;
+        Ok(OwnedFd::from_raw_fd(descriptor))
+    }
+}
+
+pub(crate) fn add_watch(inotify: &impl AsRawFd, path: &Path, mask: u32) -> Result<i32, Errno> {
+    // SAFETY: the path outlives the call.
+    let add =
+        |path: &CStr| unsafe { libc::inotify_add_watch(inotify.as_raw_fd(), path.as_ptr(), mask) };
+    Errno::result(path.with_nix_path(add)?)
+}
+
+pub(crate) fn remove_watch(inotify: &impl AsRawFd, watch: i32) -> Result<(), Errno> {
+    // SAFETY: the call takes only numbers.
+    Errno::result(unsafe { libc::inotify_rm_watch(inotify.as_raw_fd(), watch) }).map(drop)
 }
 
 /// Ends a forked process, without the destructors and buffers that it has from its parent.

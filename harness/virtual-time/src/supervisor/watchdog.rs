@@ -43,7 +43,15 @@ impl Supervisor {
                     self.resume_watched(id)?;
                     continue;
                 }
+                // How often a program asks depends on the processor, so this does not end its turn.
+                Ok(Status::Signal(libc::SIGSEGV)) if self.identifies_processor(id) => {
+                    self.resume_watched(id)?;
+                    continue;
+                }
                 stopped => return stopped.map(Some),
+            }
+            if self.complete_exec(id)? {
+                return Ok(None);
             }
 
             let Some((state, time)) = processor_time(id) else {
@@ -56,6 +64,11 @@ impl Supervisor {
             if computed >= next_look && self.is_in_code(id) {
                 match self.examine(id)? {
                     Found::Works => self.resume_watched(id)?,
+                    Found::Stopped(Status::Signal(libc::SIGSEGV))
+                        if self.identifies_processor(id) =>
+                    {
+                        self.resume_watched(id)?
+                    }
                     Found::Stopped(status) => return Ok(Some(status)),
                     Found::Waits(steps) => {
                         self.wait_in_loop(id, steps, self.kernel.now);

@@ -1,0 +1,133 @@
+//! Socket addresses as programs write them: `sockaddr_in`, `sockaddr_in6`, `sockaddr_un` and `sockaddr_nl`.
+
+use std::fs;
+use std::net::IpAddr;
+use std::os::unix::fs::MetadataExt;
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::stat::{Mode, SFlag, mknod};
+
+use super::files::seen_by;
+use super::{Call, errno, field};
+use crate::kernel::{Address, Socket};
+use crate::supervisor::memory;
+
+/// Reads the address to which a socket connects or sends. Returns `None` for `AF_UNSPEC`.
+pub(super) fn destination(
+    call: &Call,
+    socket: &Socket,
+    at: u64,
+    length: u64,
+) -> Result<Option<Address>, Errno> {
+    let address = read(call, socket, at, length)?;
+    if let Some(Address::File { path, .. }) = address {
+        return find_file(call, path).map(Some);
+    }
+    Ok(address)
+}
+
+/// Reads the address to which a socket is to be bound. For a path, this creates the socket's file.
+pub(super) fn new_name(call: &Call, socket: &Socket) -> Result<Address, Errno> {
+    let address = read(call, socket, call.arguments[1], call.arguments[2])?;
+    let Some(Address::File { path, .. }) = address else {
+        return address.ok_or(Errno::EAFNOSUPPORT);
+    };
+    if socket.bound.is_some() {
+        return Err(Errno::EINVAL);
+    }
+
+    let file = seen_by(call, libc::AT_FDCWD, &path);
+    let status = fs::read_to_string(format!("/proc/{}/status", call.thread)).map_err(errno)?;
+    let mask = status
+        .lines()
+        .find_map(|line| line.strip_prefix("Umask:\t"));
+    let mask = mask.and_then(|mask| u32::from_str_radix(mask, 8).ok());
+    let mode = Mode::from_bits_truncate(0o777 & !mask.unwrap_or(0o22));
+    match mknod(&file, SFlag::S_IFSOCK, mode, 0) {
+        Err(Errno::EEXIST) => return Err(Errno::EADDRINUSE),
+        // A simulated disk may have only regular files.
+        Err(Errno::ENOSYS | Errno::EPERM) => drop(fs::File::create_new(&file).map_err(errno)?),
+        made => made?,
+    }
+    find_file(call, path)
+}
+
+fn find_file(call: &Call, path: Vec<u8>) -> Result<Address, Errno> {
+    let found = fs::metadata(seen_by(call, libc::AT_FDCWD, &path)).map_err(errno)?;
+    let file = (found.dev(), found.ino());
+    Ok(Address::File { path, file })
+}
+
+fn read(call: &Call, socket: &Socket, at: u64, length: u64) -> Result<Option<Address>, Errno> {
+    if !(2..=128).contains(&(length as u32)) {
+        return Err(Errno::EINVAL);
+    }
+    let bytes = memory::read(call.thread, at, length as u32 as usize)?;
+    let family = i32::from(u16::from_ne_bytes(field(&bytes, 0)?));
+    let internet = |ip: IpAddr| {
+        let port = u16::from_be_bytes(field(&bytes, 2)?);
+        Ok(Some(Address::Internet { ip, port }))
+    };
+
+    match (family, socket.domain) {
+        (libc::AF_UNSPEC, _) => Ok(None),
+        (libc::AF_INET, libc::AF_INET) => internet(field::<4>(&bytes, 4)?.into()),
+        (libc::AF_INET, libc::AF_INET6) if !socket.is_tcp() => {
+            internet(field::<4>(&bytes, 4)?.into())
+        }
+        (libc::AF_INET6, libc::AF_INET6) => {
+            internet(IpAddr::from(field::<16>(&bytes, 8)?).to_canonical())
+        }
+        (libc::AF_NETLINK, libc::AF_NETLINK) => Ok(Some(Address::Netlink(u32::from_ne_bytes(
+            field(&bytes, 4)?,
+        )))),
+        (libc::AF_UNIX, libc::AF_UNIX) => Ok(Some(match &bytes[2..] {
+            name @ ([] | [0, ..]) => Address::Name(name.to_vec()),
+            path => Address::File {
+                path: path.iter().copied().take_while(|byte| *byte != 0).collect(),
+                file: (0, 0),
+            },
+        })),
+        (_, libc::AF_INET) => Err(Errno::EAFNOSUPPORT),
+        _ => Err(Errno::EINVAL),
+    }
+}
+
+/// Returns the bytes of an IP address in a socket domain.
+pub(super) fn octets(ip: IpAddr, domain: i32) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) if domain == libc::AF_INET6 => ip.to_ipv6_mapped().octets().to_vec(),
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    }
+}
+
+pub(super) fn encode(address: &Address, domain: i32) -> Vec<u8> {
+    let rest = match address {
+        Address::Internet { ip, port } if domain == libc::AF_INET6 => [
+            &port.to_be_bytes()[..],
+            &[0; 4],
+            &octets(*ip, domain),
+            &[0; 4],
+        ]
+        .concat(),
+        Address::Internet { ip, port } => {
+            [&port.to_be_bytes()[..], &octets(*ip, domain), &[0; 8]].concat()
+        }
+        Address::Name(name) => name.clone(),
+        Address::File { path, .. } => [&path[..], &[0]].concat(),
+        Address::Netlink(port) => [&[0; 2][..], &port.to_ne_bytes(), &[0; 4]].concat(),
+    };
+    [&(domain as u16).to_ne_bytes()[..], &rest].concat()
+}
+
+/// Writes an encoded address to `at`, and its whole length to `length_at`, even if only a part of it fits.
+pub(super) fn tell(call: &Call, bytes: &[u8], at: u64, length_at: u64) -> Result<(), Errno> {
+    if at == 0 {
+        return Ok(());
+    }
+    let room = memory::read_u32(call.thread, length_at)? as usize;
+    memory::write(call.thread, at, &bytes[..bytes.len().min(room)])?;
+    memory::write(call.thread, length_at, &(bytes.len() as u32).to_ne_bytes())
+}

@@ -1,0 +1,203 @@
+//! Control messages of `sendmsg` and `recvmsg`: passed descriptors, and the local address of a datagram.
+//!
+//! Only Linux can put a descriptor into a process. For example, a program sends descriptor 5. The supervisor takes a
+//! copy of it, which waits with the message. When the receiver calls `recvmsg`, the supervisor sends the copy to the
+//! real Unix socket that stands in for the receiver's, and Linux makes the call.
+
+use std::net::IpAddr;
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::addresses::{octets, tell};
+use super::data::{CONTROL, CONTROL_LENGTH, FLAGS};
+use super::{Call, Reply, field};
+use crate::kernel::{Address, Message, ObjectId, Passed, Socket};
+use crate::supervisor::{After, Descriptor, Supervisor, memory, system};
+
+/// The length of a `cmsghdr`.
+const HEADER: usize = 16;
+/// The most descriptors in one message.
+const PASSED_MAX: usize = 253;
+
+/// A control message: its level, its type and its data.
+type Control = (i32, i32, Vec<u8>);
+
+/// A received message whose descriptors Linux is putting into the receiver.
+#[derive(Clone, Debug)]
+pub(crate) struct Arrival {
+    pub(super) length: usize,
+    pub(super) flags: i32,
+    /// The sender's address, and how much room the receiver has for it.
+    pub(super) name: (Vec<u8>, u32),
+    pub(super) passed: Vec<Passed>,
+}
+
+/// Reads the control messages of a `msghdr`.
+fn controls(call: &Call, header: u64) -> Result<Vec<Control>, Errno> {
+    let words = memory::read_words(call.thread, header + CONTROL, 2)?;
+    if words[1] > 1 << 17 {
+        return Err(Errno::ENOBUFS);
+    }
+    let bytes = memory::read(call.thread, words[0], words[1] as usize)?;
+    let (mut rest, mut controls) = (bytes.as_slice(), Vec::new());
+    while rest.len() >= HEADER {
+        let length = usize::from_ne_bytes(field(rest, 0)?);
+        let data = rest.get(HEADER..length).ok_or(Errno::EINVAL)?;
+        let int = |at| field(rest, at).map(i32::from_ne_bytes);
+        controls.push((int(8)?, int(12)?, data.to_vec()));
+        rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
+    }
+    Ok(controls)
+}
+
+fn descriptors(data: &[u8]) -> impl Iterator<Item = i32> {
+    data.as_chunks().0.iter().copied().map(i32::from_ne_bytes)
+}
+
+/// Writes the control message that a socket has asked for, if any. Returns the flags for the `msghdr`.
+pub(super) fn tell_destination(
+    call: &Call,
+    header: u64,
+    socket: &Socket,
+    message: &Message,
+) -> Result<i32, Errno> {
+    let mut bytes = Vec::new();
+    if let Some((ip, _)) = message.to.as_ref().and_then(Address::ip_and_port) {
+        let device = if ip.is_loopback() { 1_u32 } else { 2 }.to_ne_bytes();
+        let mut add = |level: i32, kind: i32, data: Vec<u8>| {
+            bytes.extend((HEADER + data.len()).to_ne_bytes());
+            bytes.extend([level, kind].map(i32::to_ne_bytes).concat());
+            bytes.extend(data);
+            bytes.resize(bytes.len().next_multiple_of(8), 0);
+        };
+        if socket.is_on(libc::IPPROTO_IPV6, libc::IPV6_RECVPKTINFO) {
+            add(
+                libc::IPPROTO_IPV6,
+                libc::IPV6_PKTINFO,
+                [&octets(ip, libc::AF_INET6)[..], &device].concat(),
+            );
+        }
+        if let IpAddr::V4(ip) = ip
+            && socket.is_on(libc::IPPROTO_IP, libc::IP_PKTINFO)
+        {
+            add(
+                libc::IPPROTO_IP,
+                libc::IP_PKTINFO,
+                [device, ip.octets(), ip.octets()].concat(),
+            );
+        }
+    }
+
+    let mut flags = 0;
+    if !bytes.is_empty() {
+        let words = memory::read_words(call.thread, header + CONTROL, 2)?;
+        if bytes.len() as u64 > words[1] {
+            (bytes, flags) = (Vec::new(), libc::MSG_CTRUNC);
+        }
+        memory::write(call.thread, words[0], &bytes)?;
+    }
+    memory::write_words(call.thread, header + CONTROL_LENGTH, &[bytes.len() as u64])?;
+    Ok(flags)
+}
+
+impl Supervisor {
+    /// Adds the control messages of a `msghdr` to a message that a socket is about to send.
+    pub(super) fn add_controls(
+        &mut self,
+        call: &Call,
+        id: ObjectId,
+        header: u64,
+        message: &mut Message,
+    ) -> Result<(), Errno> {
+        let is_unix = self.kernel.socket(id)?.domain == libc::AF_UNIX;
+        for (level, kind, data) in controls(call, header)? {
+            let ip = match (level, kind) {
+                (libc::SOL_SOCKET, libc::SCM_RIGHTS) if is_unix => {
+                    for number in descriptors(&data) {
+                        if message.passed.len() == PASSED_MAX {
+                            return Err(Errno::EINVAL);
+                        }
+                        message.passed.push(Passed {
+                            file: Rc::new(system::copy_descriptor(call.process, number)?),
+                            object: self.object_of(call, number as u64),
+                        });
+                    }
+                    continue;
+                }
+                // Linux drops these too: they are for other domains, or for receivers with `SO_PASSCRED`.
+                (libc::SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => continue,
+                _ if is_unix && level != libc::SOL_SOCKET => continue,
+                (libc::IPPROTO_IP, libc::IP_PKTINFO) => IpAddr::from(field::<4>(&data, 4)?),
+                (libc::IPPROTO_IPV6, libc::IPV6_PKTINFO) => {
+                    IpAddr::from(field::<16>(&data, 0)?).to_canonical()
+                }
+                _ => {
+                    let detail = format!("control message of level {level}, type {kind}");
+                    return Err(self.refuse(call, &detail, Errno::EINVAL));
+                }
+            };
+            message.from = (!ip.is_unspecified()).then_some(Address::Internet { ip, port: 0 });
+        }
+        Ok(())
+    }
+
+    /// Lets Linux put the descriptors of a message into the process that calls `recvmsg`.
+    pub(super) fn hand_over(
+        &mut self,
+        call: &Call,
+        id: ObjectId,
+        arrival: Arrival,
+    ) -> Result<Reply, Errno> {
+        let files = arrival.passed.iter().map(|passed| &*passed.file);
+        let sent = system::copy_descriptor(call.process, call.int(0))
+            .and_then(|stand_in| system::send_to_itself(&stand_in, id, files));
+        if let Err(error) = sent {
+            self.kernel.drop_passed(arrival.passed);
+            return Err(error);
+        }
+
+        let mut arguments = call.arguments;
+        arguments[2] = (call.int(2) & libc::MSG_CMSG_CLOEXEC | libc::MSG_DONTWAIT) as u64;
+        Ok(Reply::Instead {
+            number: call.number,
+            arguments,
+            then: After::Received(Box::new(arrival)),
+        })
+    }
+
+    /// Records the descriptors that have arrived, and completes the `msghdr`. Returns the result of the call.
+    pub(crate) fn take_over(&mut self, call: &Call, arrival: Arrival) -> Result<i64, Errno> {
+        let header = call.arguments[1];
+        let controls = controls(call, header).unwrap_or_default();
+        let numbers = controls.iter().flat_map(|(_, _, data)| descriptors(data));
+        for (number, passed) in numbers.zip(&arrival.passed) {
+            if let Some(object) = passed.object {
+                let closes_on_exec = call.int(2) & libc::MSG_CMSG_CLOEXEC != 0;
+                self.attach(
+                    call.process,
+                    number,
+                    Descriptor {
+                        object,
+                        closes_on_exec,
+                    },
+                );
+            }
+        }
+        self.kernel.drop_passed(arrival.passed);
+
+        let flags = memory::read_u32(call.thread, header + FLAGS)? as i32 | arrival.flags;
+        memory::write(call.thread, header + FLAGS, &flags.to_ne_bytes())?;
+        // Linux has written the name of the stand-in.
+        let (name, room) = arrival.name;
+        memory::write(call.thread, header + 8, &room.to_ne_bytes())?;
+        tell(
+            call,
+            &name,
+            memory::read_u64(call.thread, header)?,
+            header + 8,
+        )?;
+        Ok(arrival.length as i64)
+    }
+}

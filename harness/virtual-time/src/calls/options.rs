@@ -1,0 +1,231 @@
+//! Socket options. An option has its effect, or is a hint that changes nothing on a simulated network, or is refused.
+
+use nix::errno::Errno;
+use nix::libc::{self, IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_NETLINK, SOL_SOCKET};
+use nix::unistd::{getgid, getuid};
+
+use super::sockets::own;
+use super::time::{split, timeval};
+use super::{Call, Reply, field};
+use crate::kernel::{BUFFER, KEEPALIVE, Link, Socket};
+use crate::supervisor::{Supervisor, memory};
+
+/// What values an integer option takes.
+#[derive(Clone, Copy)]
+enum Values {
+    Flag,
+    Between(i32, i32),
+}
+use Values::{Between, Flag};
+
+const ANY: Values = Between(i32::MIN, i32::MAX);
+const NATURAL: Values = Between(0, i32::MAX);
+
+/// The integer options, each with its level, name, values and default.
+const INTEGERS: &[(i32, i32, Values, i32)] = &[
+    (SOL_SOCKET, libc::SO_REUSEADDR, Flag, 0),
+    (SOL_SOCKET, libc::SO_REUSEPORT, Flag, 0),
+    (SOL_SOCKET, libc::SO_KEEPALIVE, Flag, 0),
+    (
+        IPPROTO_TCP,
+        libc::TCP_KEEPIDLE,
+        Between(1, 32_767),
+        KEEPALIVE[0],
+    ),
+    (
+        IPPROTO_TCP,
+        libc::TCP_KEEPINTVL,
+        Between(1, 32_767),
+        KEEPALIVE[1],
+    ),
+    (
+        IPPROTO_TCP,
+        libc::TCP_KEEPCNT,
+        Between(1, 127),
+        KEEPALIVE[2],
+    ),
+    (IPPROTO_TCP, libc::TCP_USER_TIMEOUT, NATURAL, 0),
+    (IPPROTO_IP, libc::IP_RECVERR, Flag, 0),
+    (IPPROTO_IPV6, libc::IPV6_RECVERR, Flag, 0),
+    (IPPROTO_IP, libc::IP_PKTINFO, Flag, 0),
+    (IPPROTO_IPV6, libc::IPV6_RECVPKTINFO, Flag, 0),
+    (IPPROTO_IPV6, libc::IPV6_V6ONLY, Flag, 0),
+    // Only the default is supported.
+    (SOL_SOCKET, libc::SO_RCVLOWAT, Between(0, 1), 1),
+    // These affect only what a world does not have: segments, routers, broadcasts and urgent data.
+    (SOL_SOCKET, libc::SO_BROADCAST, Flag, 0),
+    (SOL_SOCKET, libc::SO_DONTROUTE, Flag, 0),
+    (SOL_SOCKET, libc::SO_OOBINLINE, Flag, 0),
+    (SOL_SOCKET, libc::SO_PRIORITY, ANY, 0),
+    (SOL_SOCKET, libc::SO_INCOMING_CPU, ANY, 0),
+    (IPPROTO_TCP, libc::TCP_NODELAY, Flag, 0),
+    (IPPROTO_TCP, libc::TCP_CORK, Flag, 0),
+    (IPPROTO_TCP, libc::TCP_QUICKACK, Flag, 1),
+    (IPPROTO_TCP, libc::TCP_MAXSEG, Between(0, 32_767), 536),
+    (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT, ANY, 0),
+    (IPPROTO_TCP, libc::TCP_FASTOPEN, NATURAL, 0),
+    (IPPROTO_TCP, libc::TCP_NOTSENT_LOWAT, ANY, 0),
+    (IPPROTO_IP, libc::IP_TOS, ANY, 0),
+    (IPPROTO_IP, libc::IP_TTL, Between(-1, 255), 64),
+    (IPPROTO_IP, libc::IP_MTU_DISCOVER, Between(0, 5), 1),
+    (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT, Flag, 0),
+    (IPPROTO_IP, libc::IP_MULTICAST_ALL, Flag, 1),
+    (IPPROTO_IPV6, libc::IPV6_TCLASS, Between(-1, 255), 0),
+    (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS, Between(-1, 255), 64),
+    (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS, Between(-1, 255), 1),
+    (IPPROTO_IPV6, libc::IPV6_MULTICAST_ALL, Flag, 1),
+    (IPPROTO_IPV6, libc::IPV6_MTU_DISCOVER, Between(0, 5), 1),
+];
+
+/// Returns the values and the default of the integer option that a call names, or refuses the call.
+fn integer(world: &mut Supervisor, call: &Call) -> Result<(Values, i32), Errno> {
+    let (level, name) = (call.int(1), call.int(2));
+    let socket = world.kernel.socket(own(world, call)?)?;
+    let has_level = match level {
+        SOL_SOCKET => true,
+        IPPROTO_TCP => socket.is_tcp(),
+        IPPROTO_IPV6 => socket.domain == libc::AF_INET6,
+        SOL_NETLINK => socket.domain == libc::AF_NETLINK,
+        _ => socket.is_internet(),
+    };
+    if !has_level {
+        return Err(if socket.domain == libc::AF_UNIX {
+            Errno::EOPNOTSUPP
+        } else {
+            Errno::ENOPROTOOPT
+        });
+    }
+    match INTEGERS.iter().find(|row| (row.0, row.1) == (level, name)) {
+        Some((_, _, values, default)) => Ok((*values, *default)),
+        None => Err(world.refuse(
+            call,
+            &format!("level {level}, option {name}"),
+            Errno::ENOPROTOOPT,
+        )),
+    }
+}
+
+pub(super) fn setsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let id = own(world, call)?;
+    let option = (call.int(1), call.int(2));
+    let bytes = memory::read(
+        call.thread,
+        call.arguments[3],
+        call.int(4).clamp(0, 16) as usize,
+    )?;
+    let int = |at| field(&bytes, at).map(i32::from_ne_bytes);
+    let timeout = || {
+        let word = |at| field(&bytes, at).map(u64::from_ne_bytes);
+        let time = timeval([word(0)?, word(8)?]).or(Err(Errno::EDOM))?;
+        Ok::<_, Errno>((time > 0).then_some(time))
+    };
+
+    let socket = world.kernel.socket_mut(id)?;
+    match option {
+        (SOL_SOCKET, libc::SO_RCVTIMEO) => socket.receive_timeout = timeout()?,
+        (SOL_SOCKET, libc::SO_SNDTIMEO) => socket.send_timeout = timeout()?,
+        (SOL_SOCKET, libc::SO_LINGER) => socket.linger = (int(0)? != 0).then_some(int(4)?),
+        (SOL_SOCKET, libc::SO_SNDBUFFORCE | libc::SO_RCVBUFFORCE) => return Err(Errno::EPERM),
+        (SOL_SOCKET, name @ (libc::SO_SNDBUF | libc::SO_RCVBUF)) => {
+            // Linux doubles the size, and has a minimum for it.
+            let least = if name == libc::SO_SNDBUF { 4608 } else { 2304 };
+            let size = 2 * (int(0)? as u32).min(BUFFER as u32) as i32;
+            socket.options.insert(option, size.max(least));
+            world.kernel.change(id);
+        }
+        (IPPROTO_IPV6, libc::IPV6_V6ONLY) if socket.bound.is_some() => return Err(Errno::EINVAL),
+        _ => {
+            let value = match (integer(world, call)?.0, int(0)?) {
+                (Flag, value) => i32::from(value != 0),
+                (Between(least, most), value) if (least..=most).contains(&value) => value,
+                _ => return Err(Errno::EINVAL),
+            };
+            world.kernel.socket_mut(id)?.options.insert(option, value);
+            world.kernel.check_timeouts(id);
+        }
+    }
+    Ok(Reply::Result(0))
+}
+
+pub(super) fn getsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let id = own(world, call)?;
+    let [_, _, _, value_at, length_at, _] = call.arguments;
+    let room = memory::read_u32(call.thread, length_at)? as i32;
+    let room = usize::try_from(room).or(Err(Errno::EINVAL))?;
+    let ints = |values: &[i32]| {
+        values
+            .iter()
+            .flat_map(|value| value.to_ne_bytes())
+            .collect()
+    };
+    let time = |time: Option<u64>| {
+        split(time.unwrap_or(0), 1000)
+            .map(u64::to_ne_bytes)
+            .concat()
+    };
+
+    let socket = world.kernel.socket(id)?;
+    let mut value: Vec<u8> = match (call.int(1), call.int(2)) {
+        (SOL_SOCKET, libc::SO_ERROR) => {
+            ints(&[world.kernel.take_error(id).err().map_or(0, |it| it as i32)])
+        }
+        (SOL_SOCKET, libc::SO_TYPE) => ints(&[socket.style]),
+        (SOL_SOCKET, libc::SO_DOMAIN) => ints(&[socket.domain]),
+        (SOL_SOCKET, libc::SO_PROTOCOL) => ints(&[protocol(socket)]),
+        (SOL_SOCKET, libc::SO_ACCEPTCONN) => ints(&[world.kernel.listens(id).into()]),
+        (SOL_SOCKET, name @ (libc::SO_SNDBUF | libc::SO_RCVBUF)) => {
+            ints(&[socket.buffer(name) as i32])
+        }
+        (SOL_SOCKET, libc::SO_RCVTIMEO) => time(socket.receive_timeout),
+        (SOL_SOCKET, libc::SO_SNDTIMEO) => time(socket.send_timeout),
+        (SOL_SOCKET, libc::SO_LINGER) => {
+            ints(&[socket.linger.is_some().into(), socket.linger.unwrap_or(0)])
+        }
+        (SOL_SOCKET, libc::SO_PEERCRED) => match socket
+            .peer_process
+            .filter(|_| !socket.is_internet())
+        {
+            // A world has a single user.
+            Some(process) => ints(&[process, getuid().as_raw() as i32, getgid().as_raw() as i32]),
+            None => ints(&[0, -1, -1]),
+        },
+        // No packet has IP options. Java and OpenSSH ask.
+        (IPPROTO_IP, libc::IP_OPTIONS) if socket.is_internet() => Vec::new(),
+        // The state, and zeros for the statistics.
+        (IPPROTO_TCP, libc::TCP_INFO) if socket.is_tcp() => {
+            [&[tcp_state(world, id)][..], &[0; 231]].concat()
+        }
+        (level, name) => {
+            let set = socket.option(level, name);
+            ints(&[set.unwrap_or(integer(world, call)?.1)])
+        }
+    };
+
+    value.truncate(room);
+    memory::write(call.thread, value_at, &value)?;
+    memory::write(call.thread, length_at, &(value.len() as u32).to_ne_bytes())?;
+    Ok(Reply::Result(0))
+}
+
+fn protocol(socket: &Socket) -> i32 {
+    match socket.style {
+        _ if !socket.is_internet() => 0,
+        libc::SOCK_STREAM => IPPROTO_TCP,
+        _ => libc::IPPROTO_UDP,
+    }
+}
+
+pub(super) const TCP_CLOSED: u8 = 7;
+
+/// Returns Linux's number for the state of a TCP socket.
+pub(super) fn tcp_state(world: &Supervisor, id: crate::kernel::ObjectId) -> u8 {
+    let stream = world.kernel.stream(id);
+    match stream.map(|stream| (stream.link, stream.ended)) {
+        // ESTABLISHED, SYN_SENT, CLOSE_WAIT and LISTEN.
+        Some((Link::Open, false)) => 1,
+        Some((Link::Connecting, _)) => 2,
+        Some((Link::Open, true)) => 8,
+        None if world.kernel.listens(id) => 10,
+        _ => TCP_CLOSED,
+    }
+}

@@ -1,0 +1,204 @@
+//! The files in /proc and /sys whose real content differs between runs or machines. They describe an idle machine with
+//! one processor and 8 GiB of memory.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use nix::libc;
+
+use super::Call;
+use super::addresses::octets;
+use super::options::{TCP_CLOSED, tcp_state};
+use crate::kernel::{Address, BEGINNING, SECOND, Time, UPTIME};
+use crate::supervisor::Supervisor;
+
+impl Supervisor {
+    /// Returns the text of a file, if it is one of these.
+    pub(super) fn text_of(&self, path: &str, call: &Call) -> Option<String> {
+        if let Some("online" | "possible" | "present") =
+            path.strip_prefix("/sys/devices/system/cpu/")
+        {
+            return Some("0\n".to_owned());
+        }
+        let (name, own) = (path.strip_prefix("/proc/")?, call.process);
+        let uptime = (UPTIME + self.kernel.now) / SECOND;
+        Some(match name {
+            "net/tcp" | "self/net/tcp" => self.connections(call, libc::AF_INET),
+            "net/tcp6" | "self/net/tcp6" => self.connections(call, libc::AF_INET6),
+            "cpuinfo" => processor()?,
+            "vmstat" => "nr_free_pages 1572864\npgpgin 0\npgpgout 0\npswpin 0\npswpout 0\npgfault 0\npgmajfault 0\n".to_owned(),
+            "diskstats" | "interrupts" | "softirqs" | "schedstat" => String::new(),
+            "sys/net/core/somaxconn" => "4096\n".to_owned(),
+            "uptime" => format!("{uptime}.00 {uptime}.00\n"),
+            "loadavg" => "0.00 0.00 0.00 1/20 1\n".to_owned(),
+            "meminfo" => "MemTotal: 8388608 kB\nMemFree: 6291456 kB\nMemAvailable: 6291456 kB\n\
+                          Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
+                .to_owned(),
+            "stat" => {
+                let idle = uptime * 100;
+                let booted = (BEGINNING - UPTIME) / SECOND;
+                format!(
+                    "cpu  0 0 0 {idle} 0 0 0 0 0 0\ncpu0 0 0 0 {idle} 0 0 0 0 0 0\nctxt 0\nbtime {booted}\nprocesses 1\n"
+                )
+            }
+            "sys/kernel/random/uuid" => self.random_name(self.kernel.now),
+            "sys/kernel/random/boot_id" => self.random_name(0),
+            _ => {
+                let (process, file) = name.split_once('/')?;
+                let process = if process == "self" {
+ own
+ } else if process == "thread-self" {
+ call.thread
+                } else {
+                    process.parse().ok()?
+                };
+                match file.rsplit('/').next()? {
+                    "stat" => self.process_stat(name, process)?,
+                    "status" => process_status(name, process)?,
+                    "io" => "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n".to_owned(),
+                    "statm" => "25600 10240 2560 0 0 0 0\n".to_owned(),
+                    "mountinfo" => mounts(process)?,
+                    "schedstat" => "0 0 0\n".to_owned(),
+                    _ => return None,
+                }
+            }
+        })
+    }
+
+    /// Returns a random UUID of version 4.
+    fn random_name(&self, time: Time) -> String {
+        let bytes = self.randomness.bytes(16, u64::MAX, time);
+        let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        let parts = [
+            &text[..8],
+            &text[8..12],
+            &text[13..16],
+            &text[17..20],
+            &text[20..],
+        ];
+        let [first, second, third, fourth, last] = parts;
+        format!("{first}-{second}-4{third}-a{fourth}-{last}\n")
+    }
+
+    /// Returns the kernel's text about a process or thread, but with no processor time and a fixed amount of memory.
+    fn process_stat(&self, name: &str, process: i32) -> Option<String> {
+        let text = real_text(name, process)?;
+        let known = self.processes.get(&process);
+        let is_paused = known.is_some_and(|process| process.is_paused);
+        let (name, fields) = text.rsplit_once(") ")?;
+        let state = if is_paused { "T" } else { "S" };
+
+        let fields = fields
+            .split_whitespace()
+            .enumerate()
+            .map(|(at, field)| match at {
+                0 if field != "Z" => state,
+                // These are flags, page faults, times, sizes, addresses, and the start time.
+                6..=14 | 19 | 22.. => "0",
+                20 => "104857600",
+                21 => "10240",
+                _ => field,
+            });
+        Some(format!(
+            "{name}) {}\n",
+            fields.collect::<Vec<_>>().join(" ")
+        ))
+    }
+
+    /// Returns the TCP sockets of one domain on the caller's host, in the format of `/proc/net/tcp`.
+    fn connections(&self, call: &Call, domain: i32) -> String {
+        let ports_of = |host| self.kernel.network.ports_of(host);
+        let place = |address: &Address| {
+            let (ip, port) = address.ip_and_port()?;
+            let octets = octets(ip, domain);
+            let words = octets.as_chunks().0.iter();
+            let ip: String = words
+                .map(|word| format!("{:08X}", u32::from_ne_bytes(*word)))
+                .collect();
+            Some(format!("{ip}:{port:04X}"))
+        };
+
+        let objects = self.kernel.objects();
+        let own =
+            objects.filter(|(_, object)| ports_of(object.host) == ports_of(self.host_of(call)));
+        let lines = own.filter_map(|(id, object)| {
+            let socket = object.socket.as_ref().filter(|it| it.is_tcp() && it.domain == domain)?;
+            let state = Some(tcp_state(self, id)).filter(|state| *state != TCP_CLOSED)?;
+            let other = self.kernel.stream(id).map_or_else(|| socket.wildcard(), |it| it.other.clone());
+            let (own, other) = (place(&self.kernel.own_address(id).ok()?)?, place(&other)?);
+            Some(format!("   0: {own} {other} {state:02X} 00000000:00000000 00:00000000 00000000  1000        0 {id} 1 0000000000000000 20 4 30 10 -1\n"))
+        });
+        CONNECTIONS.to_owned() + &lines.collect::<String>()
+    }
+}
+
+/// Reads a file such as `self/task/7/stat`, whose first folder means `process`.
+fn real_text(name: &str, process: i32) -> Option<String> {
+    fs::read_to_string(format!("/proc/{process}/{}", name.split_once('/')?.1)).ok()
+}
+
+/// Returns the kernel's `status` of a process or thread, with fixed values for its use of the machine.
+fn process_status(name: &str, process: i32) -> Option<String> {
+    let text = real_text(name, process)?;
+    let lines = text.lines().filter_map(|line| {
+        let (name, real) = line.split_once(":\t")?;
+        let value = match name {
+            "State" if !real.starts_with('Z') => "S (sleeping)",
+            "VmPeak" | "VmSize" => "  102400 kB",
+            "VmHWM" | "VmRSS" | "RssAnon" => "   40960 kB",
+            _ if real.ends_with(" kB") => "       0 kB",
+            "Cpus_allowed" | "Mems_allowed" => "1",
+            "Cpus_allowed_list" | "Mems_allowed_list" => "0",
+            "voluntary_ctxt_switches" | "nonvoluntary_ctxt_switches" => "0",
+            "SigQ" => "0/32768",
+            "Groups" => "",
+            _ if name.starts_with("Specul") => return None,
+            _ => real,
+        };
+        Some(format!("{name}:\t{value}\n"))
+    });
+    Some(lines.collect())
+}
+
+/// Describes the machine's first processor as its only one, at the speed of the simulated time stamp counter.
+fn processor() -> Option<String> {
+    let text = fs::read_to_string("/proc/cpuinfo").ok()?;
+    let lines = text.lines().map_while(|line| {
+        let (name, real) = line.split_once(':')?;
+        let value = match name.trim_end() {
+            "cpu MHz" => " 2000.000".to_owned(),
+            "bogomips" => " 4000.00".to_owned(),
+            "siblings" | "cpu cores" => " 1".to_owned(),
+            "flags" => real.replace(" rdrand", "").replace(" rdseed", ""),
+            _ => real.to_owned(),
+        };
+        Some(format!("{name}:{value}\n"))
+    });
+    Some(lines.collect::<String>() + "\n")
+}
+
+/// Lists the mounted file systems, with our own numbers. The kernel's numbers count all mounts since the machine was
+/// started.
+fn mounts(process: i32) -> Option<String> {
+    let text = fs::read_to_string(format!("/proc/{process}/mountinfo")).ok()?;
+    let mut numbers = BTreeMap::new();
+    let mut renumbered = |old: &str| {
+        let next = numbers.len() + 1;
+        *numbers.entry(old.to_owned()).or_insert(next)
+    };
+    let lines = text.lines().filter_map(|line| {
+        // The number of the mount, the number of its parent, and its device.
+        let (mount, rest) = line.split_once(' ')?;
+        let (parent, rest) = rest.split_once(' ')?;
+        let (device, rest) = rest.split_once(' ')?;
+        let (mount, parent) = (renumbered(mount), renumbered(parent));
+        let device = match device.strip_prefix("0:") {
+            Some(_) => format!("0:{}", renumbered(device)),
+            None => device.to_owned(),
+        };
+        Some(format!("{mount} {parent} {device} {rest}\n"))
+    });
+    Some(lines.collect())
+}
+
+const CONNECTIONS: &str = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";

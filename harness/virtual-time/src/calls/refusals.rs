@@ -1,0 +1,76 @@
+//! Calls that Linux would carry out and a world does not.
+//!
+//! For example, a server calls `io_uring_setup`, and gets `ENOSYS` as on an older kernel. If it then uses threads, the
+//! refusal is only recorded. If it exits with an error, the failure is ours, and the world ends with the call's name.
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::Call;
+use super::table::row;
+use crate::Ending;
+use crate::supervisor::{Supervisor, program_name};
+
+/// For how many calls of a process a refusal explains its failure. Programs try many features while they start, and a
+/// later crash is their own. A call that is not in the table explains any later failure.
+const EXPLAINS_FOR: u64 = 200;
+
+/// The last refusal that a process has met.
+#[derive(Clone, Debug)]
+pub(crate) struct Refusal {
+    program: String,
+    call: String,
+    /// The count of the process's calls up to which this explains a failure.
+    until: u64,
+}
+
+impl Supervisor {
+    /// Records that a call is refused, and returns its error. `detail` names the unsupported arguments, if any.
+    pub(crate) fn refuse(&mut self, call: &Call, detail: &str, error: Errno) -> Errno {
+        let name = if detail.is_empty() {
+            call.name()
+        } else {
+            format!("{} ({detail})", call.name())
+        };
+        let program = program_name(call.process);
+        self.refused
+            .insert(format!("{program}: {name}: {error:?}\n"));
+
+        let process = self.processes.entry(call.process).or_default();
+        let until = row(call.number).map_or(u64::MAX, |_| process.calls + EXPLAINS_FOR);
+        if process
+            .refusal
+            .as_ref()
+            .is_none_or(|earlier| earlier.until <= until)
+        {
+            process.refusal = Some(Refusal {
+                program,
+                call: name,
+                until,
+            });
+        }
+        error
+    }
+
+    /// Returns the world's ending if a refusal explains why the first program, or one that it watches, has failed.
+    pub(crate) fn explain_failure(&mut self, id: i32, code: i32, signal: i32) -> Option<Ending> {
+        let has_failed =
+            code != 0 || ![0, libc::SIGKILL, libc::SIGTERM, libc::SIGINT].contains(&signal);
+        let process = self.processes.get_mut(&id).filter(|_| has_failed)?;
+        let mut refusal = process
+            .refusal
+            .take()
+            .filter(|it| process.calls <= it.until)?;
+        let parent = process.parent;
+        if self.is_watcher(parent) || parent == 0 && refusal.until == u64::MAX {
+            let Refusal { program, call, .. } = refusal;
+            return Some(Ending::UnknownCall { program, call });
+        }
+
+        // The parent may be a script that fails because its server did.
+        let parent = self.processes.get_mut(&parent)?;
+        refusal.until = parent.calls + EXPLAINS_FOR;
+        parent.refusal = Some(refusal);
+        None
+    }
+}
