@@ -57,6 +57,7 @@ impl VirtualLinks {
             most_us: rates.delay_us_max,
             broken_ppm: rates.loss_ppm / LOSSES_PER_RESET,
         });
+        let _ = hosts::duplicate(rates.duplicate_ppm);
     }
 
     /// Records whether a packet was held back or late since the last check.
