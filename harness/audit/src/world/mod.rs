@@ -7,6 +7,7 @@
 //! replay` uses it.
 
 mod describe;
+mod environment;
 mod inner;
 mod inputs;
 mod outcomes;
@@ -90,12 +91,14 @@ impl<E: Subject> InVirtualTime<E> {
         &self,
         seed: u64,
         script: Option<&Script>,
+        patience: Option<Duration>,
         parent: &Path,
         stop: &dyn Fn() -> bool,
     ) -> Result<Outcomes, String> {
         let recipe = Recipe::of_this_command(format!("{}:{seed}", self.place), seed, self.limit);
         let mut recipe = recipe.map_err(|error| error.to_string())?;
         recipe.script = script.cloned();
+        recipe.patience = patience;
         live(&mut recipe, &parent.join(seed.to_string()), stop)
     }
 }
@@ -119,7 +122,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         }
         drop(tried);
 
-        let lived = self.live(seed, None, &self.folder, stop);
+        let lived = self.live(seed, None, None, &self.folder, stop);
         lived.unwrap_or_else(|why| outcomes::none(seed, why))
     }
 
@@ -154,7 +157,8 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         let parent = self
             .attempts_folder(original.seed)
             .join(attempt.number.to_string());
-        self.live(original.seed, Some(script), &parent, stop).ok()
+        self.live(original.seed, Some(script), None, &parent, stop)
+            .ok()
     }
 
     fn keep(&self, seed: u64, attempt: Option<Attempt>) -> Option<String> {

@@ -1,7 +1,4 @@
 //! The recipe of a world, which is stored in `world.json` so that the run can be repeated.
-//!
-//! Values of environment variables may be secret. So the file has only their digests, and a replay says which of them
-//! have changed.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,6 +13,7 @@ use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Ending, Outcome, ServeDisk, World};
 
+use super::environment::Environment;
 use super::inner::INSIDE;
 use super::inputs;
 use super::script::GIVEN;
@@ -23,6 +21,9 @@ use tribunal_engine::script::Script;
 
 /// The name of the recipe's file in the folder of a world.
 const FILE: &str = "world.json";
+
+/// The version of the simulation. It is raised when a change makes the same programs run differently.
+const VERSION: u32 = 1;
 
 /// Variables that differ even between two shells in which the same command is typed.
 const SHELL_VARIABLES: [&str; 12] = [
@@ -52,13 +53,22 @@ pub(crate) struct Recipe {
     #[serde(default = "a_day")]
     limit: Duration,
     pub(crate) seed: u64,
+    /// How long a thread may compute without a system call, if that is less than usual.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) patience: Option<Duration>,
     /// What clients do and which faults occur, if that is less than the plan provides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) script: Option<Script>,
     /// True if the world records the messages between nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) listens: bool,
-    /// The environment variables, each with a digest of its value.
+    /// The [`VERSION`] that recorded the run.
+    #[serde(default)]
+    version: u32,
+    #[serde(default)]
+    variables: Environment,
+    /// In version 0, the environment variables, each with a digest of its value.
+    #[serde(default)]
     environment: BTreeMap<String, Digest>,
     /// The files that programs opened or ran, each with a digest.
     #[serde(default)]
@@ -105,7 +115,6 @@ fn digest(value: &str) -> Digest {
 impl Recipe {
     /// Returns the recipe of a world in which this command runs again.
     pub(super) fn of_this_command(run: String, seed: u64, limit: Duration) -> io::Result<Self> {
-        let environment = environment().into_iter();
         Ok(Self {
             program: std::env::current_exe()?,
             arguments: ARGUMENTS.clone(),
@@ -113,11 +122,12 @@ impl Recipe {
             run,
             limit,
             seed,
+            patience: None,
             script: None,
             listens: false,
-            environment: environment
-                .map(|(name, value)| (name, digest(&value)))
-                .collect(),
+            version: VERSION,
+            variables: Environment::record(environment()),
+            environment: BTreeMap::new(),
             files: BTreeMap::new(),
             outcome: None,
         })
@@ -127,6 +137,8 @@ impl Recipe {
     pub(super) fn ended(&mut self, mut outcome: Outcome) {
         self.files = inputs::digests(&std::mem::take(&mut outcome.files));
         self.outcome = Some(outcome);
+        // A replay may run on a slower machine.
+        self.patience = None;
     }
 
     pub(crate) fn read(folder: &Path) -> Result<Self, Failure> {
@@ -141,8 +153,9 @@ impl Recipe {
         write_json(&folder.join(FILE), self)
     }
 
-    /// Returns the variables and files that have changed.
-    pub(crate) fn changed(&self) -> Vec<String> {
+    /// Returns the variables and files that have changed. If the replay `is_identical`, the variables that it replaced
+    /// did not matter, and are left out.
+    pub(crate) fn changed(&self, is_identical: bool) -> Vec<String> {
         let now = environment();
         let is_same =
             |(name, then): (&String, &Digest)| now.get(name).map(|now| digest(now)) == Some(*then);
@@ -150,13 +163,24 @@ impl Recipe {
             .environment
             .iter()
             .filter(|variable| !is_same(*variable));
-        let variables = then.map(|(name, _)| format!("environment variable {name}"));
-        variables.chain(inputs::changed(&self.files)).collect()
+        let names = then
+            .map(|(name, _)| name)
+            .chain(self.variables.changed(&now).filter(|_| !is_identical));
+        let variables = names.map(|name| format!("environment variable {name}"));
+        let version = (self.version != VERSION)
+            .then(|| "Tribunal (the run was recorded by another version)".to_owned());
+        version
+            .into_iter()
+            .chain(variables)
+            .chain(inputs::changed(&self.files))
+            .collect()
     }
 
     fn world(&self, results: &Path, serve_disk: ServeDisk) -> World {
         let mut environment = environment();
+        let restored = self.variables.restore(&environment);
         environment.retain(|name, _| self.environment.contains_key(name));
+        environment.extend(restored);
         environment.insert(INSIDE.to_owned(), self.run.clone());
         // The machine's own folder for temporary files may be read-only in a world.
         environment.insert("TMPDIR".to_owned(), "/tmp".to_owned());
@@ -173,6 +197,7 @@ impl Recipe {
             .first_watches()
             .disks(serve_disk)
             .results(results);
+        let world = self.patience.into_iter().fold(world, World::patience);
         let world = if self.listens { world.listens() } else { world };
         script.fold(world, |world, script| world.file(GIVEN, script))
     }

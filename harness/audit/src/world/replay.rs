@@ -39,11 +39,12 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
         (Ok(_), None) => unreachable!("a judged run has an outcome"),
     };
     let then = recipe.outcome.as_ref();
+    let is_identical = then.map(|then| then.digest == outcome.digest);
     Ok(Replay {
         outcomes,
         calls: outcome.calls,
-        is_identical: then.map(|then| then.digest == outcome.digest),
-        changes: recipe.changed(),
+        is_identical,
+        changes: recipe.changed(is_identical == Some(true)),
     })
 }
 

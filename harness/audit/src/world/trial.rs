@@ -1,6 +1,6 @@
 //! Finds out whether virtual time works for a subject for which this is unknown, by making the first run.
 //!
-//! For example, a server may make a system call that worlds do not support, or use IPv6, which they do not have. Its
+//! For example, a server may make a system call that worlds do not support, or need multicast, which they lack. Its
 //! first run then has no result, or no client of `n2` succeeds in it. In that case, real time may work. Otherwise, the
 //! first run counts like any other, even if a checker cannot judge what clients saw.
 
@@ -14,8 +14,12 @@ use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::subject::Subject;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
+use tribunal_virtual_time::REFUSED_CALLS;
 
 use super::InVirtualTime;
+
+/// How long a thread may compute without a system call before real time is tried.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The first run in virtual time.
 pub struct FirstRun {
@@ -32,14 +36,22 @@ impl<E: Subject> InVirtualTime<E> {
     /// If virtual time does not work for the subject. The error says why.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
         let began = now();
-        let outcomes = self.run(seed, false, stop);
+        let lived = self.live(seed, None, Some(PATIENCE), &self.folder, stop);
+        let outcomes = lived.unwrap_or_else(|why| super::outcomes::none(seed, why));
         let took = began.elapsed();
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
             }
             Judgement::Valid { .. } | Judgement::Unknown { .. } if !stop() => {
-                match silent_node(&outcomes.faults) {
+                // A follower that rejects requests is silent in real time too.
+                let serves = outcomes
+                    .faults
+                    .nodes
+                    .values()
+                    .any(|operations| operations.all.ok > 0);
+                let is_suspect = !serves || self.folder.join(REFUSED_CALLS).exists();
+                match silent_node(&outcomes.faults).filter(|_| is_suspect) {
                     Some(node) => Err(format!("no client of {node} succeeded in virtual time")),
                     None => Ok(FirstRun { outcomes, took }),
                 }
