@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::thread;
 
-use rustix::net::{AddressFamily, SocketAddrAny, SocketType, bind, getsockname, socket, sockopt};
+use tokio::net::TcpSocket;
 use tribunal_engine::quantity::grouped;
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::pages::diagram;
@@ -69,14 +69,11 @@ pub(super) fn run(
 /// stateright's server panics when the port is taken, so the port is tried first. The socket never listens: a browser
 /// that is too early is refused, and tries again, instead of losing a connection that was accepted.
 fn available(address: SocketAddr) -> io::Result<SocketAddr> {
-    let family = match address {
-        SocketAddr::V4(_) => AddressFamily::INET,
-        SocketAddr::V6(_) => AddressFamily::INET6,
+    let socket = match address {
+        SocketAddr::V4(_) => TcpSocket::new_v4()?,
+        SocketAddr::V6(_) => TcpSocket::new_v6()?,
     };
-    let socket = socket(family, SocketType::STREAM, None)?;
-    sockopt::set_socket_reuseaddr(&socket, true)?;
-    bind(&socket, &address)?;
-
-    let bound: SocketAddrAny = getsockname(&socket)?;
-    Ok(bound.try_into()?)
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.local_addr()
 }
