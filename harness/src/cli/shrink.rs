@@ -24,7 +24,7 @@ use super::recording::{Recording, WORLD_FILE, read_json};
 use super::traces::{Replay, in_scratch_folder, is_audit, protocol_of, read_trace};
 use super::values::seconds;
 use super::{
-    Exit, Failure, MessageFormat, OnOff, Resolved, again, interrupt, interrupted,
+    Exit, Failure, MessageFormat, OnOff, Resolved, again, check, interrupt, interrupted,
     unless_interrupted,
 };
 
@@ -43,7 +43,8 @@ const HELP: Help = Help {
     common: &["output", "search", "budget", "quiet", "verbose"],
     notes: "Steps are removed as long as the rest still fails in the same way. Then similar runs are searched for a \
             shorter one, as by `tribunal explore --near`. For an audit in virtual time, the failing seed runs again with \
-            fewer and fewer operations and faults.\n\n\
+            fewer and fewer operations and faults. A checked history is checked again, which gives a minimal \
+            counterexample.\n\n\
             Without --expect or --fail-on, the exit code is 0 if the failure was shrunk.",
 };
 
@@ -84,19 +85,18 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     match Recording::find(args.trace.as_deref(), &args.report.out)? {
         Recording::Trace(path) => shrink_trace(args, resolved, path),
         Recording::World(folder) => shrink_world(args, resolved, &folder),
-        Recording::Check(folder) => Err(Failure::usage(format!(
-            "{}: a checked history has no steps to remove, and its report already has a minimal counterexample; use \
-             `replay` to see it",
-            folder.display()
-        ))
-        .into()),
+        Recording::Check(folder) => shrink_check(args, resolved, &folder),
     }
+}
+
+/// Returns whether the user said which verdict is a success.
+fn has_expectation(args: &Args, resolved: &Resolved) -> bool {
+    args.report.expect.is_some() || resolved.is_typed("fail-on")
 }
 
 /// Returns the exit code after a failure was shrunk. That is a success unless the user says otherwise.
 fn exit_code(args: &Args, resolved: &Resolved) -> Exit {
-    let is_chosen = args.report.expect.is_some() || resolved.is_typed("fail-on");
-    unless_interrupted(if is_chosen {
+    unless_interrupted(if has_expectation(args, resolved) {
         args.report.exit_code(Exit::Invalid)
     } else {
         Exit::Valid
@@ -176,6 +176,25 @@ fn smallest(args: &Args, trace: &Trace) -> Result<Shrunk, Failure> {
     );
     watcher.finish();
     shrunk.map_err(Failure::usage)
+}
+
+/// Checks a history again. The checker itself reduces a violation to a minimal set of operations.
+fn shrink_check(args: &Args, resolved: &Resolved, folder: &Path) -> anyhow::Result<Exit> {
+    let wrong = |why: &str| Failure::usage(format!("{}: {why}", folder.display()));
+    if args.output.is_some() {
+        return Err(
+            wrong("a checked history has no trace; remove --output, or use --out-dir").into(),
+        );
+    }
+
+    match check::repeat(folder, &args.report, resolved)? {
+        exit if has_expectation(args, resolved) => Ok(exit),
+        Exit::Invalid => Ok(Exit::Valid),
+        Exit::Valid | Exit::Unknown => {
+            Err(wrong("this history has no known violation, so there is nothing to shrink").into())
+        }
+        exit => Ok(exit),
+    }
 }
 
 /// Shrinks a run in virtual time. Only its audit knows the plan, so that runs the seed again, and prints the report.

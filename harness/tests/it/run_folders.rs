@@ -24,7 +24,7 @@ fn the_latest_failure_is_replayed_and_shrunk_and_stays_the_latest() {
 }
 
 #[test]
-fn a_check_is_replayed_with_its_flags_and_without_its_file() {
+fn a_check_is_replayed_and_shrunk_with_its_flags_and_without_its_file() {
     let place = Place::with("h.jsonl", [WRITE, READ_2].concat().replace("read", "get"));
     let checked = place
         .run("check h.jsonl -m register --rename get=read -q")
@@ -32,7 +32,8 @@ fn a_check_is_replayed_with_its_flags_and_without_its_file() {
     fs::remove_file(place.path().join("h.jsonl")).unwrap();
 
     assert_eq!(place.run("replay -q").with(1).out, checked.out);
-    place.run("shrink").with(64).says("has no steps to remove");
+    assert_eq!(place.run("shrink -q").with(0).out, checked.out);
+    place.run("shrink -o small").with(64).says("has no trace");
 }
 
 #[test]
