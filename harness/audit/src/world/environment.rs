@@ -5,7 +5,7 @@
 //! For example, a run in CI had `BUILD_NUMBER=17`. A replay without that variable gets `BUILD_NUMBER=00`, and is
 //! identical unless a program uses the value.
 
-use std::collections::BTreeMap;
+use tribunal_histories::SortedMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -44,7 +44,7 @@ const PUBLIC: &[&str] = &[
     "VIRTUAL_ENV",
 ];
 
-pub(super) type Variables = BTreeMap<String, String>;
+pub(super) type Variables = SortedMap<String, String>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -54,7 +54,7 @@ enum Recorded {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Environment(BTreeMap<String, Recorded>);
+pub(super) struct Environment(SortedMap<String, Recorded>);
 
 impl Environment {
     pub(super) fn record(variables: Variables) -> Self {

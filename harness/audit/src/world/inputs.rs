@@ -1,17 +1,17 @@
 //! The files that a run depends on, each with a digest, so that a replay can say which of them have changed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use tribunal_histories::Digest;
+use tribunal_histories::{Digest, SortedMap};
 use tribunal_virtual_time::file_digest;
 
 /// Files whose digests are known, by path, with their size and time. A hundred runs of a server open the same files.
-static KNOWN: Mutex<BTreeMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(BTreeMap::new());
+static KNOWN: Mutex<SortedMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(SortedMap::new());
 
 fn digest(path: &Path) -> io::Result<Digest> {
     let metadata = fs::metadata(path)?;
@@ -28,7 +28,7 @@ fn digest(path: &Path) -> io::Result<Digest> {
 }
 
 /// Returns the digests of these files. Leaves out files that cannot be read.
-pub(super) fn digests(files: &BTreeSet<PathBuf>) -> BTreeMap<PathBuf, Digest> {
+pub(super) fn digests(files: &BTreeSet<PathBuf>) -> SortedMap<PathBuf, Digest> {
     let digests = files
         .iter()
         .filter_map(|path| Some((path.clone(), digest(path).ok()?)));
@@ -36,7 +36,7 @@ pub(super) fn digests(files: &BTreeSet<PathBuf>) -> BTreeMap<PathBuf, Digest> {
 }
 
 /// Returns the files that have changed.
-pub(super) fn changed(then: &BTreeMap<PathBuf, Digest>) -> Vec<String> {
+pub(super) fn changed(then: &SortedMap<PathBuf, Digest>) -> Vec<String> {
     let is_other = |(path, then): &(&PathBuf, &Digest)| digest(path).ok() != Some(**then);
     let changed = then.iter().filter(is_other);
     changed

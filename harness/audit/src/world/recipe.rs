@@ -1,6 +1,5 @@
 //! The recipe of a world, which is stored in `world.json` so that the run can be repeated.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,7 +7,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::Digest;
+use tribunal_histories::{Digest, SortedMap};
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Ending, Outcome, ServeDisk, World};
@@ -69,10 +68,10 @@ pub(crate) struct Recipe {
     variables: Environment,
     /// In version 0, the environment variables, each with a digest of its value.
     #[serde(default)]
-    environment: BTreeMap<String, Digest>,
+    environment: SortedMap<String, Digest>,
     /// The files that programs opened or ran, each with a digest.
     #[serde(default)]
-    files: BTreeMap<PathBuf, Digest>,
+    files: SortedMap<PathBuf, Digest>,
     /// The outcome of the world, once it has ended.
     pub(crate) outcome: Option<Outcome>,
 }
@@ -94,7 +93,7 @@ pub static ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(|| {
 /// The flag that names an earlier run.
 const EARLIER_RUN: &str = "--schedule-from";
 
-fn environment() -> BTreeMap<String, String> {
+fn environment() -> SortedMap<String, String> {
     let is_wanted = |name: &str| name != INSIDE && !SHELL_VARIABLES.contains(&name);
     let variables = std::env::vars_os().filter_map(|(name, value)| {
         // A variable that is not valid text cannot be stored in the file.
@@ -127,8 +126,8 @@ impl Recipe {
             listens: false,
             version: VERSION,
             variables: Environment::record(environment()),
-            environment: BTreeMap::new(),
-            files: BTreeMap::new(),
+            environment: SortedMap::new(),
+            files: SortedMap::new(),
             outcome: None,
         })
     }

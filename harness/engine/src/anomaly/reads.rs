@@ -1,7 +1,7 @@
 //! Recognises the common ways in which a read is wrong.
 
 use tribunal_checkers::verdict::Core;
-use tribunal_histories::{History, Operation, Outcome, Value};
+use tribunal_histories::{History, Operation, Outcome, SortedSet, Value};
 
 use super::Anomaly;
 
@@ -209,7 +209,7 @@ pub(super) fn unwritten(history: &History, core: &Core) -> Option<Anomaly> {
     };
 
     let writes = history.operations().filter(|other| other.key == read.key);
-    let written: std::collections::BTreeSet<_> = writes
+    let written: SortedSet<_> = writes
         .filter_map(|other| written(history, &other))
         .collect();
     let value = candidates

@@ -8,9 +8,7 @@
 //! upgrade over   end upgrade
 //! ```
 
-use std::collections::BTreeMap;
-
-use tribunal_histories::Additions;
+use tribunal_histories::{Additions, SortedMap};
 
 use super::families::TARGETS;
 use super::family::PlanRound;
@@ -54,7 +52,7 @@ fn family(name: &str, targets: &[&str]) -> Result<Family, String> {
 /// Returns the families that files have added. If a file was read twice, its last version counts.
 pub(super) fn added() -> impl Iterator<Item = &'static Family> {
     let families = FAMILIES.all().into_iter();
-    let by_name: BTreeMap<_, _> = families.map(|family| (family.name, family)).collect();
+    let by_name: SortedMap<_, _> = families.map(|family| (family.name, family)).collect();
     by_name.into_values()
 }
 

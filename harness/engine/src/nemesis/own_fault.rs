@@ -1,10 +1,10 @@
 //! The name of a fault that a subject's file defines.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use tribunal_histories::SortedMap;
 
 /// The name of a fault of the user's own. Names are few and are kept for ever, so that a fault can be copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,7 +18,7 @@ pub struct OwnFault {
 impl OwnFault {
     /// Returns the fault with this name.
     pub fn named(name: &str) -> Self {
-        static KNOWN: Mutex<BTreeMap<String, OwnFault>> = Mutex::new(BTreeMap::new());
+        static KNOWN: Mutex<SortedMap<String, OwnFault>> = Mutex::new(SortedMap::new());
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
         *known.entry(name.to_owned()).or_insert_with(|| Self {
             name: name.to_owned().leak(),

@@ -1,11 +1,12 @@
 //! Selects the families of faults of a run: those that were named on the command line, all, none, or a random subset
 //! for each seed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::LazyLock;
 
+use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::families::{LATE, PRIMARIES};
@@ -188,7 +189,7 @@ impl Selection {
             .iter()
             .filter_map(family)
             .map(|family| (family.name, family));
-        let families: BTreeMap<_, _> = families.collect();
+        let families: SortedMap<_, _> = families.collect();
         if families.is_empty() {
             Self::None
         } else {

@@ -1,12 +1,10 @@
 //! The `[workload.NAME]` tables of a subject file: workloads that the user defines.
 
-use std::collections::BTreeSet;
-
 use serde::Deserialize;
 use tribunal_checkers::CheckerEntry;
 use tribunal_engine::generator::seq;
 use tribunal_engine::workload::{Entry, System};
-use tribunal_histories::Value;
+use tribunal_histories::{SortedSet, Value};
 
 use super::error::{CommandLine, ConfigError, Text, wrong};
 
@@ -47,7 +45,7 @@ impl WorkloadTable {
         &self,
         name: &Text,
         checkers: &[&str],
-        models: &BTreeSet<&str>,
+        models: &SortedSet<&str>,
     ) -> Result<&'static Entry, ConfigError> {
         if self.operations.is_some() != self.mix.is_empty() {
             let why = "a workload needs exactly one of `operations = [\"PROGRAM\", …]` and `mix = [{ f = \"NAME\" }, …]`";

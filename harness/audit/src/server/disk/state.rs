@@ -5,7 +5,6 @@
 //! number of the old one, for example 17. The new folder then gets another number here ([`DiskState::number`]), because
 //! Linux would otherwise take it for the old one.
 
-use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{File, Metadata};
 use std::io;
@@ -16,6 +15,7 @@ use std::time::Duration;
 
 use fuser::{FileAttr, FileType, INodeNo};
 use rustix::io::Errno;
+use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::orders::{DiskOrder, DiskReport};
@@ -31,17 +31,17 @@ const RENUMBERED: u64 = 1 << 62;
 #[derive(Debug, Default)]
 pub(super) struct DiskState {
     /// For each number, the number of the file's folder, and its name there.
-    pub(super) places: BTreeMap<INodeNo, (INodeNo, OsString)>,
+    pub(super) places: SortedMap<INodeNo, (INodeNo, OsString)>,
     /// For files whose number here differs from the one underneath, the number here, by the number underneath.
-    renumbered: BTreeMap<u64, INodeNo>,
+    renumbered: SortedMap<u64, INodeNo>,
     /// The number of files that have lost their last name.
     removed: u64,
     /// The attributes of removed files that Linux still knows. For example, a program may still be in a removed folder.
-    pub(super) gone: BTreeMap<INodeNo, FileAttr>,
+    pub(super) gone: SortedMap<INodeNo, FileAttr>,
     /// The open files, and how often each is open. They may have lost their names.
-    pub(super) open: BTreeMap<INodeNo, (Arc<File>, usize)>,
+    pub(super) open: SortedMap<INodeNo, (Arc<File>, usize)>,
     /// For each open folder, its entries when its reader began. They keep their positions while files are removed.
-    pub(super) listings: BTreeMap<u64, Vec<Entry>>,
+    pub(super) listings: SortedMap<u64, Vec<Entry>>,
     /// The number of folders that were opened so far.
     pub(super) listed: u64,
     pub(super) unsynced: Unsynced,

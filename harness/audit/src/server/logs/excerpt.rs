@@ -1,7 +1,6 @@
 //! Finds the lines that nodes wrote to their logs around a certain moment. The lines may have any format, because the
 //! lengths of the logs are recorded during the run.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
@@ -30,14 +29,14 @@ fn shape(line: &str) -> String {
 pub(crate) struct LogLengths {
     logs: Vec<PathBuf>,
     /// The lengths, by the time in microseconds since the start.
-    lengths: BTreeMap<u64, Vec<usize>>,
+    lengths: SortedMap<u64, Vec<usize>>,
 }
 
 impl LogLengths {
     pub(crate) fn new(logs: impl Iterator<Item = PathBuf>) -> Self {
         let mut lengths = Self {
             logs: logs.collect(),
-            lengths: BTreeMap::new(),
+            lengths: SortedMap::new(),
         };
         lengths.note(0);
         lengths

@@ -7,10 +7,11 @@
 //! If the power fails now, `a` exists and holds "1", because the second write was pending. If only the process dies, it
 //! holds "12", and the write is still pending.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::nemesis::DiskLoss;
+use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::Draw;
 
 /// Identifies the content of a file, whatever its name.
@@ -39,8 +40,8 @@ pub(super) struct Disk {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Image {
-    names: BTreeMap<PathBuf, Inode>,
-    contents: BTreeMap<Inode, Vec<u8>>,
+    names: SortedMap<PathBuf, Inode>,
+    contents: SortedMap<Inode, Vec<u8>>,
 }
 
 /// A change that a sync makes durable.

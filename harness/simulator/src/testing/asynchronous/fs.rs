@@ -17,7 +17,6 @@
 
 mod directory;
 
-use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind, Result, SeekFrom};
 use std::path::{Component, Path, PathBuf};
 use std::pin::Pin;
@@ -34,6 +33,7 @@ use real_tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 pub use directory::{
     DirEntry, Metadata, ReadDir, create_dir, create_dir_all, metadata, read_dir, remove_dir_all,
 };
+use tribunal_histories::SortedMap;
 
 use super::disk::{Disk, Inode};
 
@@ -42,7 +42,7 @@ const SYNC: Duration = Duration::from_millis(1);
 
 /// The disks of all hosts.
 #[derive(Debug, Default)]
-pub(super) struct Disks(Mutex<BTreeMap<NodeId, Disk>>);
+pub(super) struct Disks(Mutex<SortedMap<NodeId, Disk>>);
 
 impl Simulator for Disks {
     fn new(_: &GlobalRng, _: &TimeHandle, _: &madsim::Config) -> Self {
@@ -51,7 +51,7 @@ impl Simulator for Disks {
 }
 
 impl Disks {
-    fn all(&self) -> MutexGuard<'_, BTreeMap<NodeId, Disk>> {
+    fn all(&self) -> MutexGuard<'_, SortedMap<NodeId, Disk>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

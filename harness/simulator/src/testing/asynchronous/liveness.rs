@@ -3,23 +3,23 @@
 //! For example, after the faults `Get` succeeds again but every `Put` times out. The service is then not live, although
 //! some operation succeeds. Clients keep sending operations of the missing kinds until the time is up.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 
-use tribunal_histories::NodeId;
+use tribunal_histories::{NodeId, SortedMap};
 
 use super::callbacks::Failed;
 
 /// What clients and nodes have shown in a run.
 #[derive(Debug, Default)]
 pub(super) struct Liveness {
-    kinds: BTreeMap<String, Responses>,
+    kinds: SortedMap<String, Responses>,
     /// The nodes to which an operation succeeded after the faults.
     serving: BTreeSet<NodeId>,
     /// The nodes to which an operation failed after the faults.
     failing: BTreeSet<NodeId>,
     /// The nodes whose function returned after the faults, with what it returned.
-    exited: BTreeMap<NodeId, String>,
+    exited: SortedMap<NodeId, String>,
 }
 
 /// The responses to one kind of operation.
