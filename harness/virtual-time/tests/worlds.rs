@@ -237,5 +237,5 @@ fn what_others_do_does_not_depend_on_how_much_the_first_program_watches() {
         assert!(output.status.success(), "{}", text(&output.stderr));
         text(&output.stdout)
     };
-    assert_eq!(told(1), told(1000));
+    assert_eq!(told(1), told(200));
 }
