@@ -5,6 +5,7 @@
     reason = "timeouts for a process that does not become idle are in real time"
 )]
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -55,6 +56,10 @@ pub(super) struct NodeProcess {
     pub(super) is_over: bool,
     /// The number of bytes that were written to it.
     given: u64,
+    /// The value of `given` when it was last seen to have read everything.
+    drained: Cell<u64>,
+    /// True if reading its output would not block, as of the last [`check_output`].
+    pub(super) has_output: bool,
     pub(super) probe: QuiescenceProbe,
     /// Since when it has done nothing but poll.
     napping: Option<Instant>,
@@ -110,6 +115,8 @@ impl NodeProcess {
             lines: Vec::new(),
             is_over: false,
             given: 0,
+            drained: Cell::new(0),
+            has_output: false,
             probe: QuiescenceProbe::of(id.cast_signed()),
             napping: None,
         };
@@ -145,7 +152,15 @@ impl NodeProcess {
     }
 
     pub(super) fn unread_bytes(&self) -> u64 {
-        ioctl_fionread(&self.stdin).unwrap_or(0) + self.unsent.len() as u64
+        if self.drained.get() == self.given {
+            return 0;
+        }
+
+        let unread = ioctl_fionread(&self.stdin).unwrap_or(0) + self.unsent.len() as u64;
+        if unread == 0 {
+            self.drained.set(self.given);
+        }
+        unread
     }
 
     /// Returns how many bytes the process has read, given how many are unread.
@@ -348,6 +363,24 @@ impl Drop for NodeProcess {
     fn drop(&mut self) {
         self.signal(Signal::KILL);
         let _ = self.child.wait();
+    }
+}
+
+/// Sets [`NodeProcess::has_output`] for all processes with one system call. In virtual time, every call is expensive.
+pub(super) fn check_output<'a>(processes: impl Iterator<Item = &'a mut NodeProcess>) {
+    let mut processes: Vec<_> = processes.collect();
+    let mut pipes: Vec<_> = processes
+        .iter()
+        .map(|process| PollFd::new(&process.stdout, PollFlags::IN))
+        .collect();
+
+    let has_failed = poll(&mut pipes, Some(&Timespec::default())).is_err();
+    let ready: Vec<_> = pipes
+        .iter()
+        .map(|pipe| !pipe.revents().is_empty())
+        .collect();
+    for (process, is_ready) in processes.iter_mut().zip(ready) {
+        process.has_output = is_ready || has_failed;
     }
 }
 

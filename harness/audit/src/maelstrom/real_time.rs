@@ -16,7 +16,7 @@ use tribunal_engine::system::SystemUnderTest;
 use super::cluster::Cluster;
 use super::members::Node;
 use super::message::Endpoint;
-use super::process::{LINES_MAX, START};
+use super::process::{LINES_MAX, START, check_output};
 use super::violation::NodeProblem;
 use crate::quiescence::ProgramActivity;
 
@@ -39,12 +39,16 @@ pub(super) struct WatchedNode {
 impl Cluster {
     /// Reads what nodes wrote, writes what did not fit into their pipes, and checks that they keep to the protocol.
     pub(super) fn poll_nodes(&mut self) {
+        check_output(self.world.processes());
+
         for node in self.world.members().all() {
             let Some(process) = self.world.process(node) else {
                 continue;
             };
             process.flush();
-            process.read();
+            if process.has_output {
+                process.read();
+            }
             let lines = std::mem::take(&mut process.lines);
             // What a node wrote before it ended still counts. So its lines are read before its end is reported.
             let ended = process.is_over.then(|| process.how_it_ended());
