@@ -27,7 +27,7 @@ step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --
 step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s --bugs CL5 --expect invalid
 step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" cargo test --quiet -p tribunal-histories
 step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" HISTORIES=96000 TRANSACTIONS=1000000 cargo test --quiet -p tribunal-checkers --lib
-step cargo test --quiet -p tribunal-exploration state_counts -- --include-ignored
+step cargo test --quiet -p tribunal-exploration -- --include-ignored
 step cargo build --release --quiet --example maelstrom
 step ci/bench/audit.sh
 step ci/servers.sh

@@ -1,10 +1,25 @@
 //! Runs the program in a separate directory for each test.
 
-use std::fs;
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::sync::LazyLock;
+use std::{env, fs};
 
 use tempfile::TempDir;
+
+/// The search path, with Python's real interpreter first. A version manager puts a shell script in its place, which
+/// takes longer to start than most tests take to run.
+pub(crate) static PATH: LazyLock<OsString> = LazyLock::new(|| {
+    let script = "import os, sys; print(os.path.dirname(sys.executable), end='')";
+    let python = Command::new("python3").args(["-c", script]).output();
+    let folder = python.ok().filter(|python| python.status.success());
+    let folder = folder.map(|python| PathBuf::from(OsString::from_vec(python.stdout)));
+
+    let others = env::var_os("PATH").unwrap_or_default();
+    env::join_paths(folder.into_iter().chain(env::split_paths(&others))).unwrap()
+});
 
 /// A directory in which the program is run.
 pub(crate) struct Place {
@@ -51,6 +66,7 @@ impl Place {
         command
             .args(shell_words::split(arguments).expect(arguments))
             .current_dir(self.path())
+            .env("PATH", &*PATH)
             .env("NO_COLOR", "1")
             .env_remove("GITHUB_STEP_SUMMARY");
         command

@@ -35,7 +35,13 @@ fn a_stale_read_of_etcd_is_found_and_replays() {
         "audit etcd/serializable -v --virtual-time {flags}"
     ));
     let ended = ended.with(0);
-    says(&ended.out, &["✗ INVALID  stale read", "  partition "]);
+    says(&ended.out, &["not linearizable", "  partition "]);
+    // The counterexample has either the write that the read missed, or an earlier read that saw it.
+    let headlines = ["✗ INVALID  stale read", "✗ INVALID  contradictory reads"];
+    let is_named = headlines
+        .iter()
+        .any(|headline| ended.out.starts_with(headline));
+    assert!(is_named, "{}", ended.out);
 
     let page = place.file("index.html");
     says(

@@ -106,6 +106,7 @@ fn raft_in_exchanges() {
 }
 
 #[test]
+#[ignore = "takes ten seconds; ci/nightly.sh runs it"]
 fn raft_packet_by_packet_with_a_crash() {
     let budget = Budget {
         term: Some(1),

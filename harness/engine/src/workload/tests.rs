@@ -41,7 +41,9 @@ fn bounds_are_kept() {
         let [main, _] = operations(entry, short, Ok);
         assert!((5..=60).contains(&main.len()));
         let processes = 8;
-        let [main, _] = operations(entry, Options { processes, ..usual }, Info);
+        let workload = entry.workload(&Options { processes, ..usual });
+        let mut interpreter = Interpreter::new(workload.generator, usual.concurrency, 1);
+        let main = schedule(&mut interpreter, &[Info]);
         assert!((4..=8).contains(&main.len()));
     }
 }
