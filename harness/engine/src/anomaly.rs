@@ -154,6 +154,14 @@ impl Anomaly {
         Some(specific.unwrap_or(Self::Contradiction { last }))
     }
 
+    /// Returns the anomaly for a history that may lack later reads. Without them, nothing shows that a write is lost.
+    pub fn without_later_reads(self) -> Self {
+        match self {
+            Self::LostWrite { read, write } => Self::StaleRead { read, write },
+            other => other,
+        }
+    }
+
     /// Returns the name of the kind, as JSON reports give it.
     pub fn kind(&self) -> &'static str {
         match self {

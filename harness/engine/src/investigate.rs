@@ -67,14 +67,12 @@ impl Investigator<'_> {
             Repeat::Never => finding.replay = Replay::Impossible,
         }
 
-        finding.anomaly = match (
-            classify(&finding.history, &finding.verdict)?,
-            &finding.anomaly,
-        ) {
-            (lost @ Anomaly::LostWrite { .. }, Anomaly::LostWrite { .. }) => lost,
-            // Shrinking removes the later reads, so only the original run can show that a write is lost.
-            (Anomaly::LostWrite { read, write }, _) => Anomaly::StaleRead { read, write },
-            (anomaly, _) => anomaly,
+        // Shrinking removes the later reads, so only the original run can show that a write is lost.
+        let anomaly = classify(&finding.history, &finding.verdict)?;
+        finding.anomaly = if matches!(finding.anomaly, Anomaly::LostWrite { .. }) {
+            anomaly
+        } else {
+            anomaly.without_later_reads()
         };
         finding.client_nodes = client_nodes(subject, &finding);
         Ok(finding)

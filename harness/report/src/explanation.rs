@@ -67,6 +67,12 @@ impl<'a> Explanation<'a> {
         )
     }
 
+    /// Explains the replay of a trace, which usually ends at the violation.
+    pub fn of_trace(history: &'a History, verdict: &'a Verdict, story: &'a Story) -> Self {
+        let anomaly = Anomaly::of(history, verdict).map(Anomaly::without_later_reads);
+        Self::with_anomaly(history, verdict, Some(story), anomaly.as_ref())
+    }
+
     fn with_anomaly(
         history: &'a History,
         verdict: &'a Verdict,

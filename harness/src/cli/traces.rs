@@ -74,7 +74,7 @@ impl<'a> Replay<'a> {
             &run.violated
         };
 
-        let mut failure = Explanation::of(&run.history, &run.verdict, Some(story));
+        let mut failure = Explanation::of_trace(&run.history, &run.verdict, story);
         failure.id = fingerprint(protocol, violated);
         failure.property.clone_from(violated);
         if run.verdict.answer() != Answer::Invalid {

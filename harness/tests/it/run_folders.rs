@@ -24,6 +24,14 @@ fn the_latest_failure_is_replayed_and_shrunk_and_stays_the_latest() {
 }
 
 #[test]
+fn a_shrunk_trace_does_not_turn_a_stale_read_into_a_lost_write() {
+    Place::new().run_all(
+        "1 simulate --bugs local-read --properties none --seed 4 => stale read
+         1 replay => stale read",
+    );
+}
+
+#[test]
 fn a_check_is_replayed_and_shrunk_with_its_flags_and_without_its_file() {
     let place = Place::with("h.jsonl", [WRITE, READ_2].concat().replace("read", "get"));
     let checked = place
