@@ -47,7 +47,13 @@ fn before_violation(history: &History, request: &CheckRequest, core: &Core) -> O
     };
     let records = positions.iter().map(|at| history.record(*at));
     let prefix = History::from_records(records, options).ok()?;
-    let verdict = check_history(&prefix, request, &|| false).ok()?;
+
+    // Unless the checker has found an order of the prefix, this may take far longer than the verdict did.
+    let mut request = request.clone();
+    if !core.earliest {
+        request.limits.states_max = request.limits.states_max.min(5_000);
+    }
+    let verdict = check_history(&prefix, &request, &|| false).ok()?;
     let order = order_in(&verdict, Some(&core.key))?;
     Some(order.into_iter().map(|at| positions[at]).collect())
 }
