@@ -34,6 +34,9 @@ pub use compat::with_turn;
 
 #[doc(hidden)]
 pub use first_reads::with_first_reads;
+#[cfg(feature = "cross-check")]
+#[doc(hidden)]
+pub use linearizability::cross_check;
 #[doc(hidden)]
 pub use linearizability::follow::{Follow, FollowError, Follower, Violation};
 #[doc(hidden)]

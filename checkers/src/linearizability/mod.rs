@@ -1,50 +1,26 @@
 //! Linearizability: is there an order of the operations that the specification allows and that respects real time?
 //!
 //! Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects*, TOPLAS 12(3), 1990. Every key
-//! is judged on its own. Every answer is verified by code apart from the search: an order by [`verification`], the
-//! core of a refutation by [`brute_force`].
+//! is judged on its own, by the first of the [`methods`] that decides: [`monitors`] take polynomial time, [`exact`]
+//! searches can take exponential time, and [`heuristics`] only find orders. Every verdict has [`evidence`].
 
-mod aborted;
-mod annealing;
-mod automaton;
-mod bounds;
-mod branching;
-mod brute_force;
-mod configuration;
-mod counterexample;
-mod decide;
+#[cfg(feature = "cross-check")]
+pub mod cross_check;
 mod drained;
-mod earliest_conflict;
-mod explanation;
+mod evidence;
+mod exact;
 pub(crate) mod follow;
-mod growing;
-mod impossible_sums;
-mod likely;
+mod heuristics;
 mod methods;
-mod minimal;
-mod monitor;
-mod moves;
+mod monitors;
 mod numbers;
-mod one_register;
 mod parallel;
 mod partition;
 mod parts;
-mod paths;
-mod portfolio;
-mod prepared;
-mod race;
-mod registers;
-mod run;
-mod search;
 pub(crate) mod states;
-mod sums;
-#[cfg(test)]
-mod tests;
-mod verification;
-mod wing_gong_lowe;
 
 pub(crate) use drained::judge_drained;
-pub(crate) use explanation::{Describe, describe};
+pub(crate) use evidence::explanation::{Describe, describe};
 
 use tribunal_histories::{History, SortedMap, Value};
 
@@ -55,10 +31,12 @@ use crate::verdict::{
     self, Core, Counterexample, Evidence, Judgement, Method, PartitionOrder, Statistics, Verdict,
 };
 use crate::wording::count;
-use aborted::Impossible;
-use impossible_sums::WrongSum;
-use minimal::Disagreement;
-use monitor::Conflict;
+use evidence::aborted::{self, Impossible};
+use evidence::explanation;
+use evidence::minimal::Disagreement;
+use exact::windows::Window;
+use monitors::Conflict;
+use monitors::impossible_sums::WrongSum;
 use partition::{Partition, Split, split};
 
 /// Judges whether a history is linearizable with respect to a model.
@@ -189,7 +167,7 @@ fn judge_by<T>(
 }
 
 /// A history that is being judged, with its model and limits.
-struct Judge<'a> {
+pub(crate) struct Judge<'a> {
     model: AnyModel,
     discipline: Option<ObjectKind>,
     history: &'a History,
@@ -199,7 +177,7 @@ struct Judge<'a> {
 }
 
 /// Why a partition has no order.
-enum Reason {
+pub(crate) enum Reason {
     /// These operations contradict each other.
     Conflict(Conflict),
     /// The search found no order. If it is exact, it noticed that as early as possible.
@@ -210,6 +188,8 @@ enum Reason {
     },
     /// The operations on a part of the object, by their positions, violate a bound.
     Bound(Vec<usize>),
+    /// The calls after an operation that determines the state have no order.
+    Window(Window),
     /// A read returned a sum that no updates add up to.
     Sum(WrongSum),
     /// These operations on one part of the object contradict each other.
@@ -219,7 +199,7 @@ enum Reason {
 }
 
 /// What was found for a partition.
-enum Found {
+pub(crate) enum Found {
     /// This order is legal.
     Order(Vec<u32>),
     /// There is no order, which was noticed at this position.
@@ -231,7 +211,7 @@ enum Found {
 }
 
 /// A partition without an order, and where that was noticed.
-struct Stuck<'a> {
+pub(crate) struct Stuck<'a> {
     partition: &'a Partition,
     position: usize,
     reason: Reason,

@@ -8,7 +8,7 @@ use std::ops::Range;
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, SortByIndex, Value};
 
-use super::monitor::{NEVER, OpRecord, by_key};
+use super::monitors::{NEVER, OpRecord, by_key};
 
 /// The first number of small integers, which keep their order; see [`ValueId`](tribunal_histories::ValueId).
 const INTEGERS: u32 = 1 << 31;
@@ -272,7 +272,7 @@ impl DenseNumbers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::linearizability::monitor::RecordKind;
+    use crate::linearizability::monitors::RecordKind;
 
     fn reads(values: &[u32]) -> Vec<OpRecord> {
         let read = |(index, value): (usize, &u32)| {

@@ -1,12 +1,11 @@
 //! Judges partitions on several threads. Partitions are independent, so the result does not depend on the threads.
 
-use std::panic::resume_unwind;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::Duration;
 
-use super::verification::{Claim, Verified, Verifier};
+use super::evidence::verification::{Claim, Verified, Verifier};
 use super::{Judge, Judged};
 
 /// With fewer operations, starting a thread takes longer than judging.
@@ -41,22 +40,20 @@ impl Judge<'_> {
 
         let is_stopped = AtomicBool::new((self.stop)());
         let taken = AtomicUsize::new(0);
-        let (sender, results) = mpsc::channel();
-        let work = |sender: mpsc::Sender<(usize, Judged)>, judge: &Judge<'_>| {
+        let work = |judge: &Judge<'_>| {
+            let mut done = Vec::new();
             loop {
                 // Some objects are much harder than others. So each thread takes the next few when it is done with the
                 // last.
                 let first = taken.fetch_add(BATCH, Ordering::Relaxed);
                 if first >= partitions.len() {
-                    return;
+                    return done;
                 }
-                for (index, partition) in partitions.iter().enumerate().skip(first).take(BATCH) {
-                    if sender.send((index, judge.decide(partition))).is_err() {
-                        return;
-                    }
-                }
+                let batch = partitions.iter().enumerate().skip(first).take(BATCH);
+                done.extend(batch.map(|(index, partition)| (index, judge.decide(partition))));
             }
         };
+
         let Self {
             model,
             discipline,
@@ -67,31 +64,31 @@ impl Judge<'_> {
         } = self;
         let mut all: Vec<Option<Judged>> = Vec::new();
         all.resize_with(partitions.len(), || None);
+        let (waiting, running) = (thread::current(), AtomicUsize::new(threads));
+        let worker = || {
+            let judge = Judge {
+                model: model.clone(),
+                discipline: discipline.clone(),
+                history,
+                split,
+                request,
+                stop: &|| is_stopped.load(Ordering::Relaxed),
+            };
+            let done = catch_unwind(AssertUnwindSafe(|| work(&judge)));
+            running.fetch_sub(1, Ordering::Release);
+            waiting.unpark();
+            done.unwrap_or_else(|panic| resume_unwind(panic))
+        };
         thread::scope(|scope| {
-            for _ in 0..threads {
-                let sender = sender.clone();
-                let (work, is_stopped) = (&work, &is_stopped);
-                scope.spawn(move || {
-                    let judge = Judge {
-                        model: model.clone(),
-                        discipline: discipline.clone(),
-                        history,
-                        split,
-                        request,
-                        stop: &|| is_stopped.load(Ordering::Relaxed),
-                    };
-                    work(sender, &judge);
-                });
+            let workers: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
+            while running.load(Ordering::Acquire) > 0 {
+                thread::park_timeout(LOOK_EVERY);
+                // `stop` may only be called from this thread.
+                is_stopped.fetch_or((self.stop)(), Ordering::Relaxed);
             }
-            drop(sender);
-            loop {
-                match results.recv_timeout(LOOK_EVERY) {
-                    Ok((index, judged)) => all[index] = Some(judged),
-                    Err(RecvTimeoutError::Timeout) => {
-                        // `stop` may only be called from this thread.
-                        is_stopped.fetch_or((self.stop)(), Ordering::Relaxed);
-                    }
-                    Err(RecvTimeoutError::Disconnected) => break,
+            for worker in workers {
+                for (index, judged) in worker.join().unwrap_or_else(|panic| resume_unwind(panic)) {
+                    all[index] = Some(judged);
                 }
             }
         });

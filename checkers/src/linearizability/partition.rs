@@ -8,7 +8,7 @@ use std::ops::Range;
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Operation, Outcome, Process, SortByIndex, Value, ValueId};
 
-use super::monitor::{NEVER, OpRecord, OpRecords, RecordKind};
+use super::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
 use super::numbers::Numbers;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, CompactOp, Misfit, ObjectKind, OpKind};
@@ -16,21 +16,21 @@ use crate::request::CheckError;
 
 /// A history, split by key.
 #[derive(Debug)]
-pub(super) struct Split {
+pub(crate) struct Split {
     /// Sorted by key.
-    pub(super) partitions: Vec<Partition>,
+    pub(crate) partitions: Vec<Partition>,
     /// The operations of all partitions, one partition after the other, each sorted by invocation. Operations that
     /// neither change anything nor tell anything are left out.
     op_records: Vec<OpRecord>,
     /// The number of client operations.
-    pub(super) operations: u64,
+    pub(crate) operations: u64,
 }
 
 /// The operations on one object.
 #[derive(Clone, Debug)]
-pub(super) struct Partition {
+pub(crate) struct Partition {
     /// The key of the object; nil if the history has only one object.
-    pub(super) key: Value,
+    pub(crate) key: Value,
     op_records: Range<usize>,
     /// How many values there are, numbered from 0, if a monitor may judge the partition.
     values: usize,
@@ -38,17 +38,17 @@ pub(super) struct Partition {
 
 impl Split {
     /// Returns the operations of a partition.
-    pub(super) fn op_records(&self, partition: &Partition) -> &[OpRecord] {
+    pub(crate) fn op_records(&self, partition: &Partition) -> &[OpRecord] {
         &self.op_records[partition.op_records.clone()]
     }
 
     /// Returns the number of operations that change or tell something.
-    pub(super) fn marks_len(&self) -> usize {
+    pub(crate) fn marks_len(&self) -> usize {
         self.op_records.len()
     }
 
     /// Returns the operations of a partition for a monitor.
-    pub(super) fn records(&self, partition: &Partition) -> OpRecords<'_> {
+    pub(crate) fn records(&self, partition: &Partition) -> OpRecords<'_> {
         OpRecords {
             op_records: self.op_records(partition),
             values: partition.values,
@@ -58,7 +58,7 @@ impl Split {
 }
 
 /// Splits a history by the key of its events.
-pub(super) fn split(model: &AnyModel, history: &History) -> Result<Split, CheckError> {
+pub(crate) fn split(model: &AnyModel, history: &History) -> Result<Split, CheckError> {
     let mut reader = HistorySplitter::new(model, history);
     let SplitOperations {
         mut op_records,
@@ -266,7 +266,7 @@ impl<'a> HistorySplitter<'a> {
 }
 
 /// Translates operations for a model. Each distinct operation is translated once.
-pub(super) struct Interpretations<'a> {
+pub(crate) struct Interpretations<'a> {
     model: &'a AnyModel,
     history: &'a History,
     places: FxHashMap<(Process, usize, Outcome, ValueId, ValueId), usize>,
@@ -285,7 +285,7 @@ impl<'a> Interpretations<'a> {
     /// How many operations are looked up. If there are more, hardly any is repeated.
     const OPS_MAX: usize = 1024;
 
-    pub(super) fn new(model: &'a AnyModel, history: &'a History) -> Self {
+    pub(crate) fn new(model: &'a AnyModel, history: &'a History) -> Self {
         Self {
             model,
             history,
@@ -296,7 +296,7 @@ impl<'a> Interpretations<'a> {
 
     /// Translates an operation: see [`AnyModel::interpret`].
     #[inline]
-    pub(super) fn of(&mut self, operation: &Operation) -> Result<Option<AnyOp>, Misfit> {
+    pub(crate) fn of(&mut self, operation: &Operation) -> Result<Option<AnyOp>, Misfit> {
         Ok(match self.find(operation)? {
             Interpretation::Known(place) => self.ops[place].clone(),
             Interpretation::New(op) => op,
@@ -339,7 +339,7 @@ impl<'a> Interpretations<'a> {
 
 /// What operations do whose names say enough.
 #[derive(Debug)]
-pub(super) struct Verbs {
+pub(crate) struct Verbs {
     /// For each name and outcome, what the operation does. This is a table because a branch would be mispredicted
     /// often.
     plans: Vec<[Option<FunctionPlan>; Outcome::COUNT]>,
@@ -380,7 +380,7 @@ impl FunctionPlan {
 }
 
 impl Verbs {
-    pub(super) fn new(model: &AnyModel, history: &History) -> Self {
+    pub(crate) fn new(model: &AnyModel, history: &History) -> Self {
         let names = history.functions().iter();
         let plans = names.map(|name| {
             let op_kind = model.op_kind(name);
@@ -393,7 +393,7 @@ impl Verbs {
 
     /// Returns what an operation does, and its value, if the model is not needed for that.
     #[inline(always)]
-    pub(super) fn plain(&self, operation: &Operation) -> Option<(RecordKind, ValueId)> {
+    pub(crate) fn plain(&self, operation: &Operation) -> Option<(RecordKind, ValueId)> {
         let Operation { input, output, .. } = *operation;
         let plan = self.plans[operation.function.number()][operation.outcome as usize]?;
         // There is a result where none is expected, so the model has to judge it.
@@ -435,7 +435,7 @@ fn at(operation: &Operation, op_record: OpRecord) -> OpRecord {
 }
 
 /// Converts a position to 32 bits.
-pub(super) fn position_of(position: usize) -> u32 {
+pub(crate) fn position_of(position: usize) -> u32 {
     u32::try_from(position).expect("histories are bounded so")
 }
 
@@ -446,10 +446,15 @@ fn call(operation: &Operation) -> Call {
 }
 
 /// Converts operations for the search, given the positions of their invocations.
-pub(super) fn calls(
+pub(crate) fn calls(model: &AnyModel, history: &History, positions: &[usize]) -> Calls<AnyOp> {
+    calls_at(model, history, &mut positions.iter().copied())
+}
+
+/// Does the same for positions that are not stored in a list.
+pub(crate) fn calls_at(
     model: &AnyModel,
     history: &History,
-    positions: impl ExactSizeIterator<Item = usize>,
+    positions: &mut dyn ExactSizeIterator<Item = usize>,
 ) -> Calls<AnyOp> {
     let mut meanings = Interpretations::new(model, history);
     // For each interpretation, its index among the operations of the calls.
@@ -477,7 +482,7 @@ pub(super) fn calls(
 
 /// Returns a call as if it were still in flight at the end of the history: it may have taken effect, and its result is
 /// unknown. Returns `None` if it then tells nothing.
-pub(super) fn unreturned(model: &AnyModel, history: &History, of: &Call) -> Option<(AnyOp, Call)> {
+pub(crate) fn unreturned(model: &AnyModel, history: &History, of: &Call) -> Option<(AnyOp, Call)> {
     let operation = history
         .operation(of.invoked())
         .filter(|operation| operation.outcome != Outcome::Fail)?;
@@ -486,7 +491,7 @@ pub(super) fn unreturned(model: &AnyModel, history: &History, of: &Call) -> Opti
 
 /// Translates an operation as if it had ended in `info`: it may have taken effect at any time since it began. Returns
 /// `None` if it then tells nothing.
-pub(super) fn in_doubt(
+pub(crate) fn in_doubt(
     model: &AnyModel,
     history: &History,
     operation: &Operation,
@@ -501,7 +506,7 @@ pub(super) fn in_doubt(
 }
 
 /// Returns the calls that began before a position, with what was known by then: calls in flight count as crashed.
-pub(super) fn known_at(
+pub(crate) fn known_at(
     model: &AnyModel,
     history: &History,
     calls: &Calls<AnyOp>,

@@ -6,17 +6,61 @@
 //! 2015).
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
+use super::Found;
+use super::methods::{Method, Object};
+use super::monitors::by_key;
 use crate::model::Calls;
 use crate::model::any::{AnyModel, AnyOp};
 
-/// Splits calls by part, in the order of first use. Parts that one operation uses together stay together. If an
-/// operation uses the whole object, nothing is split.
-pub(super) fn split(model: &AnyModel, calls: Calls<AnyOp>) -> Vec<Calls<AnyOp>> {
+/// Judges each part by the remaining methods.
+pub(super) struct Parts;
+
+impl Method for Parts {
+    fn name(&self) -> &'static str {
+        "parts"
+    }
+
+    fn decide(&self, object: &mut Object<'_>, _: u64) -> Option<Found> {
+        let parts = split(object.model(), object.calls()).filter(|parts| parts.len() > 1)?;
+        drop(object.take_calls());
+
+        let (mut orders, mut given_up) = (Vec::new(), None);
+        let mut stuck = None;
+        for part in parts {
+            let (found, method, states) = object.part(part).decide();
+            object.states += states;
+            if stuck.is_none() {
+                object.method = method;
+            }
+            match found {
+                Found::Order(order) => orders.push(order),
+                // The part that fails first explains the object's failure.
+                Found::Stuck(position, reason) => {
+                    if stuck.as_ref().is_none_or(|(first, _)| position < *first) {
+                        (stuck, object.method) = (Some((position, reason)), method);
+                    }
+                }
+                Found::GivenUp { .. } => _ = given_up.get_or_insert(found),
+            }
+        }
+
+        // If one part has no order, the others do not matter.
+        let stuck = stuck.map(|(position, reason)| Found::Stuck(position, reason));
+        Some(
+            stuck
+                .or(given_up)
+                .unwrap_or_else(|| Found::Order(merge(orders))),
+        )
+    }
+}
+
+/// Splits calls by part, in the order of first use. Parts that one operation uses together stay together. Returns
+/// `None` if an operation uses the whole object.
+pub(super) fn split(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<Vec<Calls<AnyOp>>> {
     let mut numbers: FxHashMap<&Value, usize> = FxHashMap::default();
     let mut joined = Joined::default();
-    let mut is_whole = false;
     // One part of each operation.
     let mut ops: FxHashMap<u32, usize> = FxHashMap::default();
     for (op, call) in calls.iter() {
@@ -28,16 +72,10 @@ pub(super) fn split(model: &AnyModel, calls: Calls<AnyOp>) -> Vec<Calls<AnyOp>> 
             let next = numbers.len();
             *numbers.entry(part).or_insert(next)
         });
-        // This operation uses the whole object, as a read of all accounts does.
-        let Some(first) = parts.next() else {
-            is_whole = true;
-            break;
-        };
+        // Without a part, the operation uses the whole object, as a read of all accounts does.
+        let first = parts.next()?;
         parts.for_each(|part| joined.join(first, part));
         ops.insert(call.op, first);
-    }
-    if is_whole {
-        return vec![calls];
     }
 
     // Transactions on `x y` and on `y z` belong together, and one on `w` is independent.
@@ -56,7 +94,7 @@ pub(super) fn split(model: &AnyModel, calls: Calls<AnyOp>) -> Vec<Calls<AnyOp>> 
         });
         objects[object].push(op, *call);
     }
-    objects
+    Some(objects)
 }
 
 /// A union-find: each number points to another one of its set, or to itself.
@@ -86,10 +124,7 @@ impl Joined {
 /// In each order, every operation takes effect when it begins, or right after the one before. That is before it
 /// returns, because none before it began later than that. At these moments all operations take effect, whatever their
 /// parts.
-pub(super) fn merge(mut orders: Vec<Vec<u32>>) -> Vec<u32> {
-    if orders.len() == 1 {
-        return orders.swap_remove(0);
-    }
+fn merge(orders: Vec<Vec<u32>>) -> Vec<u32> {
     let mut moments: Vec<(u32, u32)> = Vec::new();
     for order in orders {
         let mut latest = 0;
@@ -98,9 +133,6 @@ pub(super) fn merge(mut orders: Vec<Vec<u32>>) -> Vec<u32> {
             moments.push((latest, operation));
         }
     }
-    moments.order_fast_by_key(|(moment, _)| *moment);
-    moments
-        .into_iter()
-        .map(|(_, operation)| operation)
-        .collect()
+    let sorted = by_key(moments.len(), |index| moments[index].0).into_iter();
+    sorted.map(|index| moments[index as usize].1).collect()
 }

@@ -2,10 +2,11 @@
 
 use std::any::Any;
 use std::fmt::{self, Debug};
-use std::hash::{Hash, Hasher};
+use std::hash::{BuildHasher, Hash, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
 
+use rustc_hash::FxBuildHasher;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::{
@@ -17,7 +18,7 @@ use super::{
 pub(crate) trait ErasedValue: Any + Debug + Send {
     fn copy(&self) -> Box<dyn ErasedValue>;
     fn equals(&self, other: &dyn Any) -> bool;
-    fn write_hash(&self, state: &mut dyn Hasher);
+    fn digest(&self) -> u64;
 }
 
 impl<T: Clone + Eq + Hash + Debug + Send + 'static> ErasedValue for T {
@@ -29,8 +30,8 @@ impl<T: Clone + Eq + Hash + Debug + Send + 'static> ErasedValue for T {
         other.downcast_ref() == Some(self)
     }
 
-    fn write_hash(&self, mut state: &mut dyn Hasher) {
-        self.hash(&mut state);
+    fn digest(&self) -> u64 {
+        FxBuildHasher.hash_one(self)
     }
 }
 
@@ -66,21 +67,13 @@ impl Eq for AnyState {}
 
 impl Hash for AnyState {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.write_hash(state);
+        state.write_u64(self.0.digest());
     }
 }
 
 /// An operation of any model. Clones share it.
 #[derive(Clone, Debug)]
 pub(crate) struct AnyOp(Arc<dyn ErasedValue + Sync>);
-
-#[cfg(test)]
-impl AnyOp {
-    /// Downcasts the operation.
-    pub(crate) fn known<T: 'static>(&self) -> &T {
-        known(&*self.0)
-    }
-}
 
 impl PartialEq for AnyOp {
     fn eq(&self, other: &Self) -> bool {
@@ -92,7 +85,7 @@ impl Eq for AnyOp {}
 
 impl Hash for AnyOp {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.write_hash(state);
+        state.write_u64(self.0.digest());
     }
 }
 
@@ -118,6 +111,8 @@ pub(crate) trait ErasedModel: Send + Sync {
     fn least_sum(&self, name: &Value) -> Option<i64>;
     fn registers_op(&self, op: &AnyOp) -> Option<RegistersOp>;
     fn first_held(&self, register: &Value) -> Option<Value>;
+    fn after(&self, op: &AnyOp) -> Option<AnyModel>;
+    fn contradiction(&self, calls: &Calls<AnyOp>) -> Option<usize>;
     fn observes_only(&self, op: &AnyOp) -> bool;
     fn bytes(&self, state: &AnyState) -> usize;
     fn reduce(&self, calls: &mut Calls<AnyOp>) -> AnyModel;
@@ -252,6 +247,19 @@ impl<M: Model + 'static> ErasedModel for M {
 
     fn first_held(&self, register: &Value) -> Option<Value> {
         Model::first_held(self, register)
+    }
+
+    fn after(&self, op: &AnyOp) -> Option<AnyModel> {
+        Model::after(self, known(&*op.0)).map(AnyModel::new)
+    }
+
+    fn contradiction(&self, calls: &Calls<AnyOp>) -> Option<usize> {
+        let mut list = calls.as_slice().iter();
+        let mut typed = std::iter::from_fn(|| {
+            let call = list.next()?;
+            Some((known(&*calls.op(call).0), call))
+        });
+        Model::contradiction(self, &mut typed)
     }
 
     fn observes_only(&self, op: &AnyOp) -> bool {

@@ -204,6 +204,8 @@ pub struct Bank {
     opening: Opening,
     /// True if accounts may be overdrawn.
     goes_negative: bool,
+    /// The first state. It has changes only in a model that begins after a read.
+    start: Accounts,
 }
 
 /// The state of the accounts, relative to their initial balances.
@@ -274,6 +276,7 @@ impl Model for Bank {
         Ok(Self {
             opening,
             goes_negative: semantics.negative_balances,
+            start: Accounts::default(),
         })
     }
 
@@ -282,7 +285,7 @@ impl Model for Bank {
     }
 
     fn initial(&self) -> Accounts {
-        Accounts::default()
+        self.start.clone()
     }
 
     fn step(&self, accounts: &Accounts, op: &Banking) -> Option<Accounts> {
@@ -307,7 +310,7 @@ impl Model for Bank {
 
     /// Returns false if only the total is known, because reads then do not show sums of transfers.
     fn has_sums(&self) -> bool {
-        !matches!(self.opening, Opening::Total(_))
+        !matches!(self.opening, Opening::Total(_)) && self.start.changes.is_empty()
     }
 
     fn sum_op(&self, op: &Banking) -> Option<SumOp> {
@@ -329,6 +332,24 @@ impl Model for Bank {
 
     fn least_sum(&self, account: &Value) -> Option<i64> {
         self.opening.balance(account)?.checked_neg()
+    }
+
+    fn after(&self, op: &Banking) -> Option<Self> {
+        let Banking::Read(balances) = op else {
+            return None;
+        };
+        let mut start = Accounts::default();
+        for (account, balance) in balances {
+            let change = balance.checked_sub(self.opening.balance(account)?)?;
+            if change != 0 {
+                start.changes.insert(account.clone(), change);
+            }
+        }
+        // A read of no account says nothing if only the total is known.
+        self.has_sums().then(|| Self {
+            start,
+            ..self.clone()
+        })
     }
 
     /// Returns false for a read if only the total is known, because the read reveals the initial balances.

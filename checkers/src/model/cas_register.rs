@@ -97,6 +97,17 @@ impl Model for CasRegister {
         Access::op_kind(function, self.semantics)
     }
 
+    fn after(&self, op: &CasOp) -> Option<Self> {
+        let (CasOp::Access(Access::Read(value) | Access::Write(value)) | CasOp::Cas(_, value)) = op
+        else {
+            return None;
+        };
+        Some(Self {
+            initial: value.clone(),
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &CasOp) -> bool {
         match op {
             CasOp::Access(Access::Read(_)) | CasOp::FoundOther(_) => true,

@@ -181,6 +181,13 @@ impl<D: Discipline> Model for Container<D> {
         ContainerOp::op_kind(function, D::OPERATIONS)
     }
 
+    fn after(&self, op: &ContainerOp) -> Option<Self> {
+        let initial = D::of(&Value::Nil)
+            .ok()
+            .filter(|_| *op == ContainerOp::TakeNone)?;
+        Some(Self { initial })
+    }
+
     fn observes_only(&self, op: &ContainerOp) -> bool {
         op.observes_only()
     }

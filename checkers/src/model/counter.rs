@@ -180,6 +180,13 @@ impl Model for LinearizableCounter {
         }
     }
 
+    fn after(&self, op: &Change) -> Option<Self> {
+        match *op {
+            Change::Read(initial) => Some(Self { initial }),
+            Change::Add(..) => None,
+        }
+    }
+
     fn observes_only(&self, op: &Change) -> bool {
         matches!(op, Change::Read(_) | Change::Add(0, ReportedSum::Nothing))
     }

@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
-use tribunal_histories::Value;
+use rustc_hash::{FxHashMap, FxHashSet};
+use tribunal_histories::{SortByIndex, Value};
 
-use super::{Calls, CompactOp, Misfit, Model, Recorded, Semantics, Shape};
+use super::register::merge_unobserved;
+use super::{Call, Calls, CompactOp, Misfit, Model, Recorded, Semantics, Shape};
 
 /// An end of a deque.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -48,7 +49,46 @@ enum Exit {
     At(End, usize, usize),
 }
 
+/// The most elements with which a push is compared.
+const INSIDE_MAX: usize = 512;
+
 impl Deque {
+    /// Returns the model that knows how the elements leave.
+    fn with_exits(&self, calls: &[(&DequeOp, &Call)]) -> Self {
+        let mut copies: FxHashMap<&Value, usize> = FxHashMap::default();
+        let pushed = calls.iter().filter_map(|(op, _)| match op {
+            DequeOp::Put(_, element) => Some(element),
+            _ => None,
+        });
+        let has_unknown = calls
+            .iter()
+            .any(|(op, _)| matches!(op, DequeOp::TakeSome(_)));
+        let mut exits = FxHashMap::default();
+        for element in self.initial.iter().chain(pushed) {
+            *copies.entry(element).or_default() += 1;
+            if !has_unknown {
+                exits.insert(element.clone(), Exit::Never);
+            }
+        }
+
+        for (op, _) in calls {
+            if let DequeOp::Take(_, element) = op {
+                exits.remove(element);
+            }
+        }
+        for (op, call) in calls.iter().filter(|(_, call)| call.required) {
+            if let (DequeOp::Take(end, element), Some(returned)) = (op, call.returned())
+                && copies.get(element) == Some(&1)
+            {
+                exits.insert(element.clone(), Exit::At(*end, call.invoked(), returned));
+            }
+        }
+        Self {
+            initial: self.initial.clone(),
+            exits: Arc::new(exits),
+        }
+    }
+
     /// Returns whether an element can be pushed at an end while another one is inside. Each would be in the other's way
     /// out at the opposite end.
     fn can_precede(&self, end: End, pushed: Exit, inside: &Value) -> bool {
@@ -164,6 +204,13 @@ impl Model for Deque {
         size_of_val(deque) + deque.len() * size_of::<Value>()
     }
 
+    fn after(&self, op: &DequeOp) -> Option<Self> {
+        (*op == DequeOp::FindNothing).then(|| Self {
+            initial: VecDeque::new(),
+            exits: Arc::default(),
+        })
+    }
+
     fn observes_only(&self, op: &DequeOp) -> bool {
         matches!(op, DequeOp::See(..) | DequeOp::FindNothing)
     }
@@ -180,37 +227,74 @@ impl Model for Deque {
 
     /// Notes how the unique elements leave, so that a wrong order of pushes is rejected at once, and not at a later pop.
     fn reduce(&self, calls: &mut Calls<DequeOp>) -> Self {
-        let mut copies: FxHashMap<&Value, usize> = FxHashMap::default();
-        let pushed = calls.iter().filter_map(|(op, _)| match op {
+        let seen = calls.iter().filter_map(|(op, _)| match op {
+            DequeOp::Take(_, element) | DequeOp::See(_, element) => Some(element.clone()),
+            _ => None,
+        });
+        let seen: FxHashSet<Value> = seen.collect();
+
+        // An element that nobody sees is only in the way, and it does not matter which one it is.
+        calls.retain(|op, call| {
+            call.required || !matches!(op, DequeOp::Put(_, element) if !seen.contains(element))
+        });
+        let pushed = calls.ops_mut().filter_map(|op| match op {
             DequeOp::Put(_, element) => Some(element),
             _ => None,
         });
-        let all: Vec<_> = self.initial.iter().chain(pushed).collect();
-        all.iter()
-            .for_each(|element| *copies.entry(element).or_default() += 1);
+        merge_unobserved(&seen, pushed);
+        self.with_exits(&calls.iter().collect::<Vec<_>>())
+    }
 
-        let mut exits = FxHashMap::default();
-        if !calls
-            .iter()
-            .any(|(op, _)| matches!(op, DequeOp::TakeSome(_)))
-        {
-            exits.extend(all.iter().map(|element| ((*element).clone(), Exit::Never)));
+    /// Finds an element that comes out more often than it went in, or that is pushed where it blocks another one.
+    fn contradiction(&self, calls: &mut dyn Iterator<Item = (&DequeOp, &Call)>) -> Option<usize> {
+        let calls: Vec<_> = calls.collect();
+        let informed = self.with_exits(&calls);
+        let mut returns = calls.clone();
+        returns.retain(|(_, call)| call.required);
+        returns.order_by_key(|(_, call)| call.returned());
+
+        let mut begun = calls.iter().peekable();
+        let mut supply: FxHashMap<&Value, usize> = FxHashMap::default();
+        for element in &self.initial {
+            *supply.entry(element).or_default() += 1;
         }
-        for (op, _) in calls.iter() {
+        // The elements with known exits whose pushes have returned, with these returns.
+        let mut inside: Vec<(&Value, usize)> = Vec::new();
+        for (op, call) in returns {
+            let returned = call.returned()?;
+            while let Some((op, _)) = begun.next_if(|(_, call)| call.invoked() < returned) {
+                if let DequeOp::Put(_, element) = op {
+                    *supply.entry(element).or_default() += 1;
+                }
+            }
+
             if let DequeOp::Take(_, element) = op {
-                exits.remove(element);
-            }
-        }
-        for (op, call) in calls.iter().filter(|(_, call)| call.required) {
-            if let (DequeOp::Take(end, element), Some(returned)) = (op, call.returned())
-                && copies.get(element) == Some(&1)
+                let Some(left) = supply.get_mut(element).filter(|left| **left > 0) else {
+                    return Some(returned);
+                };
+                *left -= 1;
+            } else if let DequeOp::Put(end, element) = op
+                && let Some(exit) = informed.exits.get(element)
             {
-                exits.insert(element.clone(), Exit::At(*end, call.invoked(), returned));
+                inside.retain(|(other, _)| match informed.exits[*other] {
+                    Exit::At(_, begins, _) => begins > returned,
+                    Exit::Never => true,
+                });
+                let mut earlier = inside.iter().filter(|(_, since)| *since < call.invoked());
+                if let Some((other, _)) =
+                    earlier.find(|(other, _)| !informed.can_precede(*end, *exit, other))
+                {
+                    let exits = [*exit, informed.exits[*other]].map(|exit| match exit {
+                        Exit::At(.., returns) => returns,
+                        Exit::Never => 0,
+                    });
+                    return Some(returned.max(exits[0]).max(exits[1]));
+                }
+                if inside.len() < INSIDE_MAX {
+                    inside.push((element, returned));
+                }
             }
         }
-        Self {
-            initial: self.initial.clone(),
-            exits: Arc::new(exits),
-        }
+        None
     }
 }

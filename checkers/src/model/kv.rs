@@ -192,6 +192,18 @@ impl Model for Kv {
         }
     }
 
+    fn after(&self, op: &KvOp) -> Option<Self> {
+        let initial = match op {
+            KvOp::Get(value) | KvOp::Put(value) | KvOp::Cas(_, value) => value.clone(),
+            KvOp::Delete => Value::Nil,
+            KvOp::Append(_) | KvOp::FoundOther(_) => return None,
+        };
+        Some(Self {
+            initial,
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &KvOp) -> bool {
         match op {
             KvOp::Get(_) | KvOp::FoundOther(_) => true,

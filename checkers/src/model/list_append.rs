@@ -189,6 +189,16 @@ impl Model for ListAppend {
         }
     }
 
+    fn after(&self, op: &ListOp) -> Option<Self> {
+        let ListOp::Read(list) = op else {
+            return None;
+        };
+        Some(Self {
+            initial: list.clone(),
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &ListOp) -> bool {
         !matches!(op, ListOp::Append(_))
     }

@@ -220,6 +220,18 @@ impl Model for Log {
         size_of_val(entries) + own
     }
 
+    fn after(&self, op: &LogOp) -> Option<Self> {
+        let LogOp::Read {
+            from: 0,
+            count: None,
+            seen,
+        } = op
+        else {
+            return None;
+        };
+        Self::new(seen, self.semantics).ok()
+    }
+
     fn observes_only(&self, op: &LogOp) -> bool {
         !matches!(op, LogOp::Append(..))
     }

@@ -396,6 +396,18 @@ pub trait Model: Clone + Send + Sync {
         }
     }
 
+    /// Returns the specification of the object from right after an operation, if the operation alone determines the
+    /// state, as a read of the whole object does. A search can then begin there.
+    fn after(&self, _op: &Self::Op) -> Option<Self> {
+        None
+    }
+
+    /// Looks for calls that contradict each other by a short argument, in every order and with any subset of the optional
+    /// calls. Returns the position of their last return. The calls are sorted by invocation.
+    fn contradiction(&self, _calls: &mut dyn Iterator<Item = (&Self::Op, &Call)>) -> Option<usize> {
+        None
+    }
+
     /// Returns whether the operation never changes the state.
     fn observes_only(&self, op: &Self::Op) -> bool;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use tribunal_histories::Value;
 
 use super::register::Access;
@@ -205,6 +205,16 @@ impl Model for MultiRegister {
         size_of_val(registers) + registers.len() * 2 * size_of::<(Value, Value)>()
     }
 
+    fn after(&self, op: &Self::Op) -> Option<Self> {
+        // Only a single register has one initial value.
+        self.discipline()?;
+        let (_, Access::Read(value) | Access::Write(value)) = op.last()?;
+        Some(Self {
+            initial: value.clone(),
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &Self::Op) -> bool {
         op.iter()
             .all(|(_, access)| matches!(access, Access::Read(_)))
@@ -220,7 +230,7 @@ impl Model for MultiRegister {
                 Access::Write(_) => None,
             })
             .collect();
-        let mut representatives: BTreeMap<Value, Value> = BTreeMap::new();
+        let mut representatives: FxHashMap<Value, Value> = FxHashMap::default();
 
         // If nobody reads 7 or 8 from x, `[[w x 8]]` becomes `[[w x 7]]`. Two states that no read can distinguish are
         // then one.

@@ -125,6 +125,16 @@ impl Model for Multiset {
         bag.own_bytes()
     }
 
+    fn after(&self, op: &MultisetOp) -> Option<Self> {
+        let MultisetOp::Read(bag) = op else {
+            return None;
+        };
+        Some(Self {
+            initial: bag.clone(),
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &MultisetOp) -> bool {
         match op {
             MultisetOp::Missing(_) | MultisetOp::Count(..) | MultisetOp::Read(_) => true,

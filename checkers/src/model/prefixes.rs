@@ -1,9 +1,8 @@
 //! Finds out which texts can still grow into one that somebody saw.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortByIndex, Value};
 
 /// The values that operations saw. A text also stands for its prefixes.
 ///
@@ -11,19 +10,25 @@ use tribunal_histories::Value;
 /// somebody saw never becomes one by growing. So all of those count as one state.
 #[derive(Clone, Debug)]
 pub(super) struct Prefixes {
-    observed: Arc<BTreeSet<Value>>,
+    /// Sorted, and without repetitions.
+    observed: Arc<Vec<Value>>,
 }
 
 impl Prefixes {
     pub(super) fn new(observed: impl IntoIterator<Item = Value>) -> Self {
-        let observed = Arc::new(observed.into_iter().collect());
+        let mut observed: Vec<_> = observed.into_iter().collect();
+        observed.order_fast();
+        observed.dedup();
+        let observed = Arc::new(observed);
         Self { observed }
     }
 
     /// Returns whether some operation saw this value, or one that begins with it.
     pub(super) fn covers(&self, value: &Value) -> bool {
         // In lexicographic order, the texts that begin with a text directly follow it.
-        let next = self.observed.range(value..).next();
+        let next = self
+            .observed
+            .get(self.observed.partition_point(|other| other < value));
         next.is_some_and(|next| begins_with(next, value))
     }
 

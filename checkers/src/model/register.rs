@@ -121,6 +121,14 @@ impl Model for Register {
         Access::op_kind(function, self.semantics)
     }
 
+    fn after(&self, op: &Access) -> Option<Self> {
+        let (Access::Read(value) | Access::Write(value)) = op;
+        Some(Self {
+            initial: value.clone(),
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &Access) -> bool {
         matches!(op, Access::Read(_))
     }

@@ -245,6 +245,22 @@ impl Model for LinearizableSet {
         set.own_bytes()
     }
 
+    fn after(&self, op: &SetOp) -> Option<Self> {
+        let is_single = self.within.as_ref().is_some_and(|within| within.len() == 1);
+        let elements = match op {
+            SetOp::Read(read) => read.elements(),
+            _ if !is_single => return None,
+            SetOp::Add(element) | SetOp::AddNew(element) | SetOp::Contains(element, true) => {
+                std::slice::from_ref(element)
+            }
+            SetOp::Remove(_) | SetOp::RemoveOld(_) | SetOp::Contains(_, false) => &[],
+        };
+        Some(Self {
+            initial: elements.iter().collect(),
+            ..self.clone()
+        })
+    }
+
     fn observes_only(&self, op: &SetOp) -> bool {
         matches!(op, SetOp::Read(_) | SetOp::Contains(..))
     }

@@ -5,9 +5,7 @@
 //! both return its number. These numbers show which of two operations at different nodes came last. Nobody listens to a
 //! node that was removed, so a change that it acknowledged may be lost.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedMap, Value};
+use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedMap, SortedSet, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape};
@@ -119,14 +117,14 @@ fn name(value: &Value) -> String {
 #[derive(Debug, Default)]
 struct MembershipChanges {
     /// For each member, its latest life that a client has begun.
-    joined: BTreeMap<Value, i64>,
+    joined: SortedMap<Value, i64>,
     /// The lives that clients have ended.
-    removed: BTreeSet<(Value, i64)>,
+    removed: SortedSet<(Value, i64)>,
     /// Members that may have been removed. If a request was sent twice, it may have ended two lives, but its client
     /// knows only of one.
-    perhaps_removed: BTreeSet<Value>,
+    perhaps_removed: SortedSet<Value>,
     /// For each slot, the highest epoch that a client knows of.
-    taken: BTreeMap<Value, i64>,
+    taken: SortedMap<Value, i64>,
     /// The position of the last change.
     last: Option<usize>,
     /// All tables that were returned, in order.
@@ -141,7 +139,7 @@ impl MembershipChanges {
         let output = history.value(operation.output);
         let happened = operation.outcome == Outcome::Ok;
         let number = || output.as_int().ok_or(Misfit::Output);
-        let raise = |known: &mut BTreeMap<Value, i64>, number: i64| {
+        let raise = |known: &mut SortedMap<Value, i64>, number: i64| {
             let known = known.entry(key.clone()).or_insert(number);
             *known = number.max(*known);
         };

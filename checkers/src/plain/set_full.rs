@@ -205,7 +205,7 @@ impl SetHistory {
                 )
             })
             .collect();
-        delays.order_fast();
+        delays.order();
         delays
     }
 }

@@ -59,8 +59,6 @@
 mod effect;
 mod recorder;
 mod table;
-#[cfg(test)]
-mod tests;
 mod typed;
 
 use std::fmt::Debug;

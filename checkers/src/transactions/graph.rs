@@ -213,7 +213,7 @@ impl<E: Directed> Graph<E> {
                 }
             }
         }
-        found.order_fast();
+        found.order();
         found
     }
 }

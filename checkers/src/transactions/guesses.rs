@@ -93,7 +93,7 @@ impl<'a> Guesses<'a> {
             .map(|guess| !self.literal(guess))
             .collect();
 
-        clause.order_fast();
+        clause.order();
         clause.dedup();
         self.solver.add_clause_reuse(&mut clause)
     }
@@ -107,7 +107,7 @@ impl<'a> Guesses<'a> {
 
             let mut wrong = Vec::new();
             let mut keys: Vec<_> = self.pairs.keys().copied().collect();
-            keys.order_fast();
+            keys.order();
             for key in keys {
                 // The solver only knows pairs. It does not know that T1 < T2 and T2 < T3 imply T1 < T3. So a cycle of
                 // pairs is forbidden like any other cycle.

@@ -99,7 +99,7 @@ impl Reachability {
             .map(|source| self.place(*source) as usize)
             .zip(0..)
             .collect();
-        begun.order_fast();
+        begun.order();
 
         let first = begun.first().map_or(0, |(place, _)| *place);
         // Edges lead forward, so nodes after the last one in `asked` do not matter.

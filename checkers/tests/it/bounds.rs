@@ -1,4 +1,4 @@
-//! Invalid histories with too many orders to search, which counting refutes.
+//! Invalid histories with too many orders to search, which bounds or windows refute.
 
 use tribunal_checkers::{Counterexample, Judgement};
 
@@ -15,7 +15,7 @@ fn burst(operations: impl Iterator<Item = (&'static str, String, String)>) -> St
 }
 
 #[track_caller]
-fn assert_refuted_by_bounds(checker: &str, script: &str, operations: usize) {
+fn assert_refuted(method: &str, checker: &str, script: &str, operations: usize) {
     let verdict = judge(checker, script);
     let Judgement::Invalid {
         counterexample: Counterexample::Core(core),
@@ -23,7 +23,7 @@ fn assert_refuted_by_bounds(checker: &str, script: &str, operations: usize) {
     else {
         panic!("{verdict:?}");
     };
-    assert_eq!(verdict.methods[0].name, "bounds");
+    assert_eq!(verdict.methods[0].name, method);
     assert_eq!(
         (core.operations.len(), core.confirmed),
         (operations, true),
@@ -37,8 +37,8 @@ fn a_container_is_not_empty_while_more_went_in_than_came_out() {
         ("fifo-queue", "enqueue", "dequeue"),
         ("deque", "push-back", "pop-front"),
     ] {
-        let puts = burst((0..30).map(|n| (put, (n % 5).to_string(), String::new())));
-        assert_refuted_by_bounds(checker, &format!("{puts} {take}"), 2);
+        let puts = burst((0..45).map(|n| (put, (n % 5).to_string(), String::new())));
+        assert_refuted("bounds", checker, &format!("{puts} {take}"), 2);
     }
 }
 
@@ -52,5 +52,41 @@ fn a_read_of_a_repeated_value_is_stale_if_all_its_writes_are_overwritten() {
         write(0, 2),
         write(0, 1)
     );
-    assert_refuted_by_bounds("multi-register", &script, 2);
+    assert_refuted("bounds", "multi-register", &script, 2);
+}
+
+/// Returns a script of a bank whose first 24 transfers overlap, so that a search from the beginning is lost in them.
+fn after_a_burst(rest: &str) -> String {
+    let transfer = |n: usize| {
+        let input = format!(
+            r#"{{"from":{},"to":{},"amount":{}}}"#,
+            n % 2,
+            1 - n % 2,
+            1 + n / 2
+        );
+        ("transfer", input, String::new())
+    };
+    burst((0..24).map(transfer)) + rest
+}
+
+#[test]
+fn a_window_refutes_what_no_bound_does() {
+    // Each read alone is possible. But the second has only the transfer of 5, and the third only that of 7.
+    let script = after_a_burst(
+        r#"read -> [100,100];
+           1 invoke transfer {"from":0,"to":1,"amount":5}; 2 invoke transfer {"from":0,"to":1,"amount":7};
+           read -> [95,105]; read -> [93,107]; 1 ok transfer; 2 ok transfer"#,
+    );
+    assert_refuted("windows", "linearizable-bank", &script, 3);
+}
+
+#[test]
+fn a_priority_queue_does_not_skip_a_smaller_element() {
+    let puts = burst((0..45).map(|n| ("insert", (n % 5).to_string(), String::new())));
+    assert_refuted(
+        "bounds",
+        "priority-queue",
+        &format!("{puts} delete-min -> 3"),
+        2,
+    );
 }

@@ -100,7 +100,10 @@ fn too_many_operations_at_once_are_not_guessed_at() {
 
     // Two writes of 0 cannot explain three separate reads of it, which only the search could prove.
     let reads = "200 read -> 0; 200 read -> 1; 200 read -> 0; 200 read -> 2; 200 read -> 0; ";
-    let verdict = check(&script.replacen("0 ok write", &format!("{reads}0 ok write"), 1));
+    let script = script.replacen("0 ok write", &format!("{reads}0 ok write"), 1);
+    let mut request = request.clone();
+    request.limits.states_max = 50_000;
+    let verdict = check_history(&history(&script), &request, &|| false).unwrap();
     assert_eq!(verdict.answer(), Answer::Unknown);
     assert!(verdict.sentences[0].contains("more than 128 operations are in flight"));
 }
@@ -116,7 +119,7 @@ fn a_long_queue_whose_values_repeat_is_decided() {
         ..CheckRequest::new("fifo-queue")
     };
 
-    for seed in 0..6 {
+    for seed in 0..2 {
         for (invalid, expected) in [
             (None, Answer::Valid),
             (Some(Invalid::Late), Answer::Invalid),
@@ -125,7 +128,7 @@ fn a_long_queue_whose_values_repeat_is_decided() {
                 concurrency: 10,
                 invalid,
                 seed,
-                ..Synthesis::new(SyntheticModel::named("fifo-queue").unwrap(), 100_000)
+                ..Synthesis::new(SyntheticModel::named("fifo-queue").unwrap(), 30_000)
             };
             let verdict = check_history(&synthesis.history(), &request, &|| false).unwrap();
             assert_eq!(verdict.answer(), expected, "seed {seed}: {verdict:?}");

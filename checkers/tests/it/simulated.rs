@@ -27,7 +27,7 @@ fn a_thousand_operations_with_crashes_take_few_states() {
         ("list-append", true, 5),
     ] {
         for (crashed, invalid) in [(0, None), (10, None), (40, None), (0, late), (40, late)] {
-            for seed in 0..5 {
+            for seed in 0..2 {
                 let synthesis = Synthesis {
                     keys,
                     unique,

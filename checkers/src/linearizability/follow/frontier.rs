@@ -10,9 +10,11 @@
 //! become two configurations: in one of them, it takes effect at the last moment. A call that is not covered takes
 //! effect at its return, too, because the call that would cover it can still follow.
 
-use crate::linearizability::automaton::{Automaton, Class, StateId};
-use crate::linearizability::configuration::{Configuration, Kinds, ReturnRound, Slots, Usages};
-use crate::linearizability::paths::Paths;
+use crate::linearizability::exact::automaton::{Automaton, Class, StateId};
+use crate::linearizability::exact::configuration::{
+    Configuration, Kinds, ReturnRound, Slots, Usages,
+};
+use crate::linearizability::exact::paths::Paths;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::request::Limits;
 

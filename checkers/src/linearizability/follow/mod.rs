@@ -10,8 +10,6 @@
 //! whole history is kept and judged again and again ([`Whole`]).
 
 mod frontier;
-#[cfg(test)]
-mod tests;
 mod whole;
 
 use std::collections::VecDeque;
@@ -180,6 +178,25 @@ impl Running<'_> {
             Ok(None) => Unknown::DoesNothing,
             Err(_) => Unknown::Means,
         }
+    }
+}
+
+#[cfg(feature = "cross-check")]
+impl Follower {
+    /// Follows a history of a register, and returns the most events and processes that were kept at any time.
+    pub fn most_kept(events: &mut dyn Iterator<Item = EventRecord>) -> (usize, usize) {
+        let request = CheckRequest::new("register");
+        let follower = Self::of::<crate::model::Register>(&request, ProcessReuse::Reject);
+        let (mut follower, mut most) = (follower.expect("a register"), (0, 0));
+        for event in events {
+            assert!(matches!(follower.event(&event), Ok(None)));
+            let waiting = follower.objects.iter().map(|object| object.waiting.len());
+            most = (
+                most.0.max(waiting.sum()),
+                most.1.max(follower.activities.len()),
+            );
+        }
+        most
     }
 }
 

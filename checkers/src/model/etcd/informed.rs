@@ -1,14 +1,13 @@
 //! The model of etcd for one history. It also knows what the history says about each revision.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortedMap, Value};
 
 use super::facts::Facts;
 use super::requests::{EtcdRequest, EtcdResponse, EtcdResult, KeyRange};
 use super::{Etcd, EtcdOp, EtcdState, Watch};
-use crate::model::{Calls, Misfit, Model, Recorded, Semantics, Shape};
+use crate::model::{Call, Calls, Misfit, Model, Recorded, Semantics, Shape};
 
 /// A read of an earlier revision.
 #[derive(Clone, Debug)]
@@ -22,7 +21,7 @@ pub(crate) struct PastRead {
 /// What describes a revision after the store has left it: reads of earlier revisions, and watches.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Witnesses {
-    pub(super) reads: BTreeMap<i64, Vec<PastRead>>,
+    pub(super) reads: SortedMap<i64, Vec<PastRead>>,
     pub(crate) watches: Vec<Watch>,
 }
 
@@ -132,6 +131,10 @@ impl Model for InformedEtcd {
             facts.erase_unobserved(&mut after);
         }
         Some(after)
+    }
+
+    fn contradiction(&self, calls: &mut dyn Iterator<Item = (&EtcdOp, &Call)>) -> Option<usize> {
+        super::bounds::violated(&calls.collect::<Vec<_>>())
     }
 
     fn observes_only(&self, op: &EtcdOp) -> bool {

@@ -8,6 +8,7 @@
 //!
 //! Every change has a revision, which the response contains. So the order of almost all changes is known.
 
+mod bounds;
 mod facts;
 mod informed;
 mod requests;

@@ -1,6 +1,6 @@
 //! The state of etcd, and how requests change it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use tribunal_histories::{SortedMap, SortedSet};
 
 use super::requests::{
     Content, EtcdCondition, EtcdRequest, EtcdResult, EtcdStep, KeyRange, Rejection, ReturnedKey,
@@ -22,8 +22,8 @@ pub struct EtcdState {
     pub(super) revision: i64,
     /// The revision of the last compaction. At first it is -1, because etcd accepts a compaction to 0.
     compacted: i64,
-    pub(super) keys: BTreeMap<String, EtcdKey>,
-    leases: BTreeSet<i64>,
+    pub(super) keys: SortedMap<String, EtcdKey>,
+    leases: SortedSet<i64>,
 }
 
 impl EtcdState {
@@ -31,8 +31,8 @@ impl EtcdState {
         Self {
             revision: 1,
             compacted: -1,
-            keys: BTreeMap::new(),
-            leases: BTreeSet::new(),
+            keys: SortedMap::new(),
+            leases: SortedSet::new(),
         }
     }
 

@@ -4,10 +4,9 @@
 //! revisions must have made exactly those changes, and the revisions 2, 4 and 5 must have changed no key that begins
 //! with `a`.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use tribunal_histories::Value;
+use tribunal_histories::{SortedSet, Value};
 
 use super::requests::{Content, content, field, is_set, items, number, text};
 use super::store::{EtcdKey, EtcdState};
@@ -83,7 +82,7 @@ impl Watch {
         };
         let mut first = Some(number(request, "Revision")).filter(|revision| *revision > 0);
         let mut progress = 0;
-        let mut delivered = BTreeSet::new();
+        let mut delivered = SortedSet::new();
 
         for response in items(watch, "Responses") {
             let before = parsed.events.last().map(|event| event.revision);

@@ -406,8 +406,8 @@ impl LogHistory {
 
     /// Returns the positions of two operations, or of one if they are the same.
     fn invocations(&self, indices: [usize; 2]) -> Vec<usize> {
-        let mut positions = indices.map(|index| self.ops[index].invoked).to_vec();
-        positions.sort_unstable();
+        let [one, other] = indices.map(|index| self.ops[index].invoked);
+        let mut positions = vec![one.min(other), one.max(other)];
         positions.dedup();
         positions
     }

@@ -267,7 +267,7 @@ impl<'a> Search<'a> {
             Some((call.invoked, index))
         });
         let mut all: Vec<_> = all.collect();
-        all.order_fast();
+        all.order();
         (skipped..all.len()).find(|rank| self.advance(all[*rank].1))
     }
 }

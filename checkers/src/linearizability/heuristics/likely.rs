@@ -1,0 +1,263 @@
+//! Looks for a likely order of the calls on any object.
+//!
+//! For example, a priority queue holds 3, and a removal returns 1. `insert 1` began long ago and is still in flight,
+//! and so is `insert 2`, which has just begun. So it is likely that only `insert 1` has taken effect.
+//!
+//! A few likely branches are kept at each event ([`branching`](super::branching)). That finds an order where the exact
+//! searches have too many to choose from, as long as a wrong choice shows soon.
+
+use super::branching::{self, Branching, Effort, InFlight, Likelihoods, Orders, Slots};
+use crate::linearizability::exact::automaton::{Class, StateId};
+use crate::linearizability::exact::configuration::Usages;
+use crate::linearizability::exact::prepared::{Search, Start};
+use crate::linearizability::monitors::sort_few;
+use crate::model::Calls;
+use crate::model::any::{AnyModel, AnyOp};
+use crate::request::{Limits, Stop};
+
+/// How many branches are kept at first.
+const WIDTH: usize = 16;
+
+/// How unlikely a crashed call is to have taken effect, in sixteenths of a bit.
+const CRASHED: u32 = 32;
+
+#[derive(Clone, Debug)]
+struct Branch {
+    placed: Slots,
+    state: StateId,
+    /// The crashed calls that have taken effect, as a number of [`Usages`], and how many these are.
+    used: u32,
+    used_len: u32,
+    /// The last step of its order.
+    order: u32,
+}
+
+impl branching::Branch for Branch {
+    type Key = (Slots, StateId, u32);
+
+    fn placed(&mut self) -> &mut Slots {
+        &mut self.placed
+    }
+
+    fn key(&self) -> Self::Key {
+        (self.placed, self.state, self.used)
+    }
+
+    fn dominates(&self, other: &Self, reads: Slots) -> bool {
+        self.state == other.state
+            && self.placed & !reads == other.placed & !reads
+            && other.placed & !self.placed & reads == 0
+            && self.used_len <= other.used_len
+    }
+}
+
+struct LikelySearch<'a> {
+    search: Search<'a>,
+    /// For each class, its crashed calls, sorted by invocation.
+    crashed: Vec<(Class, Vec<u32>)>,
+    usages: Usages,
+    orders: Orders,
+    steps: u64,
+    steps_max: u64,
+}
+
+/// Looks for an order. Returns `None` if it finds none within its limits, or if a call that returns is optional.
+pub(crate) fn search(
+    model: &AnyModel,
+    calls: &Calls<AnyOp>,
+    limits: Limits,
+    steps_max: u64,
+    stop: Stop<'_>,
+) -> Option<Vec<u32>> {
+    let search = Search::new(model, calls.clone(), limits, u64::MAX, stop, Start::Initial);
+    let mut crashed: Vec<(Class, Vec<u32>)> = Vec::new();
+    for (call, times) in (0..).zip(search.calls.iter()) {
+        if times.returned().is_some() {
+            if !times.required {
+                return None;
+            }
+            continue;
+        }
+        match crashed.iter_mut().find(|(class, _)| *class == times.op) {
+            Some((_, calls)) => calls.push(call),
+            None => crashed.push((times.op, vec![call])),
+        }
+    }
+
+    let calls = search.calls.clone();
+    let first = Branch {
+        placed: 0,
+        state: search.start[0],
+        used: Usages::NONE,
+        used_len: 0,
+        order: Orders::EMPTY,
+    };
+    let mut search = LikelySearch {
+        search,
+        crashed,
+        usages: Usages::new(),
+        orders: Orders::default(),
+        steps: 0,
+        steps_max,
+    };
+    let branch = branching::run(&mut search, calls.iter().copied(), first)?;
+    let order = search.orders.until(branch.order).into_iter();
+    Some(order.map(|call| calls[call as usize].name()).collect())
+}
+
+impl Branching for LikelySearch<'_> {
+    type Branch = Branch;
+
+    fn begin(&mut self, branches: &mut [Branch], call: u32, slot: Slots) {
+        let class = self.search.calls[call as usize].op;
+        if !self.search.observers[class as usize] {
+            return;
+        }
+        for branch in branches {
+            if self.search.automaton.step(branch.state, class).is_some() {
+                branch.placed |= slot;
+                branch.order = self.orders.push(branch.order, call);
+            }
+        }
+    }
+
+    fn complete(
+        &mut self,
+        branches: Vec<Branch>,
+        returning: u32,
+        in_flight: InFlight<'_>,
+        effort: Effort,
+    ) -> Vec<Branch> {
+        let Search {
+            calls,
+            observers,
+            automaton,
+            ..
+        } = &self.search;
+        let mut writers: Vec<(Class, Vec<u32>)> = Vec::new();
+        let (mut observing, mut reads) = (Vec::new(), 0);
+        let mut by_return = in_flight.calls.to_vec();
+        sort_few(&mut by_return, |call| {
+            calls[*call as usize].returned_or_never()
+        });
+        for call in by_return {
+            let class = calls[call as usize].op;
+            if observers[class as usize] {
+                observing.push(call);
+                reads |= in_flight.slot(call);
+            } else if let Some((_, calls)) = writers.iter_mut().find(|(other, _)| *other == class) {
+                calls.push(call);
+            } else {
+                writers.push((class, vec![call]));
+            }
+        }
+
+        let matters = |call: u32| {
+            let times = calls[call as usize];
+            let early = !observers[times.op as usize];
+            let late = !automaton.is_always_possible(times.op);
+            (times, u32::from(early), u32::from(late))
+        };
+        let likelihoods = Likelihoods::of(in_flight, returning, matters);
+        let mut round = Round {
+            search: self,
+            in_flight,
+            writers,
+            observing,
+            likelihoods,
+        };
+        let slot = in_flight.slot(returning);
+        branching::complete(&mut round, branches, slot, reads, effort.width(WIDTH))
+    }
+
+    fn is_over(&self) -> bool {
+        let bytes_max = self.search.limits.memory_bytes_max;
+        self.steps > self.steps_max
+            || self.search.automaton.bytes() > bytes_max
+            || (self.search.stop)()
+    }
+}
+
+/// A return, and what can take effect before it.
+struct Round<'r, 'a> {
+    search: &'r mut LikelySearch<'a>,
+    in_flight: InFlight<'r>,
+    /// The calls in flight that change something, by class, each sorted by their returns.
+    writers: Vec<(Class, Vec<u32>)>,
+    /// The calls in flight that change nothing.
+    observing: Vec<u32>,
+    likelihoods: Likelihoods,
+}
+
+impl branching::Round for Round<'_, '_> {
+    type Branch = Branch;
+
+    fn cost(&self, branch: &Branch) -> u32 {
+        CRASHED * branch.used_len + self.likelihoods.cost(branch.placed)
+    }
+
+    fn extend(&mut self, branch: &Branch) -> Vec<Branch> {
+        let mut next = Vec::new();
+        for (class, calls) in &self.writers {
+            let is_free = |call: &&u32| branch.placed & self.in_flight.slot(**call) == 0;
+            let Some(call) = calls.iter().find(is_free) else {
+                continue;
+            };
+            self.search.steps += 1;
+            if let Some(state) = self.search.search.automaton.step(branch.state, *class) {
+                next.push(Branch {
+                    placed: branch.placed | self.in_flight.slot(*call),
+                    state,
+                    order: self.search.orders.push(branch.order, *call),
+                    ..*branch
+                });
+            }
+        }
+
+        for (class, calls) in &self.search.crashed {
+            let used = self.search.usages.count(branch.used, *class);
+            let call = calls.get(used).copied();
+            let has_begun =
+                |call: &u32| self.search.search.calls[*call as usize].name() < self.in_flight.now;
+            let Some(call) = call.filter(has_begun) else {
+                continue;
+            };
+            self.search.steps += 1;
+            let state = self.search.search.automaton.step(branch.state, *class);
+            if let Some(state) = state.filter(|state| *state != branch.state) {
+                next.push(Branch {
+                    state,
+                    used: self.search.usages.and(branch.used, *class),
+                    used_len: branch.used_len + 1,
+                    order: self.search.orders.push(branch.order, call),
+                    ..*branch
+                });
+            }
+        }
+        for branch in &mut next {
+            self.observe(branch);
+        }
+        next
+    }
+}
+
+impl Round<'_, '_> {
+    /// Lets the calls take effect that change nothing and are possible in the current state.
+    fn observe(&mut self, branch: &mut Branch) {
+        for call in &self.observing {
+            let slot = self.in_flight.slot(*call);
+            let class = self.search.search.calls[*call as usize].op;
+            if branch.placed & slot == 0
+                && self
+                    .search
+                    .search
+                    .automaton
+                    .step(branch.state, class)
+                    .is_some()
+            {
+                branch.placed |= slot;
+                branch.order = self.search.orders.push(branch.order, *call);
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! The interface of monitors: what they are asked, and what they answer.
+
+use tribunal_histories::SortByIndex;
+
+use super::record::NEVER;
+
+/// What a monitor is asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Question {
+    /// A linearization.
+    Order,
+    /// Whether there is one.
+    Existence,
+}
+
+/// What a monitor answers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum MonitorAnswer {
+    /// There is a linearization: operations by the positions of their invocations. Empty if only its existence was
+    /// asked for.
+    Order(Vec<u32>),
+    /// There is none, because some operations contradict each other.
+    Conflict(Conflict),
+    /// The monitor cannot decide, for this reason.
+    Undecided(&'static str),
+}
+
+/// Operations that contradict each other whatever the others did, by the positions of their invocations.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Conflict {
+    /// The operations.
+    pub(crate) operations: Vec<u32>,
+    /// Operations that would matter if their results were different. No others would.
+    pub(crate) helpers: Vec<u32>,
+}
+
+impl Conflict {
+    pub(super) fn new(operations: Vec<u32>, helpers: Vec<u32>) -> Self {
+        let [mut operations, mut helpers] = [operations, helpers].map(|mut list| {
+            list.retain(|operation| *operation != NEVER);
+            list.order_fast();
+            list.dedup();
+            list
+        });
+        operations.shrink_to_fit();
+        helpers.retain(|operation| operations.binary_search(operation).is_err());
+        Self {
+            operations,
+            helpers,
+        }
+    }
+
+    /// Returns the operations and their helpers, sorted.
+    pub(crate) fn positions(&self) -> Vec<usize> {
+        let both = self.operations.iter().chain(&self.helpers);
+        let mut positions: Vec<_> = both.map(|position| *position as usize).collect();
+        positions.order_fast();
+        positions.dedup();
+        positions
+    }
+}
