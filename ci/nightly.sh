@@ -26,7 +26,7 @@ step ci/bench/shortest.sh
 step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s
 step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s --bugs CL5 --expect invalid
 step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" cargo test --quiet -p tribunal-histories
-step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" HISTORIES=96000 TRANSACTIONS=1000000 cargo test --quiet -p tribunal-checkers --lib
+step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" HISTORIES=100000 TRANSACTIONS=1000000 cargo test --quiet -p tribunal-checkers
 step cargo test --quiet -p tribunal-exploration -- --include-ignored
 step cargo build --release --quiet --example maelstrom
 step ci/bench/audit.sh
@@ -47,6 +47,8 @@ step ci/bench/linearizability.sh
 step ci/bench/transactions.sh
 step ci/bench/lengths.sh
 step ci/bench/answered.sh 7
+step ci/bench/bursts.py "$(date +%Y%m%d)"
+step ci/bench/ablation.py
 step ci/tests/specifications.sh
 step cargo bench -p tribunal --bench throughput
 step cargo bench -p tribunal --bench memory
