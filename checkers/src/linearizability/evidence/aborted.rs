@@ -4,10 +4,10 @@
 //! itself: had the write ended in `info`, there would be an order. So every failed operation is allowed to have taken
 //! effect. Those without which there would still be no order are to blame.
 
+use rustc_hash::FxHashSet;
 use tribunal_histories::{History, Operation, Outcome};
 
 use crate::linearizability::exact::{self, search};
-use crate::linearizability::monitors::bounds;
 use crate::linearizability::partition::{calls, in_doubt, known_at};
 use crate::linearizability::parts;
 use crate::model::any::{AnyModel, AnyOp};
@@ -147,8 +147,7 @@ impl Trial<'_> {
         };
         let parts = parts::split(self.model, &all).unwrap_or_else(|| vec![all]);
         let part = parts.into_iter().find(has_last)?;
-        // With hundreds of failed compare-and-sets, a search takes thirty times as long as the verdict to show this.
-        if bounds::violated(self.model, &part).is_some() {
+        if self.finds_unwritten(&part) {
             return None;
         }
 
@@ -161,5 +160,29 @@ impl Trial<'_> {
             order.iter().any(is_it)
         });
         Some(took_effect.copied().collect())
+    }
+
+    /// Returns whether the last operation found something in a register that none of these calls stores. With hundreds of
+    /// failed compare-and-sets, a search takes thirty times as long as the verdict to show that.
+    fn finds_unwritten(&self, calls: &Calls<AnyOp>) -> bool {
+        let last = calls.iter().find(|(_, call)| call.invoked() == self.last);
+        let last = last.filter(|(_, call)| call.required);
+        let Some(last) = last.and_then(|(op, _)| self.model.registers_op(op)) else {
+            return false;
+        };
+
+        let mut unwritten = last.found;
+        unwritten.retain(|(register, value)| {
+            let first = self.model.first_held(register);
+            first.is_some_and(|first| first != *value)
+        });
+        let mut is_seen = FxHashSet::default();
+        for (op, _) in calls.iter().filter(|(_, call)| is_seen.insert(call.op)) {
+            let Some(effect) = self.model.registers_op(op) else {
+                return false;
+            };
+            unwritten.retain(|found| !effect.stored.contains(found));
+        }
+        !unwritten.is_empty()
     }
 }

@@ -77,7 +77,7 @@ pub(crate) fn search(
     // Most valid histories of a few clients need hardly any backtracking.
     let mut search = Search::new(model, calls, limits, work_max, stop, Start::Initial);
     let calls = search.calls.len();
-    let states_max = 3 * calls as u64;
+    let states_max = if calls > MANY { 7 } else { 3 } * calls as u64;
     let is_worth = (FEW..=MANY).contains(&calls)
         || calls > MANY && search.calls.iter().any(|call| call.returned().is_none());
     if is_worth

@@ -44,7 +44,12 @@ impl Method for ZonesOfParts {
 }
 
 /// The monitor of registers, on those values of a single register that are written once.
-pub(crate) struct ZonesOfUnique;
+#[derive(PartialEq)]
+pub(crate) enum ZonesOfUnique {
+    /// Only if some call has crashed, because otherwise a search is likely to be faster.
+    IfCrashed,
+    Always,
+}
 
 impl Method for ZonesOfUnique {
     fn name(&self) -> &'static str {
@@ -52,6 +57,11 @@ impl Method for ZonesOfUnique {
     }
 
     fn decide(&self, object: &mut Object<'_>, _: u64) -> Option<Found> {
+        let mut calls = object.calls().as_slice().iter();
+        if *self == Self::IfCrashed && calls.all(|call| call.returned().is_some()) {
+            return None;
+        }
+
         let operations = judge(object.model(), &Value::Nil, object.calls())?.positions();
         let returns = operations
             .iter()
