@@ -39,8 +39,8 @@ const PCT_SPAN: u64 = 4_000;
 /// The events of a run: those with a time, and packets without latency.
 pub(super) struct EventQueue<E> {
     now_ns: u64,
-    /// The events with a time: when each is due, how many were scheduled before it, and its slot.
-    heap: BinaryHeap<Reverse<(u64, u64, u32)>>,
+    /// The events with a time.
+    heap: BinaryHeap<Reverse<Due>>,
     slots: Vec<Option<E>>,
     free_slots: Vec<u32>,
     scheduled: u64,
@@ -48,6 +48,29 @@ pub(super) struct EventQueue<E> {
     seed: u64,
     /// How many packets were chosen.
     chosen: u64,
+}
+
+/// When an event is due, how many were scheduled before it, and its slot. They share one number, because the heap's
+/// comparisons are among the hottest code of a run.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Due(u128);
+
+impl Due {
+    const SLOT_BITS: u32 = 26;
+
+    fn new(at_ns: u64, scheduled: u64, slot: u32) -> Self {
+        let fits = slot >> Self::SLOT_BITS == 0 && scheduled.leading_zeros() >= Self::SLOT_BITS;
+        assert!(fits, "a run has too many events");
+        Self(u128::from(at_ns) << 64 | u128::from(scheduled << Self::SLOT_BITS | u64::from(slot)))
+    }
+
+    fn at_ns(self) -> u64 {
+        (self.0 >> 64) as u64
+    }
+
+    fn slot(self) -> u32 {
+        self.0 as u32 & ((1 << Self::SLOT_BITS) - 1)
+    }
 }
 
 /// The packets without latency.
@@ -115,7 +138,8 @@ impl<E> EventQueue<E> {
             }
         };
         self.scheduled += 1;
-        self.heap.push(Reverse((at_ns, self.scheduled, slot)));
+        self.heap
+            .push(Reverse(Due::new(at_ns, self.scheduled, slot)));
     }
 
     /// Adds a packet. It arrives after its latency or, if packets have none, when it is chosen.
@@ -151,7 +175,7 @@ impl<E> EventQueue<E> {
     /// Takes the next event, and advances the time to it.
     pub(super) fn pop(&mut self) -> Option<E> {
         // A packet without latency comes next, unless an event is due before its delivery would end.
-        let due_ns = self.heap.peek().map(|Reverse((due_ns, ..))| *due_ns);
+        let due_ns = self.heap.peek().map(|Reverse(due)| due.at_ns());
         if due_ns.is_none_or(|due_ns| due_ns > self.now_ns + TICK_NS)
             && let Some(packet) = self.choose_packet()
         {
@@ -159,10 +183,10 @@ impl<E> EventQueue<E> {
             return Some(packet);
         }
 
-        let Reverse((due_ns, _, slot)) = self.heap.pop()?;
-        self.now_ns = self.now_ns.max(due_ns);
-        self.free_slots.push(slot);
-        self.slots[slot as usize].take()
+        let Reverse(due) = self.heap.pop()?;
+        self.now_ns = self.now_ns.max(due.at_ns());
+        self.free_slots.push(due.slot());
+        self.slots[due.slot() as usize].take()
     }
 
     /// Chooses the next packet without latency.
