@@ -21,7 +21,7 @@ use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::story::{DOWN, NO_RETURN, Story, listed};
-use tribunal_histories::{History, Outcome, Process};
+use tribunal_histories::{History, Outcome, Process, SortByIndex};
 
 use crate::columns::column_of;
 use crate::explain::{shortened, what, whole};
@@ -122,7 +122,7 @@ pub fn of_history(
 ) -> Vec<String> {
     let mut rows = faults(history);
     rows.extend(operations(history, verdict, node_of));
-    rows.sort_by_key(|row| row.began);
+    rows.order_by_key(|row| row.began);
     let mut events: Vec<usize> = rows
         .iter()
         .flat_map(|row| [Some(row.began), row.ended])

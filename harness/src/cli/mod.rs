@@ -145,8 +145,13 @@ fn run() -> anyhow::Result<Exit> {
         .nth(1)
         .is_some_and(|first| first == tribunal_audit::server::CLIENT)
     {
+        use tribunal_audit::server::{CLIENT, Settings, run_client};
+
         let arguments: Vec<String> = std::env::args().skip(2).collect();
-        tribunal_audit::server::run_client(&arguments)?;
+        let [file, workload, variables @ ..] = &arguments[..] else {
+            anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
+        };
+        run_client(&Settings::read(file)?, workload, variables)?;
         return Ok(Exit::Valid);
     }
 

@@ -43,8 +43,8 @@ impl EarlierFaults {
             )
         })?;
         let wrong = |error: String| format!("{}: {error}", path.display());
-        let text = fs::read(&path).map_err(|error| wrong(error.to_string()))?;
-        let faults = serde_json::from_slice(&text).map_err(|error| wrong(error.to_string()))?;
+        let text = fs::read_to_string(&path).map_err(|error| wrong(error.to_string()))?;
+        let faults = serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))?;
         let run = run.to_owned();
         Ok(Self { run, faults })
     }

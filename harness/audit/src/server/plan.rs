@@ -14,7 +14,7 @@ use tribunal_engine::nemesis::{
     Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };
 use tribunal_engine::workload;
-use tribunal_histories::NodeId;
+use tribunal_histories::{NodeId, SortByIndex};
 use tribunal_report::progress::note;
 
 use super::cluster::client::client_of_log;
@@ -125,7 +125,7 @@ impl Plan {
             }
         }
 
-        clients.sort_unstable();
+        clients.order();
         let latest = clients.split_off(clients.len().saturating_sub(CLIENT_LOGS_MAX));
         let latest = latest.into_iter().map(|(_, name)| name);
         [format!("{node}.log")].into_iter().chain(latest).collect()

@@ -55,7 +55,7 @@ pub(super) fn take(folder: &Path) -> io::Result<Outcomes> {
     // Probes and faults have static names, so the text from which they are read must never be freed.
     let text: &'static str = fs::read_to_string(&path)?.leak();
     let read: SavedOutcomes = serde_json::from_str(text)?;
-    let history = history_of(serde_json::from_slice(&fs::read(&events)?)?);
+    let history = history_of(serde_json::from_str(&fs::read_to_string(&events)?)?);
     fs::remove_file(&path)?;
     fs::remove_file(&events)?;
 

@@ -58,7 +58,7 @@ fn call(operation: &ScriptedOperation) -> (u64, usize, Call) {
 /// Reads the script that a run has written, and removes its file.
 pub(super) fn take_script(folder: &Path) -> io::Result<Script> {
     let path = folder.join(DONE);
-    let script = serde_json::from_slice(&fs::read(&path)?)?;
+    let script = serde_json::from_str(&fs::read_to_string(&path)?)?;
     fs::remove_file(&path)?;
     Ok(script)
 }
@@ -70,8 +70,8 @@ pub(crate) fn as_scripted(time: Time, options: Options) -> Options {
         return options;
     }
 
-    let script = fs::read(inner_folder().join(GIVEN)).ok();
-    let script = script.and_then(|text| serde_json::from_slice::<Script>(&text).ok());
+    let script = fs::read_to_string(inner_folder().join(GIVEN)).ok();
+    let script = script.and_then(|text| serde_json::from_str::<Script>(&text).ok());
     let Some(script) = script else {
         return options;
     };

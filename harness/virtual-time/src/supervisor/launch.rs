@@ -138,7 +138,7 @@ pub(super) fn run_alone(world: &World) -> Result<Outcome, Error> {
     let disk_server = disks.map(|disks| disks.process);
     let mut text = String::new();
     File::from(heard).read_to_string(&mut text).map_err(lost)?;
-    let report = serde_json::from_str::<Result<Outcome, Failure>>(&text);
+    let report = serde_json::from_slice::<Result<Outcome, Failure>>(text.as_bytes());
     let report = report.map_err(|_| Error::Supervisor(NO_RESULT.to_owned()))?;
 
     let outcome = match report {

@@ -20,7 +20,6 @@ mod tests;
 
 use std::io::{self, BufRead, Write};
 use std::net::TcpStream;
-use std::path::Path;
 
 use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
@@ -71,12 +70,8 @@ pub(super) fn arguments(vars: &TemplateVars<'_>) -> Result<Vec<String>, ConfigEr
 ///
 /// # Errors
 ///
-/// If the subject file cannot be read, or if standard input or output fails.
-pub fn run_client(arguments: &[String]) -> anyhow::Result<()> {
-    let [file, workload, variables @ ..] = arguments else {
-        anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
-    };
-    let settings = Settings::read(Path::new(file))?;
+/// If standard input or output fails.
+pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> anyhow::Result<()> {
     let mut client = Client {
         tables: &settings.tables,
         workload,

@@ -39,7 +39,7 @@ const WRITE: &str = r#"{"f":"write","value":3}"#;
 const CAS: &str = r#"{"f":"cas","value":[3,4]}"#;
 
 fn parse(file: &str) -> Result<Settings, String> {
-    let settings = Settings::parse(Path::new("a.toml"), file.to_owned())?;
+    let settings = Settings::parse("a.toml", file.to_owned())?;
     settings.check(3).map(|()| settings)
 }
 

@@ -76,7 +76,7 @@ mod tests {
             let text = format!(
                 "network = 'namespaces'\n[node]\ncommand = {command}\n[client]\ncommand = ['client']"
             );
-            Settings::parse(&folder.path().join("a.toml"), text)
+            Settings::parse(folder.path().join("a.toml"), text)
         };
 
         for (command, hint) in [

@@ -57,7 +57,9 @@ pub struct Settings {
 
 impl Settings {
     /// Reads and validates a subject file. An error names the line, what is wrong with it, and what to do.
-    pub fn read(path: &Path) -> Result<Self, Failure> {
+    // This and `parse` are generic, so the large TOML deserializer is compiled with the caller, unoptimised.
+    pub fn read(path: impl AsRef<Path>) -> Result<Self, Failure> {
+        let path = path.as_ref();
         let text = std::fs::read_to_string(path).map_err(|error| {
             let hint = match error.kind() {
                 ErrorKind::NotFound => "; `tribunal init` writes an example",
@@ -68,7 +70,8 @@ impl Settings {
         Self::parse(path, text).map_err(Failure::usage)
     }
 
-    pub(crate) fn parse(path: &Path, text: String) -> Result<Self, String> {
+    pub(crate) fn parse(path: impl AsRef<Path>, text: String) -> Result<Self, String> {
+        let path = path.as_ref();
         let tables: Tables = toml::from_str(&text).map_err(|error| {
             let hint = error.span().and_then(|span| syntax_hint(&text, span.start));
             format!("{}: {error}{}", path.display(), hint.unwrap_or_default())

@@ -12,7 +12,9 @@ use std::path::{Path, PathBuf};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
 use tribunal_engine::quantity::grouped;
-use tribunal_histories::{Cause, LogRecord, LogView, Logs, MessageView, NodeId, Observation, View};
+use tribunal_histories::{
+    Cause, LogRecord, LogView, Logs, MessageView, NodeId, Observation, SortByIndex, View,
+};
 
 /// The result of checking the logs of all nodes.
 pub(crate) struct JudgedLogs {
@@ -107,6 +109,6 @@ pub(super) fn files(folder: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Resu
             files.push(entry.path());
         }
     }
-    files.sort_by_key(|file| (file.as_os_str().len(), file.clone()));
+    files.order_by_key(|file| (file.as_os_str().len(), file.clone()));
     Ok(files)
 }
