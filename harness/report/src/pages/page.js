@@ -336,7 +336,7 @@ function drawHistory(root, chosenEvents) {
 // events after the last it began, how many events it took (nothing if it never ended), its outcome, and what it was.
 async function unpack(element) {
   const bytes = Uint8Array.from(atob(element.textContent), (letter) => letter.charCodeAt(0));
-  const text = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+  const text = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   const [first, ...lines] = (await new Response(text).text()).split("\n");
   const all = { ...JSON.parse(first), length: lines.length, process: [], invoked: [], returned: [], outcome: [], what: [] };
   let event = 0;

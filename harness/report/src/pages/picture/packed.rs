@@ -1,12 +1,12 @@
 //! Compresses all operations of a long history, so that the page opens at once. The page unpacks them when the reader
 //! wants to see operations that are not drawn yet. A million operations take a few megabytes.
 
-use std::fmt::Write as _;
-use std::io::{self, Write};
+use std::fmt::Write;
 
-use flate2::Compression;
-use flate2::write::GzEncoder;
 use maud::{Markup, PreEscaped, html};
+use miniz_oxide::deflate::core::{
+    CompressorOxide, TDEFLFlush, TDEFLStatus, compress_to_output, create_comp_flags_from_zip_params,
+};
 use serde_json::json;
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, SortedSet};
@@ -18,17 +18,44 @@ const WHAT_MAX: usize = 40;
 
 /// Returns the operations as a part of a page.
 pub(super) fn part(history: &History, operations: &[Operation]) -> Markup {
-    // This cannot fail, because it writes to memory.
-    let packed = packed(history, operations).map(|packed| base64(&packed));
-    html! {
-        @if let Ok(packed) = packed { script.packed type="text/plain" { (PreEscaped(packed)) } }
+    let packed = base64(&packed(history, operations));
+    html! { script.packed type="text/plain" { (PreEscaped(packed)) } }
+}
+
+/// Compresses text piece by piece into a raw DEFLATE stream.
+struct Deflater {
+    compressor: Box<CompressorOxide>,
+    output: Vec<u8>,
+}
+
+impl Deflater {
+    fn new() -> Self {
+        // Level 6 is the usual default. Negative window bits mean no header.
+        let flags = create_comp_flags_from_zip_params(6, -15, 0);
+        Self {
+            compressor: Box::new(CompressorOxide::new(flags)),
+            output: Vec::new(),
+        }
+    }
+
+    fn write(&mut self, text: &str, flush: TDEFLFlush) {
+        let (status, taken) =
+            compress_to_output(&mut self.compressor, text.as_bytes(), flush, |bytes| {
+                self.output.extend_from_slice(bytes);
+                true
+            });
+        let is_ok = matches!(status, TDEFLStatus::Okay | TDEFLStatus::Done);
+        assert!(
+            is_ok && taken == text.len(),
+            "writing to memory cannot fail"
+        );
     }
 }
 
 /// Returns the compressed text. The first line has the data that the operations share. Each other line is an operation:
 /// its process, the number of events since the previous one began, the number of events that it took (empty if it never
 /// ended), its outcome, and its description.
-fn packed(history: &History, operations: &[Operation]) -> io::Result<Vec<u8>> {
+fn packed(history: &History, operations: &[Operation]) -> Vec<u8> {
     let processes: SortedSet<Process> = operations.iter().map(|one| one.process).collect();
     let lanes: SortedMap<Process, usize> = processes.iter().copied().zip(0..).collect();
     let faults = fault_spans(history).into_iter();
@@ -44,8 +71,8 @@ fn packed(history: &History, operations: &[Operation]) -> io::Result<Vec<u8>> {
         "processes": processes.iter().map(Process::to_string).collect::<Vec<_>>(),
         "faults": faults.collect::<Vec<_>>(),
     });
-    let mut out = GzEncoder::new(Vec::new(), Compression::default());
-    out.write_all(shared.to_string().as_bytes())?;
+    let mut out = Deflater::new();
+    out.write(&shared.to_string(), TDEFLFlush::None);
 
     let (mut last, mut line) = (0, String::new());
     for operation in operations {
@@ -66,10 +93,12 @@ fn packed(history: &History, operations: &[Operation]) -> io::Result<Vec<u8>> {
             operation.invoked - last,
             took.unwrap_or_default(),
         );
-        out.write_all(line.as_bytes())?;
+        out.write(&line, TDEFLFlush::None);
         last = operation.invoked;
     }
-    out.finish()
+
+    out.write("", TDEFLFlush::Finish);
+    out.output
 }
 
 /// Encodes bytes in characters that a page may contain.
