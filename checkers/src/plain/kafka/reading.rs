@@ -4,9 +4,7 @@
 //! `[:poll]` as `[:poll {k [[offset v] …]}]`. A transaction may have several of both. `assign [k …]` and `subscribe [k
 //! …]` determine which logs a process polls from then on.
 
-use std::collections::BTreeMap;
-
-use tribunal_histories::{History, Operation, Outcome, Process, Value};
+use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value};
 
 use crate::model::Misfit;
 use crate::plain::final_reads::is_marked;
@@ -59,7 +57,7 @@ pub(super) struct Exchange {
     /// True if it polled.
     pub(super) polls: bool,
     /// The messages that it received. Logs without new messages may be missing.
-    pub(super) found: BTreeMap<Value, Messages>,
+    pub(super) found: SortedMap<Value, Messages>,
     /// The polled logs, if the invocation names them.
     pub(super) asked: Option<Vec<Value>>,
     /// The logs that were reassigned in the meantime. Their messages may begin anywhere.

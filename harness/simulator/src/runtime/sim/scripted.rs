@@ -4,9 +4,9 @@
 //! as in any simulation. The second step is possible only if the `n1` under madsim has really sent that packet. An
 //! observer then compares the states of these nodes with those in the `Cluster`.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
-use tribunal_histories::{Cause, MessageView, NodeId, Observation};
+use tribunal_histories::{Cause, MessageView, NodeId, Observation, SortedMap};
 use tribunal_protocols::any::{Action, AnyDatum, AnyInput, AnyNode, Nodes};
 use tribunal_protocols::cluster::{Observer, Packet, Setup, SyncMode};
 use tribunal_protocols::{Address, Cluster, CrashLoss, Step};
@@ -38,7 +38,7 @@ pub fn run<O: Observer + Send + 'static>(
         nodes: setup.nodes(),
         cluster: setup.start(&mut ()),
         sent: BTreeSet::new(),
-        armed: BTreeMap::new(),
+        armed: SortedMap::new(),
         crash_after_turn: None,
         refused: None,
         observer,
@@ -62,7 +62,7 @@ struct Scripted<O> {
     /// The packets that the nodes under madsim have sent.
     sent: BTreeSet<Packet>,
     /// The timers that they have armed, each with its number of choices.
-    armed: BTreeMap<(NodeId, AnyDatum), u64>,
+    armed: SortedMap<(NodeId, AnyDatum), u64>,
     /// Set if the node has to crash after its current turn: what its disk loses.
     crash_after_turn: Option<CrashLoss>,
     refused: Option<Step>,
