@@ -1,7 +1,10 @@
 //! A checker of histories, as the registry lists it.
 
-use tribunal_histories::{History, ProcessReuse};
+use tribunal_histories::History;
+#[cfg(feature = "full")]
+use tribunal_histories::ProcessReuse;
 
+#[cfg(feature = "full")]
 use crate::linearizability::follow::Follow;
 use crate::meanings::Meanings;
 use crate::model::Shape;
@@ -9,6 +12,7 @@ use crate::model::any::AnyModel;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Answer, Verdict};
 
+#[cfg(feature = "full")]
 pub(crate) type NewFollower =
     fn(&CheckRequest, ProcessReuse) -> Result<Box<dyn Follow>, CheckError>;
 
@@ -39,6 +43,7 @@ pub struct CheckerEntry {
     pub(crate) check: Check,
     /// Finds only the answer, if that is faster than a verdict.
     pub(crate) answer: Option<FindAnswer>,
+    #[cfg(feature = "full")]
     pub(crate) follow: Option<NewFollower>,
     pub(crate) meanings: Option<CountMeanings>,
     pub(crate) model: Option<MakeObject>,
@@ -67,6 +72,7 @@ impl CheckerEntry {
             is_linearizability: false,
             check,
             answer: None,
+            #[cfg(feature = "full")]
             follow: None,
             meanings: None,
             model: None,

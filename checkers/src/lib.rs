@@ -7,6 +7,7 @@
 pub mod check;
 mod compat;
 mod entry;
+#[cfg(feature = "full")]
 mod etcd;
 #[doc(hidden)]
 pub mod explore;
@@ -22,12 +23,12 @@ mod turns;
 pub mod verdict;
 mod wording;
 
+#[doc(hidden)]
+pub use check::states_along;
 pub use check::{
     CheckError, CheckRequest, CheckerEntry, Limits, assert_linearizable, check_by, check_history,
     check_with, registry,
 };
-#[doc(hidden)]
-pub use check::{follower, states_along};
 #[doc(hidden)]
 #[expect(deprecated, reason = "released paths keep working")]
 pub use compat::with_turn;
@@ -37,8 +38,6 @@ pub use first_reads::with_first_reads;
 #[cfg(feature = "cross-check")]
 #[doc(hidden)]
 pub use linearizability::cross_check;
-#[doc(hidden)]
-pub use linearizability::follow::{Follow, FollowError, Follower, Violation};
 #[doc(hidden)]
 pub use meanings::Meanings;
 pub use model::{FailedCas, NilRead, Semantics};
@@ -50,4 +49,10 @@ pub use turns::{DecidingOption, deciding_option};
 pub use verdict::{
     Answer, Core, Counterexample, Evidence, Judgement, Method, PartitionOrder, Statistics, Verdict,
     guarded,
+};
+#[cfg(feature = "full")]
+#[doc(hidden)]
+pub use {
+    check::follower,
+    linearizability::follow::{Follow, FollowError, Follower, Violation},
 };

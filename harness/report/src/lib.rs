@@ -28,6 +28,7 @@ pub mod json;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod junit;
+#[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod markdown;
 #[doc(hidden)]
