@@ -173,6 +173,26 @@ impl Model for Deque {
         {
             return None;
         }
+
+        // A pop with an unknown result has not taken an element that another pop returned.
+        let taken = match op {
+            DequeOp::TakeSome(End::Front) => deque.front(),
+            DequeOp::TakeSome(End::Back) => deque.back(),
+            _ => None,
+        };
+        if taken.is_some_and(|element| self.exits.contains_key(element)) {
+            return None;
+        }
+
+        // Most pops find another element, and need no copy.
+        let found = match op {
+            DequeOp::Take(End::Front, element) => Some((deque.front(), element)),
+            DequeOp::Take(End::Back, element) => Some((deque.back(), element)),
+            _ => None,
+        };
+        if found.is_some_and(|(found, element)| found != Some(element)) {
+            return None;
+        }
         let mut after = deque.clone();
         self.advance(&mut after, op).then_some(after)
     }
