@@ -68,7 +68,7 @@ pub(crate) static METHODS: &[Row] = &[
     row(&SumBranches,                   SOME,     500_000,     50),
     row(&Parts,                            0,           0,      0),
     row(&ZonesOfUnique::IfCrashed,    20_000,           0,      0),
-    row(&Frontier,                         0,     100_000,     32),
+    row(&Frontier,                         0,      60_000,     28),
     row(&ZonesOfUnique::Always,            0,           0,      0),
     row(&Bounds,                           0,           0,      0),
     row(&SerialOrder,                      0,           0,      0),
