@@ -123,6 +123,7 @@ pub static LEVELS: [LevelInfo; 9] = [
             "view-serializable",
             "repeatable-read",
             "pl-2.99",
+            "1sr",
         ],
         implies: &[SnapshotIsolation],
     },
