@@ -203,7 +203,8 @@ fn parse() -> anyhow::Result<(Cli, Resolved)> {
     let profile = profile::load(cli.config.as_deref(), cli.profile.as_deref())?;
     if !profile.is_empty() {
         parser = profile.defaults_of(definition())?;
-        matches = parser.try_get_matches_from_mut(&arguments)?;
+        let again = parser.try_get_matches_from_mut(&arguments);
+        matches = again.map_err(|error| profile.blame(&error))?;
     }
 
     let cli = Cli::from_arg_matches(&matches)?;

@@ -3,8 +3,10 @@
 //! Before the arguments are parsed, each setting of a profile becomes the default value of the flag with that name or
 //! alias. So the order of precedence is: flag, environment, profile, built-in default. The flags check the values.
 
+use std::error::Error;
 use std::path::Path;
 
+use clap::error::ContextKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 use serde::{Deserialize, Serialize, Serializer};
@@ -162,6 +164,31 @@ impl Profile {
                 Err(Failure::usage(why))
             }
         }
+    }
+
+    /// Explains why the arguments, which are valid without this profile, are invalid with it.
+    pub(crate) fn blame(&self, error: &clap::Error) -> Failure {
+        let value = error
+            .get(ContextKind::InvalidValue)
+            .map(ToString::to_string);
+        let has_value = |setting: &Setting| {
+            let mut values = setting.value.split(',').chain([&*setting.value]);
+            values.any(|one| value.as_deref() == Some(one))
+        };
+        let setting = self.settings.iter().find(|(_, setting)| has_value(setting));
+        let (Some(value), Some((key, Setting { place, .. }))) = (&value, setting) else {
+            return Failure::usage(format!(
+                "with profile `{}` of the configuration file:\n{error}",
+                self.name
+            ));
+        };
+
+        let why = match (error.source(), error.get(ContextKind::ValidValue)) {
+            (Some(why), _) => format!(": {why}"),
+            (None, Some(values)) => format!("; expected one of: {values}"),
+            (None, None) => String::new(),
+        };
+        Failure::usage(format!("{place}: invalid value `{value}` for `{key}`{why}"))
     }
 
     /// Returns the setting for a flag, under any of its names.
