@@ -14,13 +14,15 @@ use crate::linearizability::heuristics::pairing;
 use crate::linearizability::heuristics::sums;
 use crate::linearizability::monitors::growing;
 use crate::linearizability::monitors::impossible_sums::WrongSum;
-use crate::linearizability::monitors::{Conflict, MonitorAnswer, OpRecords, Question, RecordKind};
+use crate::linearizability::monitors::{
+    Conflict, MonitorAnswer, NEVER, OpRecords, Question, RecordKind,
+};
 use crate::linearizability::partition::{
     Partition, calls, calls_at, known_at, position_of, unreturned,
 };
 use crate::linearizability::{Judge, Reason, Stuck};
-use crate::model::Calls;
 use crate::model::any::AnyOp;
+use crate::model::{Call, Calls};
 use crate::verdict::Core;
 
 /// The longest prefix, in operations, for which the search is asked if a monitor is undecided.
@@ -248,12 +250,29 @@ impl Judge<'_> {
         // alone.
         let within = model.within(&[part]).expect("it was looked at alone");
         let mut minimizer = Minimizer::new(&within, history, request.limits, self.stop);
+        let suspects = conflict.positions();
+        let op_records = self.split.op_records(partition).iter();
+        let in_flight = op_records.filter(|one| {
+            (one.invoked as usize..one.returned as usize).contains(&end) && one.returned != NEVER
+        });
+        let mut positions = suspects.clone();
+        positions.extend(in_flight.map(|one| one.invoked as usize));
+        positions.order_fast();
+        positions.dedup();
+        let calls = calls(&within, history, &positions);
+        let calls = calls.map(|call| call.required_if(suspects.contains(&call.invoked())));
+
+        // A removal in flight may explain the conflict, until it returns that it has found nothing.
+        let is_known = minimizer.fails(&known_at(&within, history, &calls, end + 1)) != Some(false);
+        let returns = calls.as_slice().iter().filter_map(Call::returned);
         let prefix = Prefix {
-            end,
+            end: if is_known {
+                end
+            } else {
+                returns.max().unwrap_or(end)
+            },
             is_earliest: false,
         };
-
-        let calls = calls(&within, history, &conflict.positions());
         let core = minimizer.core(&partition.key, &calls, prefix, &|_| true);
         // With its other parts, the object may have no order even without one of these operations.
         let core = core.map(|mut core| {
