@@ -32,6 +32,7 @@ impl Judge<'_> {
             let is_short = before.op_records.len() <= monitors::LONG;
             is_short
                 && self.discipline == Some(ObjectKind::Fifo)
+                && monitors::of_single_values(before).is_some()
                 && matches!(ask(), MonitorAnswer::Order(_))
         };
         (found, is_exact)
