@@ -26,7 +26,7 @@ install_tool() {
     cargo install --debug --quiet --path "$place/tribunal" --root "$place" "${patches[@]}"
     bin=$place/bin/tribunal
     out=$("$bin" simulate --seeds 0..5 --quiet 2>&1)
-    grep -q 'runs on the plain loop' <<<"$out" || { echo "it does not say what it runs on: $out"; exit 1; }
+    grep -q 'using the plain runtime' <<<"$out" || { echo "it does not say what it runs on: $out"; exit 1; }
     rc=0; out=$("$bin" simulate --runtime madsim --seeds 0..1 2>&1) || rc=$?
     [ "$rc" = 69 ] || { echo "expected exit code 69 (unavailable), got $rc: $out"; exit 1; }
     grep -q -- '--cfg madsim' <<<"$out" || { echo "the refusal does not say how to get madsim: $out"; exit 1; }
