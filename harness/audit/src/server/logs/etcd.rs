@@ -5,8 +5,8 @@
 //! Raft sees its entries, votes and commits.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
+use std::fs::File;
+use std::io::{self, BufReader, Read};
 use std::path::PathBuf;
 
 use tribunal_checkers::properties::raft::{
@@ -42,8 +42,9 @@ pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
         // a simulated node would show.
         reader.show(node, Cause::Boot);
         for file in files(folder, |name| name.ends_with(".wal"))? {
-            for record in frames(&fs::read(file)?) {
-                reader.take(node, record);
+            let mut file = BufReader::new(File::open(file)?);
+            while let Some(record) = next_record(&mut file)? {
+                reader.take(node, &record);
             }
         }
         reader.show(node, Cause::Step);
@@ -125,17 +126,24 @@ impl EtcdLogReader {
     }
 }
 
-/// Returns the records of a file. The file may be longer than its content, and then ends with zeros.
-fn frames(mut file: &[u8]) -> impl Iterator<Item = &[u8]> {
-    std::iter::from_fn(move || {
-        let (head, rest) = file.split_first_chunk::<8>()?;
-        let head = u64::from_le_bytes(*head);
-        let length = usize::try_from(head & 0x00ff_ffff_ffff_ffff).ok()?;
-        let padding = if head >> 63 == 1 { head >> 56 & 7 } else { 0 };
-        let record = rest.get(..length).filter(|record| !record.is_empty())?;
-        file = rest.get(length + padding as usize..).unwrap_or_default();
-        Some(record)
-    })
+/// Reads the next record. Returns `None` at a torn frame, and at the zeros with which etcd preallocates 64 MB.
+fn next_record(file: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
+    let mut head = [0; 8];
+    match file.read_exact(&mut head) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
+        result => result?,
+    }
+    let head = u64::from_le_bytes(head);
+    let length = head & 0x00ff_ffff_ffff_ffff;
+    let padding = if head >> 63 == 1 { head >> 56 & 7 } else { 0 };
+
+    let mut record = Vec::new();
+    let read = file.take(length + padding).read_to_end(&mut record)?;
+    if length == 0 || (read as u64) < length {
+        return Ok(None);
+    }
+    record.truncate(length as usize);
+    Ok(Some(record))
 }
 
 #[cfg(test)]
