@@ -11,6 +11,9 @@
 //! milliseconds, and so on. Whole numbers in the same file have the same unit. But whether a file has fractions is
 //! known only after all of it has been read. Until then, times with a fraction have a [mark](FRACTION).
 
+#[cfg(feature = "dates")]
+mod date;
+
 use crate::event::Event;
 use crate::value::Value;
 
@@ -89,7 +92,10 @@ pub(crate) fn expected(value: &Value) -> &'static str {
         Value::Text(text) if text.contains(['e', 'E']) && text.parse::<f64>().is_ok() => {
             "all digits, but a spreadsheet has rounded them; format the column as a number without an exponent"
         }
-        _ => "nanoseconds, fractional seconds, or a date and time",
+        _ if cfg!(feature = "dates") => "nanoseconds, fractional seconds, or a date and time",
+        _ => {
+            "nanoseconds or fractional seconds (dates need the feature `dates` of tribunal-histories)"
+        }
     }
 }
 
@@ -120,80 +126,15 @@ fn in_unit(whole: u64) -> Option<u64> {
     moment.filter(|moment| *moment < FRACTION)
 }
 
-/// Reads a date and a time, such as `2026-05-02T15:00:19.037Z` or `2026/05/02 15:00:19,037`. If there is no time zone,
-/// all lines of the file are assumed to have the same one.
+/// Reads a date and a time.
+#[cfg(feature = "dates")]
 fn date(text: &str) -> Option<u64> {
-    let (text, offset) = zone(text)?;
-    let (date, time) = text.split_once(['T', 't', ' '])?;
-    let [year, month, day] = numbers(date, '-').or_else(|| numbers(date, '/'))?;
-    let (time, fraction) = time.split_once(['.', ',']).unwrap_or((time, "0"));
-    let [hours, minutes, seconds] = numbers(time, ':')?;
-    let fits = (1..=12).contains(&month)
-        && (1..=days_in(year, month)).contains(&day)
-        && hours < 24
-        && minutes < 60
-        && seconds <= 60;
-    // The days since the beginning of March of year 0. Counted from March, the leap day is the last day of the year.
-    let (year, month) = if month > 2 {
-        (year, month - 3)
-    } else {
-        (year - 1, month + 9)
-    };
-
-    let days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 1;
-    const DAYS_TO_1970: i64 = 719_468;
-    let minutes = ((days - DAYS_TO_1970) * 24 + hours) * 60 + minutes;
-    let moment = u64::try_from(minutes * 60 + seconds - offset)
-        .ok()?
-        .checked_mul(1_000_000_000)?;
-    let moment = moment.checked_add(billionths(fraction)?)?;
-    (fits && moment < FRACTION).then_some(moment)
+    date::nanoseconds(text).filter(|moment| *moment < FRACTION)
 }
 
-fn days_in(year: i64, month: i64) -> i64 {
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    match month {
-        2 => 28 + i64::from(is_leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
-}
-
-/// Splits a time from its zone: `Z`, `UTC`, `+05:30`, PostgreSQL's `+02`, or Go's `+0200 CEST m=+0.5`. Returns the time,
-/// and how many seconds the zone is ahead.
-fn zone(text: &str) -> Option<(&str, i64)> {
-    let text = text.split_once(" m=").map_or(text, |(text, _)| text);
-    let clock = text.find(':')?;
-    let Some(sign) = text[clock..].find(['+', '-']) else {
-        let names = ["Z", "z", " UTC", " GMT"];
-        return Some((
-            names
-                .iter()
-                .find_map(|name| text.strip_suffix(name))
-                .unwrap_or(text),
-            0,
-        ));
-    };
-
-    let (text, zone) = text.split_at(clock + sign);
-    // Go repeats the zone by its name.
-    let digits = zone[1..].split(' ').next()?.replace(':', "");
-    if ![2, 4, 6].contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
-        return None;
-    }
-    let digits: i64 = format!("{digits:0<6}").parse().ok()?;
-    let ahead = digits / 10_000 * 3_600 + digits / 100 % 100 * 60 + digits % 100;
-    Some((
-        text.trim_end(),
-        if zone.starts_with('-') { -ahead } else { ahead },
-    ))
-}
-
-/// Reads exactly three numbers.
-fn numbers(text: &str, separator: char) -> Option<[i64; 3]> {
-    let parse = |part: &str| part.parse::<u16>().ok().map(i64::from);
-    let parts: Option<Vec<i64>> = text.split(separator).map(parse).collect();
-    parts?.try_into().ok()
+#[cfg(not(feature = "dates"))]
+fn date(_: &str) -> Option<u64> {
+    None
 }
 
 /// Removes the mark from a time, for readers that do not wait for the end of the file.
