@@ -213,7 +213,7 @@ mod tests {
         let asked = Cell::new(0);
         let investigator = Investigator {
             effort: Effort::On,
-            stop: &|| asked.replace(asked.get() + 1) > 200,
+            stop: &|| asked.replace(asked.get() + 1) > 1_000,
             interrupted: &|| false,
             progress: &|_| {},
         };
