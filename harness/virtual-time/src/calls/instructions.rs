@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use nix::libc::user_regs_struct;
 
 use crate::kernel::{Time, UPTIME};
+use crate::supervisor::system;
 
 const CPUID: &[u8] = &[0x0f, 0xa2];
 const RDTSC: &[u8] = &[0x0f, 0x31];
@@ -59,7 +60,7 @@ impl Processor {
 }
 
 fn describe(leaf: u32, subleaf: u32) -> [u32; 4] {
-    let real = __cpuid_count(leaf, subleaf);
+    let real = system::with_cpuid(true, || __cpuid_count(leaf, subleaf));
     let [a, b, c, d] = [real.eax, real.ebx, real.ecx, real.edx];
     match (leaf, subleaf) {
         // Without the processor's number and `rdrand`.

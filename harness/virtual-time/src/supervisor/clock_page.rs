@@ -53,9 +53,6 @@ pub(crate) const SPARE: u64 = ADDRESS + 0x400;
 const READINGS_PER_TURN: u64 = 1000;
 const READINGS_LEFT_AT: usize = 4;
 
-/// The `arch_prctl` that makes `cpuid` raise SIGSEGV.
-const ARCH_SET_CPUID: u64 = 0x1012;
-
 /// How long each reading takes, so that a loop which waits for a certain time ends.
 pub(super) const READING: Time = 40;
 
@@ -279,7 +276,7 @@ fn map(id: i32, at: u64) -> io::Result<()> {
         at,
         &before,
         libc::SYS_arch_prctl,
-        [ARCH_SET_CPUID, 0, 0, 0, 0, 0],
+        [system::ARCH_SET_CPUID, 0, 0, 0, 0, 0],
     );
     ptrace::setregs(pid, before)?;
     Ok(())

@@ -288,7 +288,9 @@ fn live(
     supervisor.started_program(first);
     // Files that the supervisor creates for a program get that program's mask.
     nix::sys::stat::umask(nix::sys::stat::Mode::empty());
-    let ending = supervisor.run();
+    // Programs may not use `cpuid`. If the supervisor might, Linux would write a register at each switch between them,
+    // which is slow in a virtual machine.
+    let ending = system::with_cpuid(false, || supervisor.run());
     if !supervisor.refused.is_empty() {
         let lines: String = supervisor.refused.iter().map(String::as_str).collect();
         // The list is only a diagnostic, and the world's folder may be full.

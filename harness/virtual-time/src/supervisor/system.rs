@@ -189,6 +189,26 @@ pub(super) fn wait_for(thread: i32) -> io::Result<Status> {
     }
 }
 
+/// The `arch_prctl` that allows `cpuid`, or makes it raise SIGSEGV.
+pub(super) const ARCH_SET_CPUID: u64 = 0x1012;
+const ARCH_GET_CPUID: u64 = 0x1011;
+
+/// Runs a function with `cpuid` allowed or forbidden in this thread. Does nothing more if the processor cannot forbid it.
+pub(crate) fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {
+    // std and the crates that use it ask once which instructions exist, and remember the answer.
+    let _ = std::hint::black_box(is_x86_feature_detected!("avx2"));
+    // SAFETY: both requests take a number and no address, and only change whether an instruction traps.
+    let control = |request: u64, value: bool| unsafe {
+        libc::syscall(libc::SYS_arch_prctl, request, u64::from(value))
+    };
+
+    let was_allowed = control(ARCH_GET_CPUID, false) != 0;
+    control(ARCH_SET_CPUID, is_allowed);
+    let result = work();
+    control(ARCH_SET_CPUID, was_allowed);
+    result
+}
+
 /// Waits until a thread stops, or until the watchdog's alarm interrupts the wait.
 pub(super) fn wait_or_alarm(thread: i32) -> io::Result<Status> {
     let mut status = 0;
