@@ -111,7 +111,7 @@ pub(crate) struct Object<'a> {
     pub(super) rest: &'static [Row],
     /// The name of the method in the verdict.
     pub(super) method: &'static str,
-    /// How many configurations the searches have looked at.
+    /// The number of configurations that the searches have visited.
     pub(super) states: u64,
     /// A search has found an order up to this position.
     pub(super) decided: usize,

@@ -1,4 +1,4 @@
-//! What a core claims: that it is minimal, confirmed and the earliest.
+//! Tests the claims that a core is minimal, confirmed and the earliest.
 
 use tribunal_histories::{
     BuildOptions, EventRecord, History, Invalid, Kind, Process, Synthesis, SyntheticModel, Value,

@@ -37,7 +37,7 @@ const FREED_WORK_MAX: u64 = 200_000;
 /// How many states may be spent on finding out which object fails first.
 const ASKED_STATES_MAX: u64 = 1_000_000;
 
-/// How many sums may be looked up to find out whether a wrong read is the first.
+/// The maximum number of sum lookups when checking whether a wrong read is the first.
 const LOOKUPS_MAX: u64 = 5_000_000;
 
 impl Judge<'_> {

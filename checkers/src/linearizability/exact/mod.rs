@@ -25,7 +25,7 @@
 //!   ([`Antichain`](configuration::Antichain)).
 //!
 //! Time and memory depend on how many calls are in flight, not on how many came before, except for storing the order.
-//! Crashed calls stay in flight for ever, and any subset of them may have taken effect. So an exact search is tried for
+//! Crashed calls never return, and any subset of them may have taken effect. So an exact search is tried for
 //! a while, and then approximations from two sides: see [`decide`].
 
 pub(crate) mod automaton;

@@ -21,7 +21,7 @@ use crate::linearizability::{Found, Reason};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};
 
-/// How many calls after its anchor a window has, unless that is more than half of all.
+/// The number of calls in a window after its anchor, unless that is more than half of all calls.
 const LENGTH: usize = 64;
 
 /// The distance between two anchors, in calls: one for so many calls of the object, and no more than the second number.

@@ -5,7 +5,7 @@
 //! them. So the search goes back to event 170, and tries more ways to get past each return. If that does not help
 //! either, it goes back to event 140, and keeps 16 branches from there on.
 //!
-//! What a branch is, and how it gets past a return, depends on the object: see [`likely`](super::likely) and
+//! Each kind of object defines its own branches and how they pass a return: see [`likely`](super::likely) and
 //! [`sums`](super::sums). An order that is found is verified like any other. If none is found, the search is undecided.
 
 use std::cmp::Reverse;

@@ -25,7 +25,7 @@ use crate::pinned::Pinned;
 /// If more deliveries than this are needed at the end, the nodes will never stop sending.
 const DELIVERIES_MAX: usize = 5_000;
 
-/// What a smaller run must have in common with the original, besides the violated property.
+/// The symptoms that a smaller run must share with the original, besides the violated property.
 #[derive(Clone, Copy)]
 struct Symptoms {
     is_duplicate: bool,

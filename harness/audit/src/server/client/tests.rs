@@ -1,3 +1,5 @@
+//! Tests the built-in client against scripted servers on loopback.
+
 use std::io::Read;
 use std::net::TcpListener;
 
