@@ -25,20 +25,36 @@ fn is_unsafe(letter: char) -> bool {
 }
 
 fn escaped(text: &str, must_escape: fn(char) -> bool) -> Cow<'_, str> {
-    if !text.contains(must_escape) {
-        return Cow::Borrowed(text);
+    let mut escaped = String::new();
+    let mut rest = text;
+    while let Some((at, letter)) = find(rest, must_escape) {
+        // Writing to a string cannot fail.
+        let _ = write!(escaped, "{}\\u{:04x}", &rest[..at], u32::from(letter));
+        rest = &rest[at + letter.len_utf8()..];
     }
 
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        if must_escape(letter) {
-            // Writing to a string cannot fail.
-            let _ = write!(escaped, "\\u{:04x}", u32::from(letter));
-        } else {
-            escaped.push(letter);
-        }
+    if escaped.is_empty() {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(escaped + rest)
     }
-    Cow::Owned(escaped)
+}
+
+/// Finds the first character to escape. Whole pages pass through here, so it decodes only those characters whose first
+/// byte is that of an unsafe one.
+fn find(text: &str, must_escape: fn(char) -> bool) -> Option<(usize, char)> {
+    let mut rest = text.as_bytes();
+    while let [byte, after @ ..] = rest {
+        if matches!(byte, ..0x20 | 0x7f | 0xc2 | 0xe2 | 0xef) {
+            let at = text.len() - rest.len();
+            let letter = text[at..].chars().next()?;
+            if must_escape(letter) {
+                return Some((at, letter));
+            }
+        }
+        rest = after;
+    }
+    None
 }
 
 #[cfg(test)]
@@ -52,5 +68,13 @@ mod tests {
             "a\\u001b]0;b\\u0007\\u000d\n\\u009b\\u202eé"
         );
         assert_eq!(line("a\nb"), "a\\u000ab");
+    }
+
+    #[test]
+    fn every_unsafe_character_is_found() {
+        for letter in ('\0'..='\u{ffff}').filter(|letter| is_unsafe(*letter)) {
+            let text = format!("é{letter}");
+            assert_eq!(find(&text, is_unsafe), Some((2, letter)));
+        }
     }
 }
