@@ -84,7 +84,8 @@ fn layout_flag(arg: Arg, common: &[&str]) -> Arg {
         return arg;
     };
 
-    let text = format!("{text} [env: {}]", variable.display());
+    // This runs at every start, and `ansi` does not scan the text for styles to remove.
+    let text = format!("{} [env: {}]", text.ansi(), variable.display());
     arg.long_help(text).hide_env(true)
 }
 
@@ -134,7 +135,9 @@ pub(crate) fn with_overview(program: Command) -> Command {
         let _ = writeln!(groups, "{heading}:");
         for name in *names {
             let about = program.find_subcommand(name).and_then(Command::get_about);
-            let about = about.map(ToString::to_string).unwrap_or_default();
+            let about = about
+                .map(|about| about.ansi().to_string())
+                .unwrap_or_default();
             let _ = writeln!(groups, "  {name:<10}{about}");
         }
         groups.push('\n');
