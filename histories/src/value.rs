@@ -492,6 +492,7 @@ impl Values {
     }
 
     /// Returns the integer with this id, if the value is an integer.
+    #[inline]
     pub fn int(&self, id: ValueId) -> Option<i64> {
         id.as_inline()
             .or_else(|| self.stored(id).and_then(Value::as_int))

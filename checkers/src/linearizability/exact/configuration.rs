@@ -84,10 +84,12 @@ impl Usages {
     }
 
     /// Returns whether one multiset is contained in another.
+    #[inline]
     pub(crate) fn is_within(&self, part: u32, whole: u32) -> bool {
-        if part == whole || part == Self::NONE {
-            return true;
-        }
+        part == whole || part == Self::NONE || self.is_proper_subset(part, whole)
+    }
+
+    fn is_proper_subset(&self, part: u32, whole: u32) -> bool {
         let [part, whole] = [part, whole].map(|usage| &self.items[usage as usize]);
         let mut rest = whole.iter();
         part.len() < whole.len()
@@ -311,6 +313,7 @@ impl ReturnRound {
     }
 
     /// Adds a configuration that is still to be extended.
+    #[inline(always)]
     pub(crate) fn push(&mut self, used: usize, configuration: Configuration) {
         if self.open.len() <= used {
             self.open.resize_with(used + 1, Vec::new);
@@ -320,6 +323,7 @@ impl ReturnRound {
     }
 
     /// Returns the next configuration to extend. Dominated ones are skipped.
+    #[inline]
     pub(crate) fn next(&mut self) -> Option<Configuration> {
         while self.fewest < self.open.len() {
             match self.open[self.fewest].pop() {
@@ -334,6 +338,7 @@ impl ReturnRound {
     }
 
     /// Returns the configurations in which the call has taken effect, and replaces them by an empty list.
+    #[inline]
     pub(crate) fn finish(&mut self, empty: Vec<Configuration>) -> Vec<Configuration> {
         let done_seen = &self.done_seen;
         self.done.retain(|one| done_seen.is_best(one.entry));

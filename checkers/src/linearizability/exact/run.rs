@@ -43,6 +43,7 @@ impl<'a> CallEvents<'a> {
 impl Iterator for CallEvents<'_> {
     type Item = (usize, CallEvent);
 
+    #[inline]
     fn next(&mut self) -> Option<(usize, CallEvent)> {
         let invoked = self.calls.get(self.next_call).map(Call::invoked);
         let returning = self.returns.get(self.next_return).copied();
@@ -285,6 +286,7 @@ impl<'s, 'a> FrontierRun<'s, 'a> {
     }
 
     /// Adds a configuration that one more call has led to, unless another one dominates it.
+    #[inline(always)]
     fn offer(&mut self, mut configuration: Configuration, call: Option<u32>) {
         if configuration.placed & self.returning != 0 {
             configuration.placed &= !self.returning;
@@ -305,6 +307,7 @@ impl<'s, 'a> FrontierRun<'s, 'a> {
         }
     }
 
+    #[inline(always)]
     fn finish(&mut self, configuration: Configuration, call: Option<u32>) {
         let is_beam = matches!(self.supply, CrashedCalls::Beam);
         // The returning call is not in flight any more in any of these.
@@ -317,6 +320,7 @@ impl<'s, 'a> FrontierRun<'s, 'a> {
     }
 
     /// Returns a configuration with its entry, and with the call appended to its order.
+    #[inline]
     fn enter(&mut self, of: Configuration, entry: u32, call: Option<u32>) -> Configuration {
         let path = call.map_or(of.path, |call| {
             self.paths.push(of.path, call as usize, self.position)
