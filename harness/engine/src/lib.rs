@@ -19,6 +19,8 @@ pub mod deadline;
 #[doc(hidden)]
 pub mod delta;
 #[doc(hidden)]
+pub mod disk;
+#[doc(hidden)]
 pub mod divergence;
 #[doc(hidden)]
 pub mod fault_spans;
