@@ -1,8 +1,8 @@
 //! A checker of histories, as the registry lists it.
 
-use tribunal_histories::History;
 #[cfg(feature = "full")]
 use tribunal_histories::ProcessReuse;
+use tribunal_histories::{Additions, History};
 
 #[cfg(feature = "full")]
 use crate::linearizability::follow::Follow;
@@ -24,6 +24,9 @@ pub(crate) type Check = fn(&History, &CheckRequest, Stop<'_>) -> Result<Verdict,
 
 /// A function that makes the model for a request.
 pub(crate) type MakeObject = fn(&CheckRequest) -> Result<AnyModel, CheckError>;
+
+/// The checkers that this process has added: one for each [`Spec`](crate::Spec) that a simulation or an audit uses.
+pub(crate) static REGISTERED: Additions<&'static CheckerEntry> = Additions::new();
 
 /// A checker of histories. `tribunal list checkers` prints its texts.
 #[derive(Clone, Copy, Debug)]

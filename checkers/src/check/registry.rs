@@ -2,7 +2,7 @@
 
 use tribunal_histories::{Format, History, Value};
 
-use crate::entry::CheckerEntry;
+use crate::entry::{CheckerEntry, REGISTERED};
 use crate::linearizability;
 use crate::linearizability::{judge_drained, model_of};
 use crate::meanings;
@@ -27,9 +27,9 @@ use crate::{etcd, linearizability::follow::Follower, model::InformedEtcd};
 impl CheckerEntry {
     /// Finds the checker with this name or alias.
     pub fn named(name: &str) -> Option<&'static Self> {
-        REGISTRY
-            .iter()
-            .find(|entry| entry.name == name || entry.aliases.contains(&name))
+        let is_it = |entry: &&Self| entry.name == name || entry.aliases.contains(&name);
+        let built_in = REGISTRY.iter().find(is_it);
+        built_in.or_else(|| REGISTERED.all().into_iter().find(is_it))
     }
 
     /// Returns whether it judges a state that the system only has to reach in time. If steps are left out of a trace,

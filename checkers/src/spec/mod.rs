@@ -58,8 +58,11 @@
 
 mod effect;
 mod recorder;
+#[doc(hidden)]
+pub mod registered;
 mod table;
 mod typed;
+mod verdict;
 
 use std::fmt::Debug;
 use std::hash::Hash;

@@ -1,24 +1,21 @@
 //! Records the operations on an object, in its own types.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
-use tribunal_histories::{
-    self as histories, BuildOptions, EventRecord, History, Kind, Process, ProcessReuse, Value,
-};
+use tribunal_histories::{self as histories, EventRecord, History, Kind, Process, Value};
 
 use super::Spec;
-use super::typed::{CALL, OP, RET, TablesOf, Typed};
+use super::typed::{CALL, SharedTables, lock};
+use super::verdict::{by_parts, describe, judge, rebuilt};
 use crate::check::{assert_valid, unless_idle};
-use crate::linearizability::judge_described;
-use crate::model::any::AnyModel;
-use crate::request::{CheckRequest, nothing_to_check};
-use crate::verdict::{Verdict, guarded};
+use crate::request::Limits;
+use crate::verdict::Verdict;
 
 /// Records what the clients of an object do. Clones share the record. See the [module](super).
 #[derive(Debug)]
 pub struct Recorder<S: Spec> {
     recorder: histories::Recorder,
-    tables: Arc<Mutex<TablesOf<S>>>,
+    tables: SharedTables<S>,
 }
 
 impl<S: Spec> Clone for Recorder<S> {
@@ -37,10 +34,6 @@ impl<S: Spec> Default for Recorder<S> {
             tables: Arc::default(),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<S: Spec> Recorder<S> {
@@ -63,8 +56,9 @@ impl<S: Spec> Recorder<S> {
     /// Judges whether the operations are linearizable. `stop` ends the search. If no operation has succeeded, the verdict
     /// is Unknown.
     pub fn check(&self, stop: &dyn Fn() -> bool) -> Verdict {
-        let (history, tables) = (self.history(), Arc::new(lock(&self.tables).clone()));
-        unless_idle(&history, judged::<S>(&history, &tables, stop))
+        let history = self.history();
+        let verdict = judge::<S>(&history, &self.tables, Limits::default(), stop);
+        unless_idle(&history, verdict)
     }
 
     /// Panics unless the operations are linearizable.
@@ -73,72 +67,32 @@ impl<S: Spec> Recorder<S> {
     /// If they are not linearizable: with the operations that no order explains. If that is unknown: with the reason.
     #[track_caller]
     pub fn assert_linearizable(&self) {
-        let verdict = self.check(&|| false);
-        let (history, tables) = (self.history(), lock(&self.tables).clone());
+        let (verdict, history) = (self.check(&|| false), self.history());
         assert_valid(&history, &verdict, &|operation| {
-            tables.describe(&history, operation)
+            describe(&history, operation)
         });
     }
 
-    /// Returns the history, in which names stand for operations and results. If all operations have parts, these are
-    /// the keys.
     fn history(&self) -> History {
-        let mut records: Vec<EventRecord> = self.recorder.history().records().collect();
-        let is_whole =
-            |event: &EventRecord| event.process != Process::Nemesis && event.key.is_nil();
-        if records.iter().any(is_whole) {
-            records.iter_mut().for_each(|event| event.key = Value::Nil);
-        }
-        rebuilt(records)
+        by_parts(self.recorder.history().records().collect())
     }
 
     /// Returns the history for people: operations and results stand in it as `Debug` writes them. Its events have the
     /// places that a [verdict](Self::check) speaks of.
     pub fn told(&self) -> History {
-        let tables = lock(&self.tables);
         let mut records: Vec<EventRecord> = self.recorder.history().records().collect();
         for event in records
             .iter_mut()
             .filter(|event| event.process != Process::Nemesis)
         {
-            let text = tables.text(&event.value);
-            event.value = match event.kind {
-                Kind::Ok if text == "()" => Value::Nil,
-                _ => Value::text(&text),
-            };
+            if event.kind == Kind::Ok && event.value.as_name() == Some("()") {
+                event.value = Value::Nil;
+            }
             event.function = "".into();
             event.key = Value::Nil;
         }
         rebuilt(records)
     }
-}
-
-/// Returns the history of records that were taken from one.
-fn rebuilt(records: Vec<EventRecord>) -> History {
-    let options = BuildOptions {
-        process_reuse: ProcessReuse::Allow,
-        ..BuildOptions::default()
-    };
-    History::from_records(records, options).expect("it was a history before")
-}
-
-fn judged<S: Spec>(
-    history: &History,
-    tables: &Arc<TablesOf<S>>,
-    stop: &dyn Fn() -> bool,
-) -> Verdict {
-    let name = "specification";
-    if history.is_empty() {
-        return nothing_to_check(name);
-    }
-    let model = AnyModel::new(Typed::<S>(Arc::clone(tables)));
-    let judged = guarded(name, || {
-        let describe = |operation: &_| tables.describe(history, operation);
-        judge_described(&model, history, &CheckRequest::new(name), stop, &describe)
-    });
-    judged.unwrap_or_else(|error| {
-        Verdict::unknown(name, error.to_string(), vec!["the whole history".into()])
-    })
 }
 
 /// A client of an object, which does one operation after another.
@@ -172,7 +126,7 @@ impl<S: Spec> Client<S> {
     /// Records that an operation begins. Call this before the operation can have any effect.
     pub fn begin(&self, op: S::Op) -> InFlight<S> {
         let part = S::part(&op).unwrap_or(Value::Nil);
-        let name = lock(&self.0.tables).ops.name(OP, op);
+        let name = Value::Text(lock(&self.0.tables).ops.name(op));
         InFlight {
             begun: self.0.recorder.invoke(CALL, part, name),
             tables: Arc::clone(&self.0.tables),
@@ -186,13 +140,13 @@ impl<S: Spec> Client<S> {
 #[must_use = "if this is dropped, the outcome of the operation is unknown"]
 pub struct InFlight<S: Spec> {
     begun: histories::InFlight,
-    tables: Arc<Mutex<TablesOf<S>>>,
+    tables: SharedTables<S>,
 }
 
 impl<S: Spec> InFlight<S> {
     /// Records that it took effect, and what it returned.
     pub fn returned(self, ret: S::Ret) {
-        let name = lock(&self.tables).rets.name(RET, ret);
+        let name = Value::Text(lock(&self.tables).rets.name(ret));
         self.begun.ok(name);
     }
 

@@ -1,46 +1,52 @@
-//! Names operations and results by numbers. Histories contain the names, and reports show the values.
+//! Names operations and results by their `Debug` texts, which stand for them in histories.
 
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::Value;
 
-/// Distinct values, in the order in which they were first seen.
-#[derive(Clone, Debug)]
+/// Distinct values and their names.
+#[derive(Debug)]
 pub(super) struct Table<T> {
-    values: Vec<Arc<T>>,
-    numbers: FxHashMap<Arc<T>, usize>,
+    values: FxHashMap<Arc<str>, Arc<T>>,
+    names: FxHashMap<Arc<T>, Arc<str>>,
+    /// For each text that several values have, the number of these values after the first.
+    namesakes: FxHashMap<String, usize>,
 }
 
 impl<T> Default for Table<T> {
     fn default() -> Self {
         Self {
-            values: Vec::new(),
-            numbers: FxHashMap::default(),
+            values: FxHashMap::default(),
+            names: FxHashMap::default(),
+            namesakes: FxHashMap::default(),
         }
     }
 }
 
 impl<T: Eq + Hash + Debug> Table<T> {
-    /// Returns the name of a value for a history.
-    pub(super) fn name(&mut self, sigil: char, value: T) -> Value {
-        let number = match self.numbers.get(&value) {
-            Some(number) => *number,
-            None => {
-                let value = Arc::new(value);
-                self.values.push(Arc::clone(&value));
-                self.numbers.insert(value, self.values.len() - 1);
-                self.values.len() - 1
-            }
-        };
-        Value::text(&format!("{sigil}{number}"))
+    /// Returns the name of a value. If another value has the same text, a number is added: `Put(..) #2`.
+    pub(super) fn name(&mut self, value: T) -> Arc<str> {
+        if let Some(name) = self.names.get(&value) {
+            return Arc::clone(name);
+        }
+
+        let mut name = format!("{value:?}");
+        if self.values.contains_key(&*name) {
+            let count = self.namesakes.entry(name.clone()).or_default();
+            *count += 1;
+            name = format!("{name} #{}", *count + 1);
+        }
+
+        let (name, value) = (Arc::<str>::from(name), Arc::new(value));
+        self.values.insert(Arc::clone(&name), Arc::clone(&value));
+        self.names.insert(value, Arc::clone(&name));
+        name
     }
 
-    /// Returns the value that a name stands for, given the name without its first letter.
+    /// Returns the value with this name.
     pub(super) fn named(&self, name: &str) -> Option<&T> {
-        let number: usize = name.get(1..)?.parse().ok()?;
-        self.values.get(number).map(|value| &**value)
+        self.values.get(name).map(|value| &**value)
     }
 }

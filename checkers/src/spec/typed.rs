@@ -1,10 +1,10 @@
-//! Makes a model of a typed specification, and writes operations in its types.
+//! Makes a model of a typed specification.
 
 use std::fmt;
 use std::hash::Hash;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tribunal_histories::{History, Operation, Outcome, Value};
+use tribunal_histories::Value;
 
 use super::table::Table;
 use super::{Effect, Spec};
@@ -13,19 +13,15 @@ use crate::model::{CompactOp, Misfit, Model, ObjectKind, Recorded, Semantics, Sh
 /// The function name of all operations in a history.
 pub(super) const CALL: &str = "call";
 
-/// The first letters of the names of operations and of results.
-pub(super) const OP: char = '#';
-pub(super) const RET: char = '$';
-
 /// All distinct operations and results of a history.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct Tables<Op, Ret> {
     pub(super) ops: Table<Op>,
     pub(super) rets: Table<Ret>,
 }
 
 /// The tables for a specification.
-pub(super) type TablesOf<S> = Tables<<S as Spec>::Op, <S as Spec>::Ret>;
+pub(super) type SharedTables<S> = Arc<Mutex<Tables<<S as Spec>::Op, <S as Spec>::Ret>>>;
 
 impl<Op, Ret> Default for Tables<Op, Ret> {
     fn default() -> Self {
@@ -36,31 +32,12 @@ impl<Op, Ret> Default for Tables<Op, Ret> {
     }
 }
 
-impl<Op: Eq + Hash + fmt::Debug, Ret: Eq + Hash + fmt::Debug> Tables<Op, Ret> {
-    /// Writes the operation or the result that a name stands for: `"#3"` becomes `Get(7)`.
-    pub(super) fn text(&self, value: &Value) -> String {
-        let text = value.as_name().and_then(|name| match name.chars().next()? {
-            OP => self.ops.named(name).map(|op| format!("{op:?}")),
-            RET => self.rets.named(name).map(|ret| format!("{ret:?}")),
-            _ => None,
-        });
-        text.unwrap_or_else(|| value.to_string())
-    }
-
-    /// Writes an operation with its result, if it has one: `Get(7) → None`.
-    pub(super) fn describe(&self, history: &History, operation: &Operation) -> String {
-        let op = self.text(&history.value(operation.input));
-        let ret = self.text(&history.value(operation.output));
-        if operation.outcome != Outcome::Ok || ret == "()" {
-            op
-        } else {
-            format!("{op} → {ret}")
-        }
-    }
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The model for a history of typed operations.
-pub(super) struct Typed<S: Spec>(pub(super) Arc<TablesOf<S>>);
+pub(super) struct Typed<S: Spec>(pub(super) SharedTables<S>);
 
 impl<S: Spec> Clone for Typed<S> {
     fn clone(&self) -> Self {
@@ -78,12 +55,20 @@ impl<S> fmt::Debug for State<S> {
     }
 }
 
-/// An operation, with its result if that is known.
+/// An operation, with what is known of its result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Call<Op, Ret> {
     op: Op,
-    ret: Option<Ret>,
+    ret: Returned<Ret>,
     effect: Effect,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Returned<Ret> {
+    Anything,
+    Value(Ret),
+    /// Only the `Debug` text is known, because another process got the result.
+    Text(String),
 }
 
 impl<S: Spec> Model for Typed<S> {
@@ -99,21 +84,23 @@ impl<S: Spec> Model for Typed<S> {
     }
 
     fn operation(&self, recorded: &Recorded<'_>) -> Result<Option<Call<S::Op, S::Ret>>, Misfit> {
-        let name = |value: &Value| value.as_name().map(str::to_owned);
-        let op = name(&recorded.input);
-        let op = op.as_deref().and_then(|name| self.0.ops.named(name));
+        let tables = lock(&self.0);
+        let op = recorded.input.as_name();
+        let op = op.and_then(|name| tables.ops.named(name));
         let op = op.ok_or(Misfit::Input)?.clone();
 
-        let ret = match &recorded.output {
-            None => None,
-            Some(output) => {
-                let ret = name(output);
-                let ret = ret.as_deref().and_then(|name| self.0.rets.named(name));
-                Some(ret.ok_or(Misfit::Output)?.clone())
-            }
+        let ret = match recorded.output.as_ref().and_then(|output| output.as_name()) {
+            None => Returned::Anything,
+            Some(name) => match tables.rets.named(name) {
+                Some(ret) => Returned::Value(ret.clone()),
+                None => Returned::Text(name.to_owned()),
+            },
         };
-
-        let effect = S::effect(&op, ret.as_ref());
+        let effect = match (&ret, &recorded.output) {
+            (Returned::Value(ret), _) => S::effect(&op, Some(ret)),
+            (_, None) => S::effect(&op, None),
+            (_, Some(_)) => Effect::Other,
+        };
         Ok(Some(Call { op, ret, effect }))
     }
 
@@ -124,7 +111,11 @@ impl<S: Spec> Model for Typed<S> {
     fn step(&self, state: &State<S>, call: &Call<S::Op, S::Ret>) -> Option<State<S>> {
         let mut after = state.clone();
         let returned = after.0.apply(&call.op);
-        let fits = call.ret.as_ref().is_none_or(|ret| *ret == returned);
+        let fits = match &call.ret {
+            Returned::Anything => true,
+            Returned::Value(ret) => *ret == returned,
+            Returned::Text(text) => *text == format!("{returned:?}"),
+        };
         fits.then_some(after)
     }
 
