@@ -11,6 +11,8 @@
 //! an exhaustive search recognises equal states.
 
 mod comparable;
+#[doc(hidden)]
+pub mod interface;
 mod node;
 mod panics;
 mod replayed;
@@ -22,15 +24,19 @@ use std::cell::Cell;
 use std::fmt::{self, Debug};
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::Logs;
 
 use crate::contract::{ClientId, Datum, TimerRange};
-use crate::draw::{Domain, Draw};
+use crate::draw::{Domain, Draw, Probability};
 use crate::host::Surroundings;
 use crate::state_machine::{Command, Output};
+use interface::Returned;
+use work::{Asked, Effect};
 
 pub use comparable::Compared;
 pub use node::{ActorNode, Saved, Shown};
@@ -149,12 +155,14 @@ const CENTURY_US: u64 = 100 * 365 * 24 * 3_600 * 1_000_000;
 pub struct Context<'a, A: Actor> {
     me: NodeId,
     nodes: usize,
+    /// The actor's own configuration, as JSON.
+    config: Option<&'a Arc<str>>,
     disk: Cow<'a, A::Disk>,
     surroundings: Surroundings,
     uses_clock: Cell<bool>,
     /// The source of random numbers, if the actor has drawn any in this step.
     random: Option<Draw>,
-    asked: Vec<ActorEffect<A>>,
+    asked: Asked<A>,
 }
 
 impl<A: Actor> Context<'_, A> {
@@ -166,6 +174,22 @@ impl<A: Actor> Context<'_, A> {
     /// Returns all nodes of the cluster, this one among them.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<A> {
         NodeId::all(self.nodes)
+    }
+
+    /// Returns the configuration that the test has set with `config`. It is deserialized in each call, so keep it in
+    /// the actor. Ask for an `Option` if a test need not set one.
+    ///
+    /// # Panics
+    /// If none was set, or one of another type.
+    #[track_caller]
+    pub fn config<C: DeserializeOwned>(&self) -> C {
+        let read = serde_json::from_str(self.config.map_or("null", |json| json));
+        let name = std::any::type_name::<C>();
+        match (read, self.config) {
+            (Ok(config), _) => config,
+            (Err(error), Some(_)) => panic!("the configuration is not a `{name}`: {error}"),
+            (Err(_), None) => panic!("the actor needs a `{name}`; pass one to `.config(…)`"),
+        }
     }
 
     /// Returns the size of a majority.
@@ -197,6 +221,15 @@ impl<A: Actor> Context<'_, A> {
         random.get_or_insert_with(|| Draw::keyed(seed, Domain::Actor, node, time))
     }
 
+    /// Returns true with this probability, from 0.0 to 1.0.
+    ///
+    /// # Panics
+    /// In an exploration, like [`random`](Self::random), or if the probability is out of range.
+    #[track_caller]
+    pub fn chance(&mut self, probability: f64) -> bool {
+        self.random().chance(probability.per_million())
+    }
+
     /// Returns the seed of the run, and notes that this step depends on the clock.
     #[track_caller]
     fn seed(&self) -> u64 {
@@ -216,7 +249,7 @@ impl<A: Actor> Context<'_, A> {
     /// loses it.
     pub fn save(&mut self, disk: A::Disk) {
         self.disk = Cow::Owned(disk.clone());
-        self.asked.push(ActorEffect::Save(disk));
+        self.ask(ActorEffect::Save(disk));
     }
 
     /// Sends a message to a node, which may be this one.
@@ -230,7 +263,7 @@ impl<A: Actor> Context<'_, A> {
             "there is no node {to} in a cluster of {}",
             self.nodes
         );
-        self.asked.push(ActorEffect::Send(to, message));
+        self.ask(ActorEffect::Send(to, message));
     }
 
     /// Sends a message to all other nodes.
@@ -243,14 +276,12 @@ impl<A: Actor> Context<'_, A> {
 
     /// Answers a client: the command was carried out, with this output.
     pub fn reply(&mut self, request: Request, output: Output) {
-        self.asked
-            .push(ActorEffect::Reply(request, Answer::Done(output)));
+        self.ask(ActorEffect::Reply(request, Answer::Done(output)));
     }
 
     /// Tells a client to ask another node, if one is known that can answer.
     pub fn redirect(&mut self, request: Request, to: Option<NodeId>) {
-        self.asked
-            .push(ActorEffect::Reply(request, Answer::Elsewhere(to)));
+        self.ask(ActorEffect::Reply(request, Answer::Elsewhere(to)));
     }
 
     /// Arms a timer, or arms it again. Its length is drawn from this range, and is at most a century.
@@ -270,12 +301,22 @@ impl<A: Actor> Context<'_, A> {
             us.min(CENTURY_US)
         };
         let range = TimerRange::between(us(after.start()), us(after.end()));
-        self.asked.push(ActorEffect::SetTimer(timer, range));
+        self.ask(ActorEffect::SetTimer(timer, range));
     }
 
     /// Disarms a timer.
     pub fn cancel_timer(&mut self, timer: A::Timer) {
-        self.asked.push(ActorEffect::CancelTimer(timer));
+        self.ask(ActorEffect::CancelTimer(timer));
+    }
+
+    /// Responds to an operation of the actor's own type.
+    #[doc(hidden)]
+    pub fn respond(&mut self, client: ClientId, sequence: u32, returned: Returned) {
+        self.asked.push(Effect::Return(client, sequence, returned));
+    }
+
+    fn ask(&mut self, effect: ActorEffect<A>) {
+        self.asked.push(Effect::Usual(effect));
     }
 }
 

@@ -38,6 +38,30 @@ pub enum Domain {
     Actor = 12,
 }
 
+/// A probability: a fraction such as `0.5`, or a whole number of millionths.
+pub trait Probability {
+    /// Returns it in millionths.
+    ///
+    /// # Panics
+    /// If a fraction is not between 0 and 1.
+    fn per_million(self) -> u32;
+}
+
+impl Probability for u32 {
+    fn per_million(self) -> u32 {
+        self
+    }
+}
+
+impl Probability for f64 {
+    #[track_caller]
+    fn per_million(self) -> u32 {
+        let is_valid = (0.0..=1.0).contains(&self);
+        assert!(is_valid, "expected a probability from 0 to 1, not {self}");
+        (self * 1e6).round() as u32
+    }
+}
+
 /// A random number generator of 8 bytes. Copies of it give the same numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Draw {

@@ -1,5 +1,8 @@
 //! An actor that can be copied and compared.
 
+use std::marker::PhantomData;
+
+use super::interface::{Commands, Interface};
 use super::node::{ActorNode, ActorState};
 use super::work::{Asked, Place};
 use super::{Actor, Panicked};
@@ -10,14 +13,15 @@ pub type Compared<A> = ActorNode<Comparable<A>>;
 
 /// An actor, or its panic.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Comparable<A>(Result<A, Panicked>);
+pub struct Comparable<A, I = Commands>(Result<A, Panicked>, PhantomData<I>);
 
-impl<A: Actor + Clone + Eq + std::hash::Hash> ActorState for Comparable<A> {
+impl<A: Actor + Clone + Eq + std::hash::Hash, I: Interface<A>> ActorState for Comparable<A, I> {
     type Actor = A;
+    type Interface = I;
 
     fn start(place: Place<'_, A>) -> (Self, Asked<A>) {
         let (live, asked) = place.start();
-        (Self(live), asked)
+        (Self(live, PhantomData), asked)
     }
 
     fn take(&mut self, input: Input<ActorNode<Self>>, place: Place<'_, A>) -> Asked<A> {

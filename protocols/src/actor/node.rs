@@ -12,12 +12,12 @@ use std::hash::Hash;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{MessageView, NodeId, View};
 
-use super::work::{Asked, Place};
-use super::{Actor, ActorEffect, Answer, Panicked, Size};
-use crate::contract::{self, Datum, Durable, Input, Node, Reply};
+use super::interface::{ActorConfig, Interface};
+use super::work::{Asked, Effect, Place};
+use super::{Actor, ActorEffect, Panicked};
+use crate::contract::{self, Configuration, Datum, Durable, Input, Node, Reply};
 use crate::explored::Explored;
 use crate::scenario::Staged;
-use crate::state_machine::Command;
 
 /// A value that prints as its [`Debug`] text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -47,6 +47,8 @@ impl<D: Datum + Default> Durable for Saved<D> {
 pub trait ActorState: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// The actor.
     type Actor: Actor;
+    /// How clients talk to it.
+    type Interface: Interface<Self::Actor>;
 
     /// Starts the actor from its disk.
     fn start(place: Place<'_, Self::Actor>) -> (Self, Asked<Self::Actor>);
@@ -86,7 +88,8 @@ fn place<'a, S: ActorState>(
     let surroundings = *context.surroundings();
     Place {
         me: context.me(),
-        nodes: context.config().nodes,
+        nodes: context.config().nodes(),
+        config: context.config().of_actor(),
         disk: &context.durable().0,
         surroundings,
     }
@@ -97,12 +100,23 @@ fn perform<S: ActorState>(
     asked: Asked<S::Actor>,
     context: &mut contract::Context<'_, ActorNode<S>>,
 ) {
-    for asked in asked {
-        match asked {
+    for effect in asked {
+        let effect = match effect {
+            Effect::Usual(effect) => effect,
+            Effect::Return(client, sequence, returned) => {
+                if let Some(response) = S::Interface::of_returned(returned) {
+                    context.reply(client, sequence, response);
+                }
+                continue;
+            }
+        };
+        match effect {
             ActorEffect::Send(to, message) => context.send(to, Shown(message)),
             ActorEffect::Save(disk) => context.write(Shown(disk)),
             ActorEffect::Reply(request, answer) => {
-                context.reply(request.client, request.sequence, answer);
+                if let Some(response) = S::Interface::of_answer(answer) {
+                    context.reply(request.client, request.sequence, response);
+                }
             }
             ActorEffect::SetTimer(timer, after) => context.set_timer(Shown(timer), after),
             ActorEffect::CancelTimer(timer) => context.cancel_timer(Shown(timer)),
@@ -114,11 +128,11 @@ fn perform<S: ActorState>(
 impl<S: ActorState> Node for ActorNode<S> {
     const NAME: &'static str = S::Actor::NAME;
 
-    type Config = Size;
+    type Config = <S::Interface as Interface<S::Actor>>::Config;
     type Message = Shown<<S::Actor as Actor>::Message>;
     type Timer = Shown<<S::Actor as Actor>::Timer>;
-    type Request = Command;
-    type Response = Answer;
+    type Request = <S::Interface as Interface<S::Actor>>::Request;
+    type Response = <S::Interface as Interface<S::Actor>>::Response;
     type Durable = Saved<<S::Actor as Actor>::Disk>;
     type Bug = u8;
 
@@ -148,16 +162,18 @@ impl<S: ActorState> Node for ActorNode<S> {
         MessageView::of(to, 0, Vec::new())
     }
 
-    fn reply(command: &Command, response: &Answer) -> Reply {
-        match response {
-            Answer::Done(output) => output.reply(command),
-            Answer::Elsewhere(node) => Reply::Elsewhere(*node),
-        }
+    fn reply(request: &Self::Request, response: &Self::Response) -> Reply {
+        S::Interface::reply(request, response)
     }
 }
 
 impl<S: ActorState> Staged for ActorNode<S> {
     const MODEL: &'static str = "kv";
+    const WORKLOADS: &'static [&'static str] = S::Interface::WORKLOADS;
+
+    fn model() -> &'static str {
+        S::Interface::model().unwrap_or(Self::MODEL)
+    }
 }
 
 impl<S: ActorState> Explored for ActorNode<S> {}

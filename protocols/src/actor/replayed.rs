@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 use tribunal_histories::NodeId;
 
+use super::interface::{Commands, Interface};
 use super::node::{ActorNode, ActorState};
-use super::work::{Asked, Place};
+use super::work::{Asked, Effect, Place};
 use super::{Actor, ActorEffect, Panicked};
 use crate::contract::Input;
 use crate::host::Surroundings;
@@ -23,16 +24,18 @@ pub type Recalled<A> = ActorNode<Replayed<A>>;
 struct Beginning<A: Actor> {
     me: NodeId,
     nodes: usize,
+    config: Option<Arc<str>>,
     disk: A::Disk,
     surroundings: Surroundings,
 }
 
 impl<A: Actor> Beginning<A> {
     /// Describes where the actor is after it has saved this, when its clock shows this time.
-    fn later<'a>(&self, disk: &'a A::Disk, clock_ns: u64) -> Place<'a, A> {
+    fn later<'a>(&'a self, disk: &'a A::Disk, clock_ns: u64) -> Place<'a, A> {
         Place {
             me: self.me,
             nodes: self.nodes,
+            config: self.config.as_ref(),
             disk,
             surroundings: self.surroundings.at(clock_ns),
         }
@@ -41,20 +44,22 @@ impl<A: Actor> Beginning<A> {
 
 /// An actor with all its events, from which it can be copied.
 #[derive(Debug)]
-pub struct Replayed<A: Actor> {
+pub struct Replayed<A: Actor, I: Interface<A> = Commands> {
     beginning: Arc<Beginning<A>>,
     /// What it handled, each with the time that its clock showed, in nanoseconds.
     inputs: Vec<(u64, Input<ActorNode<Self>>)>,
     live: Result<A, Panicked>,
 }
 
-impl<A: Actor> ActorState for Replayed<A> {
+impl<A: Actor, I: Interface<A>> ActorState for Replayed<A, I> {
     type Actor = A;
+    type Interface = I;
 
     fn start(place: Place<'_, A>) -> (Self, Asked<A>) {
         let beginning = Beginning {
             me: place.me,
             nodes: place.nodes,
+            config: place.config.cloned(),
             disk: place.disk.clone(),
             surroundings: place.surroundings,
         };
@@ -82,7 +87,7 @@ impl<A: Actor> ActorState for Replayed<A> {
     }
 }
 
-impl<A: Actor> Clone for Replayed<A> {
+impl<A: Actor, I: Interface<A>> Clone for Replayed<A, I> {
     fn clone(&self) -> Self {
         let beginning = &*self.beginning;
         let mut disk = beginning.disk.clone();
@@ -104,12 +109,12 @@ impl<A: Actor> Clone for Replayed<A> {
 /// Returns what an actor saved last in a step, if it saved anything.
 fn saved_last<A: Actor>(asked: Asked<A>) -> Option<A::Disk> {
     asked.into_iter().rev().find_map(|asked| match asked {
-        ActorEffect::Save(disk) => Some(disk),
+        Effect::Usual(ActorEffect::Save(disk)) => Some(disk),
         _ => None,
     })
 }
 
-impl<A: Actor> PartialEq for Replayed<A> {
+impl<A: Actor, I: Interface<A>> PartialEq for Replayed<A, I> {
     fn eq(&self, other: &Self) -> bool {
         let (left, right) = (&*self.beginning, &*other.beginning);
         left.me == right.me
@@ -119,9 +124,9 @@ impl<A: Actor> PartialEq for Replayed<A> {
     }
 }
 
-impl<A: Actor> Eq for Replayed<A> {}
+impl<A: Actor, I: Interface<A>> Eq for Replayed<A, I> {}
 
-impl<A: Actor> Hash for Replayed<A> {
+impl<A: Actor, I: Interface<A>> Hash for Replayed<A, I> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.beginning.me.hash(state);
         self.beginning.disk.hash(state);

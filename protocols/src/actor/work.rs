@@ -2,16 +2,27 @@
 
 use std::borrow::Cow;
 use std::cell::Cell;
+use std::sync::Arc;
 
 use tribunal_histories::NodeId;
 
+use super::interface::{Interface, Returned};
 use super::node::{ActorNode, ActorState};
-use super::{Actor, ActorEffect, Context, Event, Panicked, Request, caught};
-use crate::contract::Input;
+use super::{Actor, ActorEffect, Context, Event, Panicked, caught};
+use crate::contract::{ClientId, Input};
 use crate::host::Surroundings;
 
 /// The effects that an actor asks for, in order.
-pub(super) type Asked<A> = Vec<ActorEffect<A>>;
+pub(super) type Asked<A> = Vec<Effect<A>>;
+
+/// An effect that an actor asks for.
+#[derive(Debug)]
+pub enum Effect<A: Actor> {
+    /// One that every actor has.
+    Usual(ActorEffect<A>),
+    /// The response to a client's operation with this number, if the actor has its own operations.
+    Return(ClientId, u32, Returned),
+}
 
 /// Where an actor is when it handles an event.
 #[derive(Debug)]
@@ -20,6 +31,8 @@ pub struct Place<'a, A: Actor> {
     pub(super) me: NodeId,
     /// The size of the cluster.
     pub(super) nodes: usize,
+    /// Its own configuration, as JSON.
+    pub(super) config: Option<&'a Arc<str>>,
     /// What it saved last.
     pub(super) disk: &'a A::Disk,
     /// Its clock and random numbers.
@@ -35,6 +48,7 @@ impl<'a, A: Actor> Place<'a, A> {
         let mut context = Context {
             me: self.me,
             nodes: self.nodes,
+            config: self.config,
             disk: Cow::Borrowed(self.disk),
             surroundings: self.surroundings,
             uses_clock: Cell::new(false),
@@ -43,7 +57,7 @@ impl<'a, A: Actor> Place<'a, A> {
         };
         let worked = caught(|| work(&mut context));
         if context.uses_clock.get() {
-            context.asked.push(ActorEffect::UseClock);
+            context.ask(ActorEffect::UseClock);
         }
         (worked, context.asked)
     }
@@ -59,34 +73,25 @@ impl<'a, A: Actor> Place<'a, A> {
         live: &mut Result<A, Panicked>,
         input: Input<ActorNode<S>>,
     ) -> Asked<A> {
-        let (Ok(actor), Some(event)) = (&mut *live, event_of(input)) else {
+        let Ok(actor) = &mut *live else {
             return Vec::new();
         };
-        let (worked, asked) = self.work(|context| actor.step(event, context));
+        let (worked, asked) = self.work(|context| match input {
+            Input::Message { from, message } => {
+                let message = message.0;
+                actor.step(Event::Message { from, message }, context);
+            }
+            Input::Timer { timer, .. } => actor.step(Event::Timer(timer.0), context),
+            Input::Request {
+                client,
+                sequence,
+                request,
+            } => S::Interface::handle(actor, client, sequence, request, context),
+            Input::Synced => {}
+        });
         if let Err(panicked) = worked {
             *live = Err(panicked);
         }
         asked
     }
-}
-
-/// Returns the event that an input is for an actor, if it is one.
-fn event_of<S: ActorState>(input: Input<ActorNode<S>>) -> Option<Event<S::Actor>> {
-    Some(match input {
-        Input::Message { from, message } => Event::Message {
-            from,
-            message: message.0,
-        },
-        Input::Timer { timer, .. } => Event::Timer(timer.0),
-        Input::Request {
-            client,
-            sequence,
-            request: command,
-        } => Event::Request(Request {
-            client,
-            sequence,
-            command,
-        }),
-        Input::Synced => return None,
-    })
 }

@@ -156,7 +156,7 @@ impl<N: Explored> Implementation for Of<N> {
     }
 
     fn model(&self) -> &'static str {
-        N::MODEL
+        N::model()
     }
 
     fn workloads(&self) -> &'static [&'static str] {

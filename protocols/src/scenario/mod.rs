@@ -53,6 +53,12 @@ pub trait Staged: Node {
     /// Those of them that show what the protocol does not promise. Runs have them only if somebody asks for them.
     const NOT_PROMISED: &'static [&'static str] = &[];
 
+    /// Returns the model, for a protocol that knows its name only when the program runs.
+    #[doc(hidden)]
+    fn model() -> &'static str {
+        Self::MODEL
+    }
+
     /// Parses the description of a disk. Returns `None` if it makes no sense.
     fn disk(_words: &str) -> Option<Self::Durable> {
         None
