@@ -42,6 +42,11 @@ pub trait Scripted: Sync {
         1
     }
 
+    /// Returns the number of runs that shrinking may try. Unlike a deadline, this gives the same result on every machine.
+    fn attempts_max(&self) -> usize {
+        usize::MAX
+    }
+
     /// Discards the recordings of all attempts but one, and returns the command that replays it.
     fn keep(&self, _seed: u64, _attempt: Option<Attempt>) -> Option<String> {
         None

@@ -119,7 +119,7 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn is_stopped(&self) -> bool {
-        (self.stop)()
+        self.state.tried >= self.subject.attempts_max() || (self.stop)()
     }
 
     fn batch_size(&self) -> usize {
@@ -153,7 +153,8 @@ impl Shrinker<'_> {
         let trials = (0..candidates.len()).filter(is_useful);
         let trials =
             trials.flat_map(|index| variations.iter().map(move |variation| (index, *variation)));
-        let trials: Vec<_> = trials.collect();
+        let left = self.subject.attempts_max() - self.state.tried;
+        let trials: Vec<_> = trials.take(left).collect();
 
         let (subject, script, original, attempts) =
             (self.subject, self.script, self.original, &self.attempts);
