@@ -31,6 +31,7 @@ pub mod junit;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod markdown;
+#[cfg(feature = "html")]
 #[doc(hidden)]
 pub mod pages;
 #[doc(hidden)]
