@@ -417,6 +417,8 @@ def read_listing() -> set[str]:
 
 def breaks(released: set[str], current: set[str]) -> list[str]:
     """Describes each released fact that no longer holds, and each member that implementors would have to add."""
+    # A function that accepts any range also accepts a `Range`.
+    current = current | {fact.replace("impl RangeBounds<u64>", "Range<u64>") for fact in current}
     added = defaultdict(list)
     for fact in current - released:
         added[fact.split(" ")[0], subject(fact)].append(fact)

@@ -2,6 +2,7 @@
 
 pub(crate) mod aliases;
 pub(crate) mod conclusion;
+#[cfg(feature = "html")]
 mod html;
 mod plan;
 
@@ -50,6 +51,7 @@ pub mod report {
 
     pub use super::conclusion::Conclusion;
 
+    #[cfg(feature = "html")]
     pub mod pages {
         pub use tribunal_report::pages::{diagram, load, page, picture, scene};
 

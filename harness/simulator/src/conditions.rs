@@ -8,9 +8,16 @@
 use std::fmt;
 use std::sync::Arc;
 
-use tribunal_histories::{Logs, SortedMap};
+use tribunal_engine::generator::{Call, Generator, once, phases};
+use tribunal_engine::workload::{Entry, Options, Workload};
+use tribunal_histories::{History, Kind, Logs, SortedMap, Value};
 use tribunal_protocols::Step;
 use tribunal_protocols::actor::caught;
+
+use crate::calls::Calls;
+
+/// The probe for runs in which the faults met a working system. The final operations alone do not show that.
+pub(crate) const SUCCEEDED_EARLY: &str = "an update succeeded before the faults ended";
 
 /// Returns why a condition does not hold in a state of the cluster.
 type Holds = Arc<dyn Fn(&dyn Logs) -> Result<(), String> + Send + Sync>;
@@ -25,15 +32,66 @@ pub struct Conditions {
     pub(crate) sometimes: Vec<(&'static str, Holds)>,
     /// True if only the `eventually` condition is judged, and not the history of the clients.
     pub(crate) replaces_history: bool,
+    /// The operations of a service, which replace those of the plan's workload.
+    pub(crate) calls: Option<Calls>,
+    /// True if the cluster must also answer each kind of update after the faults, and not only reads.
+    pub(crate) ends_with_updates: bool,
+    /// The steps or events that the shrinking of a failure may take, if the work is limited.
+    pub(crate) shrink_work: Option<u64>,
+}
+
+/// Returns one update of each kind that a workload has, with values that no other operation writes.
+fn updates(entry: &Entry, options: &Options) -> impl Iterator<Item = Box<dyn Generator>> {
+    let key = (entry.keys)(options).into_iter().next().unwrap_or_default();
+    let [first, second] = [1, 2].map(|more| Value::Int(options.operations as i64 + more));
+    let updates = [
+        ("write", first.clone()),
+        ("append", first.clone()),
+        ("cas", Value::list([first, second])),
+        ("delete", Value::Nil),
+    ];
+
+    let updates = updates.into_iter().filter(|(kind, _)| {
+        let mut kinds = entry.evidence.iter().chain([&entry.expected]);
+        kinds.any(|kinds| kinds.contains(kind))
+    });
+    updates.map(move |(kind, value)| once(Call::new(kind, key.clone(), value)))
 }
 
 impl Conditions {
+    /// Returns the operations of a run's clients.
+    pub(crate) fn workload(&self, entry: &Entry, options: &Options, seed: u64) -> Workload {
+        if let Some(calls) = &self.calls {
+            let run = calls.in_run(Some(seed));
+            return Workload::of(run.operations(), run.final_operations(), options);
+        }
+
+        let mut workload = entry.workload(options);
+        if self.ends_with_updates {
+            let reads = [workload.final_generator].into_iter();
+            workload.final_generator = phases(reads.chain(updates(entry, options)));
+        }
+        workload
+    }
+
     /// Returns the probes that some run must hit, or else the conditions have shown nothing.
     pub(crate) fn required_probes(&self) -> Vec<&'static str> {
         let sometimes = self.sometimes.iter().map(|(name, _)| *name);
+        let ends_with_updates = self.ends_with_updates || self.calls.is_some();
         sometimes
             .chain((!self.eventually.is_empty()).then_some(WAS_FALSE))
+            .chain((ends_with_updates && !self.replaces_history).then_some(SUCCEEDED_EARLY))
             .collect()
+    }
+
+    /// Returns whether a run has hit [`SUCCEEDED_EARLY`], if a test needs that.
+    pub(crate) fn succeeded_early(&self, history: &History, healed_at_ns: Option<u64>) -> bool {
+        let is_early = |position| {
+            let event = history.record(position);
+            let is_late = healed_at_ns.is_some() && event.time_ns >= healed_at_ns;
+            event.kind == Kind::Ok && &*event.function != "read" && !is_late
+        };
+        (self.ends_with_updates || self.calls.is_some()) && (0..history.len()).any(is_early)
     }
 }
 

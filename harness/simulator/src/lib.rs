@@ -4,14 +4,18 @@
 //! | you have | begin with |
 //! |---|---|
 //! | a protocol, or a library that does no I/O | [`simulate`], and an [`Actor`](actor::Actor) |
+//! | the same, with operations of your own | [`simulate_service`], and a [`Service`](testing::Service) |
 //! | asynchronous code for tokio | [`simulate_async`] |
 //! | a protocol with properties and planted bugs | [`simulate_nodes`], and a [`Node`](tribunal_protocols::Node) |
 //!
-//! `use tribunal_simulator::prelude::*` has what an actor needs.
+//! `use tribunal_simulator::prelude::*` has what an actor needs. The crate `tribunal` re-exports all of this, and is the
+//! one to depend on.
 //!
 //! The modules [`plan`], [`runner`], [`replay`], [`judge`](mod@judge) and [`nemesis`] are for programs that add their
 //! own protocols to the `tribunal` command line.
 
+#[doc(hidden)]
+pub mod calls;
 mod compat;
 mod conditions;
 #[doc(hidden)]
@@ -36,12 +40,19 @@ pub mod testing;
 
 pub use compat::*;
 pub use testing::asynchronous::{self, SimulateAsync, simulate_async};
-pub use testing::{Explore, Simulate, explore, explore_opaque, page_of, simulate, simulate_nodes};
+#[cfg(feature = "html")]
+pub use testing::page_of;
+pub use testing::{
+    Explore, Simulate, explore, explore_opaque, explore_service, simulate, simulate_nodes,
+    simulate_service,
+};
 pub use tribunal_protocols::{actor, draw, state_machine};
 
 /// What the test of an actor needs.
 pub mod prelude {
     pub use crate::actor::{Actor, Context, Event, Request, Running};
     pub use crate::state_machine::{Action, Object, Output, StateMachine};
-    pub use crate::testing::{Failure, Faults, Reason, simulate};
+    pub use crate::testing::{
+        Call, Failure, Faults, Reason, Service, explore_service, simulate, simulate_service,
+    };
 }

@@ -11,6 +11,7 @@ use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
 
+use crate::conditions::SUCCEEDED_EARLY;
 use crate::plan::Plan;
 use crate::replay;
 use crate::runtime::sim::{
@@ -33,7 +34,7 @@ pub(crate) fn run(
     let settings = plan.settings(seed, config.patience_us());
 
     let (options, calm_after) = plan.length(seed);
-    let workload = plan.workload.workload(&options);
+    let workload = plan.conditions.workload(plan.workload, &options, seed);
     let orchestrator = Orchestrator::new(
         workload.generator,
         with_time_to_agree(plan, workload.final_generator),
@@ -79,7 +80,7 @@ fn judge(
     end: End,
     stop: &dyn Fn() -> bool,
 ) -> Outcomes {
-    let simulated_us = cluster.now_ns() / 1_000;
+    let (simulated_us, healed_at_ns) = (cluster.now_ns() / 1_000, cluster.healed_at_ns());
     let Simulation {
         settings,
         observer,
@@ -112,6 +113,10 @@ fn judge(
     let mut probes = observer.probes;
     for probe in plan.workload.probes {
         *probes.entry(probe.name).or_default() += u64::from(probe.seen_in(&history));
+    }
+
+    if plan.conditions.succeeded_early(&history, healed_at_ns) {
+        probes.insert(SUCCEEDED_EARLY, 1);
     }
 
     let exercised = monitor.into_iter().flat_map(Monitor::exercised);

@@ -125,6 +125,8 @@ pub(crate) struct Shrinker<'a> {
     limits: Limits,
     stop: &'a dyn Fn() -> bool,
     tried: usize,
+    /// The steps that all further candidates may have together.
+    steps_left: u64,
 }
 
 /// Shrinks a failing trace. When `stop` returns true, returns the smallest trace so far.
@@ -137,7 +139,19 @@ pub fn shrink(
     limits: Limits,
     stop: &dyn Fn() -> bool,
 ) -> Result<Shrunk, ReplayError> {
+    shrink_within(protocol, trace, limits, stop, u64::MAX)
+}
+
+/// Like [`shrink`], but also stops when the candidates have had `steps_max` steps in total.
+pub(crate) fn shrink_within(
+    protocol: &'static dyn Implementation,
+    trace: &Trace,
+    limits: Limits,
+    stop: &dyn Fn() -> bool,
+    steps_max: u64,
+) -> Result<Shrunk, ReplayError> {
     let (mut shrinker, steps) = Shrinker::of(protocol, trace, limits, stop)?;
+    shrinker.steps_left = steps_max;
     let failing = if shrinker.needs_clock() {
         None
     } else {
@@ -191,6 +205,7 @@ impl<'a> Shrinker<'a> {
             limits,
             stop,
             tried: 0,
+            steps_left: u64::MAX,
         };
 
         let has_bugs = !shrinker.setup.config.bugs().is_empty();
@@ -326,7 +341,7 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn is_stopped(&self) -> bool {
-        (self.stop)()
+        self.steps_left == 0 || (self.stop)()
     }
 
     /// Takes these steps, as far as they are possible. Returns `None` if they do not fail for the same reason, or if a
@@ -336,6 +351,7 @@ impl DeltaDebugging for Shrinker<'_> {
             return None;
         }
         self.tried += 1;
+        self.steps_left = self.steps_left.saturating_sub(steps.len() as u64);
         let taken = self.take(&self.setup, steps);
         let fails =
             taken.judged.answer() == Answer::Invalid && taken.judged.violated == self.violated;

@@ -9,6 +9,7 @@
 //! run. Fields of the configuration that the seed had drawn are kept at first, and then reset to their defaults one by
 //! one.
 
+use std::cell::Cell;
 use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -42,6 +43,8 @@ pub(crate) fn smaller(
     let mut smallest: Option<(Plan, u64)> = None;
     let mut tried = 0;
     let is_over = |tried| tried >= RUNS_MAX || stop();
+    // Events count only between two plans, so that the result does not depend on the order in which runs end.
+    let events_left = Cell::new(plan.conditions.shrink_work.unwrap_or(u64::MAX));
 
     loop {
         let best = smallest.as_ref().map_or(&first, |(plan, _)| plan);
@@ -49,10 +52,13 @@ pub(crate) fn smaller(
         // Some plans are impossible: a value that was drawn for five nodes may not fit three.
         candidates.retain(|candidate| runner(candidate.protocol).check(candidate).is_ok());
 
-        let mut in_time = candidates.into_iter().take_while(|_| !stop());
+        let mut in_time = candidates
+            .into_iter()
+            .take_while(|_| events_left.get() > 0 && !stop());
         let failing = in_time.find_map(|candidate| {
-            let seed = failing_seed(&candidate, outcomes, || {
+            let seed = failing_seed(&candidate, outcomes, |events| {
                 tried += 1;
+                events_left.set(events_left.get().saturating_sub(events));
                 is_over(tried)
             });
             Some((candidate, seed?))
@@ -65,7 +71,7 @@ pub(crate) fn smaller(
     }
 
     let (plan, seed) = smallest?;
-    let minimal = !is_over(tried);
+    let minimal = events_left.get() > 0 && !is_over(tried);
     let mut smaller = plan.run(seed, true, &|| false);
     let trace = smaller.trace.as_mut()?;
     trace.header.command = Some(plan.command(seed));
@@ -91,8 +97,8 @@ pub(crate) fn smaller(
 }
 
 /// Runs the seeds of a plan. Returns the seed with the fewest events among those that fail like `like`. `is_over` is
-/// called after each run, and can end the search.
-fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut() -> bool) -> Option<u64> {
+/// called with the number of events of each run, and can end the search.
+fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut(u64) -> bool) -> Option<u64> {
     let seeds = like.seed..like.seed.saturating_add(SEEDS_TRIED);
     let mut failing = Vec::new();
     sweep(
@@ -106,7 +112,7 @@ fn failing_seed(plan: &Plan, like: &Outcomes, mut is_over: impl FnMut() -> bool)
             {
                 failing.push((outcomes.tally.events, outcomes.seed));
             }
-            if is_over() {
+            if is_over(ended.outcomes.as_ref().map_or(0, |run| run.tally.events)) {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())

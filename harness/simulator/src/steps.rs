@@ -19,7 +19,7 @@ use crate::no_return::point_of_no_return;
 use crate::plan::Plan;
 use crate::replay::{ReplayError, Replayed, replay};
 use crate::runner::runner;
-use crate::shrink::shrink;
+use crate::shrink::shrink_within;
 use crate::smaller::smaller;
 
 /// The longest trace whose steps are replayed. Messages that nobody receives pile up, so each step takes longer than
@@ -62,7 +62,8 @@ impl Steps for Plan {
                 &mut until(stop),
             )?
         } else {
-            shrink(protocol, trace, self.limits, stop)?
+            let steps_max = self.conditions.shrink_work.unwrap_or(u64::MAX);
+            shrink_within(protocol, trace, self.limits, stop, steps_max)?
         };
         Ok(shrunk.into_result())
     }

@@ -43,14 +43,17 @@
 //! ```
 
 use std::any::type_name;
-use std::fmt;
 use std::hash::Hash;
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use serde::Serialize;
 use tribunal_exploration::{Asked, Budget, KINDS_MAX, Limits, Reductions, Strategy, Timeouts};
 use tribunal_protocols::Bugs;
-use tribunal_protocols::actor::{Actor, Compared, Recalled};
+use tribunal_protocols::actor::Actor;
+use tribunal_protocols::actor::interface::{
+    Commands, ComparedWith, Interface, RecalledWith, Settings,
+};
 use tribunal_protocols::any::{Implementation, implementation, renamed};
 use tribunal_protocols::cluster::SyncMode;
 use tribunal_protocols::explored::Explored;
@@ -59,12 +62,16 @@ use tribunal_protocols::state_machine::{Command, NotACommand};
 
 use super::explored_outcome::outcome;
 use super::explored_watch::Watch;
-use super::{Failure, Reason, Visited, properties};
+use super::seeds::budget_of_environment;
+use super::{Failure, Visited, config_field, properties, watchdog};
 use crate::explore::{ExploreRequest, explore_protocol};
 use crate::runner::protocol_of;
 
 /// The default time limit of a search.
 const TIME_MAX: Duration = Duration::from_secs(300);
+
+/// How long after its time limit a search may still be reporting its result. After that, a step counts as endless.
+const GRACE: Duration = Duration::from_secs(10);
 
 /// The default memory limit of a search.
 const MEMORY_MAX: usize = 4 << 30;
@@ -74,7 +81,12 @@ const MEMORY_MAX: usize = 4 << 30;
 pub struct Explore<A: Actor> {
     protocol: &'static dyn Implementation,
     request: ExploreRequest,
-    clients: Option<Vec<Operations>>,
+    /// The operations of each client as text, or the reason why they are wrong.
+    clients: Option<Vec<Result<Vec<String>, String>>>,
+    /// True if clients send the operations of a [`Service`](super::Service).
+    is_service: bool,
+    /// True if an operation was given that such clients do not send.
+    has_other_operations: bool,
     actor: PhantomData<fn() -> A>,
 }
 
@@ -84,13 +96,13 @@ pub struct Explore<A: Actor> {
 /// Equal states of a node are merged. If the actor cannot be compared, see
 /// [`explore_opaque`].
 pub fn explore<A: Actor + Clone + Eq + Hash>() -> Explore<A> {
-    Explore::of::<Compared<A>>()
+    Explore::of::<ComparedWith<A, Commands<Settings>>, Commands<Settings>>()
 }
 
 /// Like [`explore`], for an actor that cannot be cloned or compared. States of a node are merged only if their inputs
 /// were the same, so there are many more of them.
 pub fn explore_opaque<A: Actor>() -> Explore<A> {
-    Explore::of::<Recalled<A>>()
+    Explore::of::<RecalledWith<A, Commands<Settings>>, Commands<Settings>>()
 }
 
 /// The operations of a client, one after another: `write x 1; read x`, or [`Command`]s.
@@ -122,10 +134,10 @@ impl<const COUNT: usize> From<[Command; COUNT]> for Operations {
 }
 
 impl<A: Actor> Explore<A> {
-    fn of<N: Explored>() -> Self {
+    pub(super) fn of<N: Explored, I: Interface<A>>() -> Self {
         // Simulations and explorations of one actor have one name and the same properties.
         let name = type_name::<A>();
-        let known = protocol_of::<Recalled<A>>(name, const { &properties::of::<A>() });
+        let known = protocol_of::<RecalledWith<A, I>>(name, const { &properties::of::<A>() });
         let protocol = if known.name == N::NAME {
             implementation::<N>()
         } else {
@@ -152,6 +164,8 @@ impl<A: Actor> Explore<A> {
             protocol,
             request,
             clients: None,
+            is_service: I::model().is_some(),
+            has_other_operations: false,
             actor: PhantomData,
         }
     }
@@ -166,8 +180,36 @@ impl<A: Actor> Explore<A> {
     /// Adds a client with its operations, one after another: `write x 1; read x`. It may ask any node.
     #[must_use]
     pub fn client(mut self, operations: impl Into<Operations>) -> Self {
-        let clients = self.clients.get_or_insert_default();
-        clients.push(operations.into());
+        let texts = match operations.into().0 {
+            Ok(commands) => Ok(commands.iter().map(Command::to_string).collect()),
+            Err(unknown) => Err(unknown.to_string()),
+        };
+        self.clients.get_or_insert_default().push(texts);
+        self.has_other_operations |= self.is_service;
+        self
+    }
+
+    /// Adds a client of a service, given the names of its operations.
+    pub(super) fn named_client(mut self, names: Vec<String>) -> Self {
+        self.clients.get_or_insert_default().push(Ok(names));
+        self.has_other_operations |= !self.is_service;
+        self
+    }
+
+    /// Sets the final operation of a service, given its name.
+    pub(super) fn named_finally(mut self, name: String) -> Self {
+        self.request.budget.finally = Some(name);
+        self.has_other_operations |= !self.is_service;
+        self
+    }
+
+    /// Sets the configuration that each actor gets from [`Context::config`](crate::actor::Context::config).
+    ///
+    /// # Panics
+    /// If it cannot be written as JSON.
+    #[must_use]
+    pub fn config(mut self, config: impl Serialize) -> Self {
+        self.request.set.push(config_field(&config));
         self
     }
 
@@ -209,7 +251,7 @@ impl<A: Actor> Explore<A> {
 
     /// Sets how often this timer fires, summed over all nodes. [`timeouts`](Self::timeouts) bounds the others.
     ///
-    /// Timers are told apart by the first word of their text, as [`Debug`](fmt::Debug) writes it.
+    /// Timers are told apart by the first word of their text, as [`Debug`] writes it.
     #[must_use]
     pub fn timeouts_of(mut self, timer: A::Timer, most: u8) -> Self {
         let text = format!("{timer:?}");
@@ -238,6 +280,7 @@ impl<A: Actor> Explore<A> {
     #[must_use]
     pub fn finally(mut self, operation: &str) -> Self {
         self.request.budget.finally = Some(operation.to_owned());
+        self.has_other_operations |= self.is_service;
         self
     }
 
@@ -255,7 +298,7 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Sets the time limit. The default is five minutes.
+    /// Sets the time limit. The default is five minutes. `TRIBUNAL_BUDGET` overrides this.
     #[must_use]
     pub fn time(mut self, time: Duration) -> Self {
         self.request.limits.time = Some(time);
@@ -274,20 +317,14 @@ impl<A: Actor> Explore<A> {
     /// # Errors
     /// The shortest path to a violation, or the reason why the search is incomplete.
     pub fn run(mut self) -> Result<Visited, Failure> {
-        let refused = |why: &dyn fmt::Display| Failure::new(Reason::Refused, why.to_string());
-        self.check().map_err(|why| refused(&why))?;
+        self.check().map_err(Failure::refused)?;
 
-        let usual = || vec!["write x 1".into(), "read x".into()];
-        for Operations(commands) in self.clients.take().unwrap_or_else(usual) {
-            let commands = commands.map_err(|unknown| refused(&unknown))?;
-            let commands = commands.iter().map(Command::to_string).collect();
-            self.request.budget.operations.push(commands);
+        let usual = || ["write x 1", "read x"].map(|text| Ok(vec![text.to_owned()]));
+        for operations in self.clients.unwrap_or_else(|| usual().into()) {
+            let operations = operations.map_err(Failure::refused)?;
+            self.request.budget.operations.push(operations);
         }
-
-        let watch = Watch::new(self.request.limits);
-        let explored = explore_protocol(self.protocol, &self.request, &mut |_| watch.look());
-        let explored = explored.map_err(|error| refused(&error))?;
-        outcome(self.protocol, &self.request, explored)
+        search(self.protocol, self.request)
     }
 
     /// Visits every state, and panics with the report if one violates a property.
@@ -307,6 +344,11 @@ impl<A: Actor> Explore<A> {
         if !(1..=NODES_MAX).contains(&nodes) {
             return Err(format!("a cluster has 1 to {NODES_MAX} nodes, not {nodes}"));
         }
+        if self.has_other_operations || self.is_service && self.clients.is_none() {
+            let why = "`explore` takes its operations from `client` and `finally`, and `explore_service` from `calls` \
+                       and `finally_call`";
+            return Err(why.to_owned());
+        }
         let Timeouts { named, .. } = &self.request.budget.timeouts;
         if named.len() > KINDS_MAX {
             Err(format!("at most {KINDS_MAX} kinds of timers can be named"))
@@ -314,4 +356,26 @@ impl<A: Actor> Explore<A> {
             Ok(())
         }
     }
+}
+
+fn search(
+    protocol: &'static dyn Implementation,
+    mut request: ExploreRequest,
+) -> Result<Visited, Failure> {
+    let time = budget_of_environment()?.or(request.limits.time);
+    request.limits.time = time;
+    let time = time.unwrap_or(TIME_MAX);
+
+    let searched = watchdog::unless_stuck(time.saturating_add(time / 10 + GRACE), move |_| {
+        let watch = Watch::new(request.limits);
+        let explored = explore_protocol(protocol, &request, &mut |_| watch.look());
+        let explored = explored.map_err(|error| Failure::refused(error.to_string()))?;
+        outcome(protocol, &request, explored)
+    });
+    searched.unwrap_or_else(|| {
+        Err(Failure::unknown(format!(
+            "the search did not stop at its time limit of {time:?}: a step of {} may never return",
+            protocol.name()
+        )))
+    })
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_engine::finding::Finding;
 use tribunal_histories::{Format, History, Trace};
+#[cfg(feature = "html")]
 use tribunal_report::pages::{Markup, html};
 use tribunal_report::{Fact, Report};
 
@@ -14,8 +15,9 @@ use crate::runner::runner;
 use crate::steps::narrate;
 
 impl Simulate {
-    /// Writes files about a failing run into this folder: `failure.html` shows it in a browser, `trace.jsonl` has its
-    /// steps, which can be [replayed](Self::replay), and `history.jsonl` what clients saw.
+    /// Writes files about a failing run into this folder: `trace.jsonl` has its steps, which can be
+    /// [replayed](Self::replay), and `history.jsonl` what clients saw. With the feature `html`, `failure.html` shows it
+    /// in a browser.
     #[must_use]
     pub fn trace_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.trace_dir = Some(folder.into());
@@ -34,6 +36,10 @@ impl Simulate {
         };
         let file = File::open(path).map_err(|error| refused(&error))?;
         let trace = Trace::read(BufReader::new(file)).map_err(|error| refused(&error))?;
+
+        if let (Some(calls), Some(seed)) = (&self.plan.conditions.calls, trace.header.seed) {
+            calls.name_all(seed, self.plan.options.operations);
+        }
 
         let protocol = runner(self.plan.protocol).stepped();
         let protocol = protocol.map_err(|error| refused(&error))?;
@@ -57,10 +63,8 @@ pub(super) fn write(folder: &Path, report: &Report<'_>, finding: &Finding) -> Ve
 
 fn try_to_write(folder: &Path, report: &Report<'_>, finding: &Finding) -> io::Result<Vec<Fact>> {
     fs::create_dir_all(folder)?;
-    let page = folder.join("failure.html");
-    fs::write(&page, html::render(report, &Markup::default()))?;
     write_history(&folder.join("history.jsonl"), &finding.history)?;
-    let mut links = vec![Fact::new("report", page.display())];
+    let mut links = vec![Fact::new("report", write_page(folder, report)?)];
 
     if let Some(trace) = &finding.trace {
         let path = folder.join("trace.jsonl");
@@ -70,6 +74,18 @@ fn try_to_write(folder: &Path, report: &Report<'_>, finding: &Finding) -> io::Re
         links.push(Fact::new("replay", format!(".replay({path:?})")));
     }
     Ok(links)
+}
+
+#[cfg(feature = "html")]
+fn write_page(folder: &Path, report: &Report<'_>) -> io::Result<String> {
+    let page = folder.join("failure.html");
+    fs::write(&page, html::render(report, &Markup::default()))?;
+    Ok(page.display().to_string())
+}
+
+#[cfg(not(feature = "html"))]
+fn write_page(_: &Path, _: &Report<'_>) -> io::Result<String> {
+    Ok("enable the feature `html` for a page that draws this failure".to_owned())
 }
 
 fn write_history(path: &Path, history: &History) -> io::Result<()> {

@@ -58,44 +58,64 @@ mod explored_watch;
 mod faults;
 mod files;
 mod outcome;
+#[cfg(feature = "html")]
 mod page;
 mod properties;
+#[doc(hidden)]
+pub mod regressions;
+#[doc(hidden)]
+pub mod seeds;
+mod service;
+#[cfg(test)]
+mod service_tests;
 mod test_run;
 #[cfg(test)]
 mod tests;
+mod watchdog;
 
 use std::any::{TypeId, type_name};
-use std::ops::Range;
+use std::ops::RangeBounds;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::Serialize;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::workload;
 use tribunal_histories::Logs;
-use tribunal_protocols::actor::{Actor, Recalled, Running};
+use tribunal_protocols::actor::interface::{Commands, RecalledWith, Settings};
+use tribunal_protocols::actor::{Actor, Running};
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_protocols::explored::Explored;
 use tribunal_protocols::quorum::NODES_MAX;
 
+use crate::calls::Calls;
 use crate::compat::conclusion::Conclusion;
 use crate::plan::Plan;
 use crate::runner::{protocol_of, runner};
 use crate::runtime::sim;
+use seeds::Seeds;
 use test_run::TestRun;
 
 pub use explored::{Explore, Operations, explore, explore_opaque};
 pub use explored_outcome::Visited;
 pub use faults::{Faults, SelectFaults};
 pub use outcome::{Covered, Failure, Reason};
+#[cfg(feature = "html")]
 pub use page::page_of;
+pub use service::{Call, Service, explore_service, simulate_service};
+#[doc(hidden)]
+pub use test_run::drop_long_table;
 pub use tribunal_exploration::Asked;
+
+/// The steps that the shrinking of a failure may take.
+const SHRINK_STEPS: u64 = 1_000_000;
 
 /// A simulation that has not started yet. Its methods change the defaults.
 #[derive(Clone, Debug)]
 pub struct Simulate {
     plan: Plan,
-    seeds: Range<u64>,
+    seeds: Seeds,
     /// True if the patience has to be measured, because the protocol has no configuration that states it.
     has_unknown_patience: bool,
     /// True if the test has chosen a workload, so that the history is judged in any case.
@@ -111,12 +131,9 @@ pub struct Simulate {
 /// Simulates clusters of your own protocol. By default: five nodes, the workload `register`, all faults and a hundred
 /// seeds.
 pub fn simulate<A: Actor>() -> Simulate {
-    let protocol = protocol_of::<Recalled<A>>(type_name::<A>(), const { &properties::of::<A>() });
-    Simulate {
-        has_unknown_patience: true,
-        actor: Some(TypeId::of::<A>()),
-        ..Simulate::named(protocol.name)
-    }
+    let properties = const { &properties::of::<A>() };
+    let protocol = protocol_of::<RecalledWith<A, Commands<Settings>>>(type_name::<A>(), properties);
+    Simulate::of_actor(protocol.name, TypeId::of::<A>())
 }
 
 /// Simulates a protocol that is a [`Node`](tribunal_protocols::Node).
@@ -128,13 +145,28 @@ impl Simulate {
     fn named(protocol: &str) -> Self {
         Self {
             plan: Plan::named(protocol, "register"),
-            seeds: 0..100,
+            seeds: Seeds::default(),
             has_unknown_patience: false,
             has_workload: false,
             actor: None,
             wrong_actor: None,
             trace_dir: None,
         }
+    }
+
+    fn of_actor(protocol: &str, actor: TypeId) -> Self {
+        Self {
+            has_unknown_patience: true,
+            actor: Some(actor),
+            ..Self::named(protocol)
+        }
+    }
+
+    fn with_calls(mut self, calls: Calls) -> Self {
+        self.plan.workload = Box::leak(Box::new(calls.entry()));
+        self.plan.conditions.calls = Some(calls);
+        self.has_workload = true;
+        self
     }
 
     /// Remembers if a condition is about another actor than the simulated one.
@@ -228,10 +260,28 @@ impl Simulate {
         self
     }
 
-    /// Sets the seeds. Each seed is one run.
+    /// Sets the seeds, each of which is one run. The default is `0..100`. A range without an end needs a
+    /// [budget](Self::budget). `TRIBUNAL_SEED` and `TRIBUNAL_SEEDS` override this.
     #[must_use]
-    pub fn seeds(mut self, seeds: Range<u64>) -> Self {
-        self.seeds = seeds;
+    pub fn seeds(mut self, seeds: impl RangeBounds<u64>) -> Self {
+        self.seeds.set(&seeds);
+        self
+    }
+
+    /// Runs one seed after another for this much wall time. `TRIBUNAL_BUDGET` overrides this.
+    #[must_use]
+    pub fn budget(mut self, budget: Duration) -> Self {
+        self.seeds.budget = Some(budget);
+        self
+    }
+
+    /// Sets the configuration that each actor gets from [`Context::config`](crate::actor::Context::config).
+    ///
+    /// # Panics
+    /// If it cannot be written as JSON.
+    #[must_use]
+    pub fn config(mut self, config: impl Serialize) -> Self {
+        self.plan.set.push(config_field(&config));
         self
     }
 
@@ -260,15 +310,19 @@ impl Simulate {
     /// # Errors
     /// If a run fails: its shrunk steps, and what is wrong with them. If the runs prove nothing: the reason.
     pub fn run(self) -> Result<Covered, Failure> {
+        self.run_seeds(&self.seeds.resolve()?)
+    }
+
+    fn run_seeds(&self, seeds: &Seeds) -> Result<Covered, Failure> {
         let Self {
             mut plan,
-            seeds,
+            seeds: _,
             has_unknown_patience,
             has_workload,
-            actor: _,
+            actor,
             wrong_actor,
             trace_dir,
-        } = self;
+        } = self.clone();
         check(&plan)?;
         if let Some(actor) = wrong_actor {
             let why = format!("a condition is about `{actor}`, which is not the simulated actor");
@@ -277,8 +331,12 @@ impl Simulate {
 
         let conditions = &mut plan.conditions;
         conditions.replaces_history = !conditions.eventually.is_empty() && !has_workload;
+        // An update after the faults could bring replicas together that would never have agreed by themselves.
+        conditions.ends_with_updates = actor.is_some() && conditions.eventually.is_empty();
+        conditions.shrink_work = Some(SHRINK_STEPS);
         if has_unknown_patience && plan.patience_us.is_none() && !conditions.replaces_history {
-            plan.patience_us = patience_us(&plan);
+            let measured = plan.clone();
+            plan.patience_us = test_run::unless_stuck(move |_| patience_us(&measured))?;
         }
 
         let what = format!(
@@ -287,7 +345,7 @@ impl Simulate {
             counted(plan.nodes as u64, "node")
         );
         let test = TestRun {
-            subject: &plan,
+            subject: Arc::new(plan),
             what: &what,
             trace_dir: trace_dir.as_deref(),
         };
@@ -295,16 +353,23 @@ impl Simulate {
         Ok(Covered(Conclusion::wrap(conclusion, what)))
     }
 
-    /// Runs all seeds, and panics if one fails.
+    /// Runs all seeds, and panics if one fails. That seed is added to `tribunal-regressions.txt`, and runs first from then
+    /// on.
     ///
     /// # Panics
     /// If a run is not valid, or the runs prove nothing. The message has the shrunk steps.
     #[track_caller]
     pub fn assert_valid(self) {
-        if let Err(story) = self.run() {
-            panic!("{story}");
-        }
+        regressions::assert_valid(&self.seeds, &|seeds| self.run_seeds(seeds).map(drop));
     }
+}
+
+/// Returns the field of a cluster's settings that holds an actor's configuration.
+fn config_field(config: &impl Serialize) -> (String, String) {
+    let json = serde_json::to_string(config);
+    let json = json.unwrap_or_else(|error| panic!("cannot store the configuration: {error}"));
+    let quoted = serde_json::Value::String(json).to_string();
+    (Settings::ACTOR.to_owned(), quoted)
 }
 
 /// Returns whether a plan can be run.
@@ -330,7 +395,10 @@ fn patience_us(plan: &Plan) -> Option<u64> {
     let settings = plan.settings(0, config.patience_us());
     let setup = Setup::fresh(protocol, config, SyncMode::Explicit);
     let options = plan.workload_options();
-    let operations = (plan.workload.operations)(&options);
+    let operations = match &plan.conditions.calls {
+        Some(calls) => calls.in_run(Some(0)).operations(),
+        None => (plan.workload.operations)(&options),
+    };
 
     let longest_us = sim::longest_wait_us(&setup, settings, operations, options.concurrency)?;
     (longest_us > settings.operation_timeout_us).then_some(longest_us)

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::ops::Deref;
 
+use tribunal_engine::verdict::Status;
 use tribunal_report::Report;
 use tribunal_report::terminal::{self, Detail};
 
@@ -59,8 +60,8 @@ pub enum Reason {
         /// `linearizability`, `liveness`, `panic`, `invariant`, or the name of another property.
         violated: String,
     },
-    /// Two runs of a seed differ: the protocol has the time or random numbers from elsewhere than its context, or
-    /// iterates a hash map.
+    /// No run violates a property, but two runs of a seed differ: the protocol has the time or random numbers from
+    /// elsewhere than its context, or iterates a hash map.
     NotDeterministic {
         /// The seed.
         seed: u64,
@@ -72,8 +73,28 @@ pub enum Reason {
 }
 
 impl Failure {
-    pub(super) fn new(reason: Reason, text: String) -> Self {
+    #[doc(hidden)]
+    pub fn new(reason: Reason, text: String) -> Self {
         Self { reason, text }
+    }
+
+    /// Returns the failure of a test that cannot run.
+    #[doc(hidden)]
+    pub fn refused(why: impl Into<String>) -> Self {
+        Self::new(Reason::Refused, why.into())
+    }
+
+    pub(super) fn unknown(why: String) -> Self {
+        Self::of(Reason::Unknown, &Report::new("", Status::Unknown, why))
+    }
+
+    pub(super) fn with_line(mut self, line: &str) -> Self {
+        self.text = format!(
+            "{}
+  {line}",
+            self.text
+        );
+        self
     }
 
     pub(super) fn of(reason: Reason, report: &Report<'_>) -> Self {

@@ -1,30 +1,37 @@
 //! Runs the seeds of a `#[test]` until one fails, and prints the report of the command line.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::{Conclusion, Expectations};
-use tribunal_engine::deadline::Deadline;
 use tribunal_engine::finding::{Finding, Replay};
 use tribunal_engine::investigate::{Effort, Investigator};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::subject::Subject;
-use tribunal_engine::sweep::{self, Options};
+use tribunal_engine::sweep::{self, Options, Sweep};
 use tribunal_engine::verdict::Status;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::{Fact, Report, summary};
 
 use super::outcome::text_of;
-use super::{Failure, Reason, files};
+use super::seeds::Seeds;
+use super::{Failure, Reason, files, watchdog};
 
 /// The time limit of one run. A run that takes longer is stopped, and is not valid.
 const RUN_LIMIT: Duration = Duration::from_secs(60);
 
-/// The time limit for shrinking a failure.
-const SHRINK_LIMIT: Duration = Duration::from_secs(20);
+/// If no run ends for this long, the code under test never returns.
+const STUCK: Duration = Duration::from_secs(75);
+
+/// The number of seeds, unless the test or the environment names others.
+const USUAL_SEEDS: u64 = 100;
+
+/// The most rows of steps or operations that are printed of a run that could not be shrunk completely.
+const ROWS_MAX: usize = 20;
 
 /// One seed in this many runs twice, and both runs must be equal.
 const TWICE_EVERY: u64 = 16;
@@ -33,9 +40,30 @@ const TWICE_EVERY: u64 = 16;
 /// not change the verdict.
 const UNDECIDED_MAX: usize = 3;
 
+/// Does some work with the code under test, and fails if that never returns. The work reports each finished run.
+pub(super) fn unless_stuck<T: Send + 'static>(
+    work: impl FnOnce(&dyn Fn()) -> T + Send + 'static,
+) -> Result<T, Failure> {
+    watchdog::unless_stuck(STUCK, work).ok_or_else(|| {
+        Failure::unknown(format!(
+            "no run has ended for {} s: a step or a task blocks, or loops without returning",
+            STUCK.as_secs()
+        ))
+    })
+}
+
+/// Leaves out the rows of a long run that was not shrunk completely. They would bury the operations that conflict.
+pub fn drop_long_table(explanation: &mut Explanation<'_>, finding: &Finding) {
+    let is_minimal = finding.shrinking.as_ref().is_some_and(|done| done.minimal);
+    let has_summary = !explanation.glance.moments.is_empty();
+    if !is_minimal && has_summary && explanation.table.len() > ROWS_MAX {
+        explanation.table.clear();
+    }
+}
+
 /// A test of any subject.
 pub(super) struct TestRun<'a> {
-    pub(super) subject: &'a dyn Subject,
+    pub(super) subject: Arc<dyn Subject>,
     /// Describes the runs: `central, 3 nodes`.
     pub(super) what: &'a str,
     /// Where the files of a failure are written.
@@ -44,41 +72,34 @@ pub(super) struct TestRun<'a> {
 
 impl TestRun<'_> {
     /// Runs the seeds, and returns the conclusion if it is valid.
-    pub(super) fn run(&self, seeds: Range<u64>) -> Result<Conclusion, Failure> {
-        let options = Options {
+    pub(super) fn run(&self, seeds: &Seeds) -> Result<Conclusion, Failure> {
+        let range = seeds.range.clone().unwrap_or(0..USUAL_SEEDS);
+        let expected = Expectations {
+            runs: (range.end < u64::MAX).then(|| range.end - range.start),
+            ..Expectations::default()
+        };
+        let swept = self.sweep(Options {
             until: Some(Answer::Invalid),
             twice_every: TWICE_EVERY,
-            ..Options::of(seeds, RUN_LIMIT)
-        };
-        let subjects = [self.subject];
-        let swept = sweep::sweep(
-            &subjects,
-            &options,
-            &AtomicBool::new(false),
-            &mut |_, totals| {
-                let undecided: usize = totals.undecided.values().map(|runs| runs.len()).sum();
-                if undecided >= UNDECIDED_MAX || !totals.differing.is_empty() {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
-            },
-        );
+            budget: seeds.budget,
+            ..Options::of(range, RUN_LIMIT)
+        })?;
 
         // Several workers may fail at once. The lowest seed is reported, so that the test always says the same.
         if let Some((_, failing)) = swept.failures.into_values().min_by_key(|(run, _)| *run) {
             return Err(self.failure(failing));
         }
         if let Some(run) = swept.totals.differing.first() {
-            return Err(self.nondeterministic(run.seed, None));
+            return Err(self.nondeterministic(run.seed));
         }
 
+        let subjects = [&*self.subject];
         let conclusion = Conclusion::of(
             &subjects,
             swept.totals,
             swept.finish,
             swept.elapsed,
-            Expectations::default(),
+            expected,
         );
         if conclusion.answer == Answer::Valid {
             return Ok(conclusion);
@@ -89,15 +110,41 @@ impl TestRun<'_> {
         ))
     }
 
+    /// Runs the seeds. Runs that differ do not end the sweep, because a later seed may show a violation.
+    fn sweep(&self, options: Options) -> Result<Sweep, Failure> {
+        let subject = Arc::clone(&self.subject);
+        unless_stuck(move |has_ended| {
+            let interrupted = AtomicBool::new(false);
+            sweep::sweep(&[&*subject], &options, &interrupted, &mut |_, totals| {
+                has_ended();
+                let undecided: usize = totals.undecided.values().map(|runs| runs.len()).sum();
+                if undecided >= UNDECIDED_MAX {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            })
+        })
+    }
+
     fn failure(&self, failing: Outcomes) -> Failure {
         let (seed, violated) = (failing.seed, failing.violated.clone());
-        let headline = failing.verdict.sentences.first().cloned();
-        let Some(finding) = self.investigate(failing) else {
-            return self.nondeterministic(seed, headline);
+        let reason = Reason::Invalid { seed, violated };
+        let Some(finding) = self.investigate(failing.clone()) else {
+            // The history is wrong, whether or not it happens again.
+            let explanation = Explanation::of(&failing.history, &failing.verdict, None);
+            let mut report = Report::of_failure(self.what, explanation);
+            let differs = self.differs(seed);
+            report.notes = vec![format!("This run was not shrunk, because {differs}.")];
+            report.facts = self.divergence(seed);
+            return Failure::of(reason, &report);
         };
 
         let mut explanation = Explanation::of_finding(&finding, 1);
-        let reproduce = format!(".seeds({seed}..{})", seed.saturating_add(1));
+        let reproduce = format!(
+            ".seeds({seed}..{}), or TRIBUNAL_SEED={seed}",
+            seed.saturating_add(1)
+        );
         explanation.links.push(Fact::new("reproduce", reproduce));
         // The commands for a smaller run need the command line.
         explanation.more_links.clear();
@@ -106,7 +153,8 @@ impl TestRun<'_> {
         if let Some(folder) = self.trace_dir {
             report.links = files::write(folder, &report, &finding);
         }
-        Failure::new(Reason::Invalid { seed, violated }, text_of(&report))
+        drop_long_table(&mut report.failures[0], &finding);
+        Failure::new(reason, text_of(&report))
     }
 
     /// Shrinks a failing run. Returns `None` if its seed does not repeat it.
@@ -116,36 +164,33 @@ impl TestRun<'_> {
             return None;
         }
 
-        let deadline = Deadline::in_time(SHRINK_LIMIT);
+        // The subject limits the work, so the result does not depend on how busy the machine is.
         let investigator = Investigator {
             effort: Effort::On,
-            stop: &|| deadline.is_over(),
+            stop: &|| false,
             interrupted: &|| false,
             progress: &|_| {},
         };
         let finding = investigator
-            .investigate(self.subject, failing, vec![seed])
+            .investigate(&*self.subject, failing, vec![seed])
             .ok();
         finding.filter(|finding| !matches!(finding.replay, Replay::Different(_)))
     }
 
-    /// Reports that two runs of a seed differ. One of them may have failed, with this headline.
-    fn nondeterministic(&self, seed: u64, violation: Option<String>) -> Failure {
-        let subject = self.subject.describe();
-        let differs = format!(
-            "{} is not deterministic: two runs of seed {seed} differ",
-            subject.name
-        );
-        let mut report = match violation {
-            Some(headline) => Report {
-                notes: vec![differs],
-                ..Report::new(self.what, Status::Invalid, headline)
-            },
-            None => Report::new(self.what, Status::Unknown, differs),
-        };
-
-        let divergence = sweep::divergence(self.subject, seed, 0);
-        report.facts = summary::divergence(&divergence, subject.determinism_advice);
+    fn nondeterministic(&self, seed: u64) -> Failure {
+        let mut report = Report::new(self.what, Status::Unknown, self.differs(seed));
+        report.facts = self.divergence(seed);
         Failure::of(Reason::NotDeterministic { seed }, &report)
+    }
+
+    fn differs(&self, seed: u64) -> String {
+        let name = self.subject.describe().name;
+        format!("{name} is not deterministic: two runs of seed {seed} differ")
+    }
+
+    /// Says where two runs of a seed differ, and what to do.
+    fn divergence(&self, seed: u64) -> Vec<Fact> {
+        let divergence = sweep::divergence(&*self.subject, seed, 0);
+        summary::divergence(&divergence, self.subject.describe().determinism_advice)
     }
 }

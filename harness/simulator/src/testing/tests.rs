@@ -1,5 +1,6 @@
 //! What a test says about a broken actor, and about wrong settings.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -150,20 +151,28 @@ fn a_panic_has_steps() {
 
 #[test]
 fn an_actor_that_is_not_deterministic_is_told_so() {
-    for failure in [
-        run::<COUNTS_RUNS>(0..20),
-        run::<COUNTS_RUNS_AND_FORGETS>(0..20),
-    ] {
-        let failure = failure.unwrap_err();
-        assert!(
-            matches!(failure.reason, Reason::NotDeterministic { .. }),
-            "{failure:?}"
-        );
-        assert!(
-            failure.contains("central") && failure.contains("is not deterministic"),
-            "{failure}"
-        );
-    }
+    let failure = run::<COUNTS_RUNS>(0..20).unwrap_err();
+    assert!(
+        matches!(failure.reason, Reason::NotDeterministic { .. }),
+        "{failure:?}"
+    );
+    assert!(
+        failure.contains("central") && failure.contains("is not deterministic"),
+        "{failure}"
+    );
+}
+
+#[test]
+fn a_violation_is_reported_although_runs_differ() {
+    let failure = run::<COUNTS_RUNS_AND_FORGETS>(0..20).unwrap_err();
+    assert!(
+        matches!(failure.reason, Reason::Invalid { .. }),
+        "{failure:?}"
+    );
+    assert!(
+        failure.contains("not linearizable") && failure.contains("is not deterministic"),
+        "{failure}"
+    );
 }
 
 #[test]

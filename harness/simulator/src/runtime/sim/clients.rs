@@ -60,7 +60,7 @@ pub(super) struct SimClients {
     /// When the generator will be asked next.
     next_ask_ns: Option<u64>,
     /// When all faults ended. Operations that begin later are final.
-    healed_at_ns: Option<u64>,
+    pub(super) healed_at_ns: Option<u64>,
     /// True once a final operation was answered.
     is_answered: bool,
 }

@@ -234,6 +234,11 @@ impl Simulation {
         is_all && watched.lacking.is_none() && self.orchestrator.is_healed()
     }
 
+    /// Returns the time at which all faults ended.
+    pub(crate) fn healed_at_ns(&self) -> Option<u64> {
+        self.clients.healed_at_ns
+    }
+
     /// Returns three times the longest timer, or 0 if the final operations wait that long anyway. A correct cluster may
     /// have to wait for a timer that is longer than its patience, such as the end of a lease.
     pub(super) fn long_timers_ns(&self) -> u64 {

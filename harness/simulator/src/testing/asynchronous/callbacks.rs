@@ -1,12 +1,9 @@
 //! Arguments and results of the user's callbacks.
 
-use std::error::Error;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
-use std::ops::{Deref, DerefMut};
 
 use tribunal_histories::NodeId;
-use tribunal_protocols::draw::Draw;
 
 /// Returns the address of a node: `10.0.0.1` is that of `n1`.
 pub(super) fn ip_of(node: usize) -> IpAddr {
@@ -77,35 +74,8 @@ impl Client {
     }
 }
 
-/// The randomness of an operation: the same in every run of a seed, whatever else happens there.
-#[derive(Clone, Debug)]
-pub struct Random {
-    pub(super) draw: Draw,
-    pub(super) number: u64,
-}
-
-impl Random {
-    /// Returns the number of the operation in its run, from 1: a value that no other operation writes.
-    pub fn unique(&self) -> u64 {
-        self.number
-    }
-}
-
-impl Deref for Random {
-    type Target = Draw;
-
-    fn deref(&self) -> &Draw {
-        &self.draw
-    }
-}
-
-impl DerefMut for Random {
-    fn deref_mut(&mut self) -> &mut Draw {
-        &mut self.draw
-    }
-}
-
-/// The reason why an operation has no result. `?` converts any error into an indeterminate one.
+/// The reason why an operation has no result. `?` converts any error into an indeterminate one, including
+/// `anyhow::Error` and `Box<dyn Error>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failed {
     pub(super) why: String,
@@ -130,10 +100,17 @@ impl Failed {
             is_sure: true,
         }
     }
+
+    /// Returns the reason, and whether it is certain that the operation did not happen.
+    #[doc(hidden)]
+    pub fn into_parts(self) -> (String, bool) {
+        (self.why, self.is_sure)
+    }
 }
 
-impl<E: Error> From<E> for Failed {
+impl<E: fmt::Display> From<E> for Failed {
     fn from(error: E) -> Self {
-        Self::maybe(error)
+        // With `#`, an `anyhow::Error` includes its causes.
+        Self::maybe(format_args!("{error:#}"))
     }
 }

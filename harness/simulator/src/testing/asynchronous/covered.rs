@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::judge::Operations;
-use tribunal_report::Report;
+use tribunal_report::{Fact, Report};
 
+use super::subject::TOLERATED_PANIC;
 use crate::testing::outcome::text_of;
 
 /// What the runs of a passing test have covered. It prints as the report of the command line.
@@ -32,13 +33,18 @@ impl Covered {
         // Without the real time, two tests of the same seeds are equal.
         conclusion.elapsed = Duration::ZERO;
         let totals = &conclusion.totals;
+        let mut report = Report::of_sweep("", what, &conclusion, Vec::new());
+        if totals.has_hit(TOLERATED_PANIC) {
+            report.facts.push(Fact::new("note", TOLERATED_PANIC));
+        }
+
         Self {
             runs: totals.runs,
             operations: totals.operations,
             faults: totals.injected_faults().into_iter().collect(),
             repeated: totals.repeated(),
             simulated: Duration::from_micros(totals.simulated_us),
-            report: text_of(&Report::of_sweep("", what, &conclusion, Vec::new())),
+            report: text_of(&report),
         }
     }
 }

@@ -3,7 +3,6 @@
 //! For example, after the faults `Get` succeeds again but every `Put` times out. The service is then not live, although
 //! some operation succeeds. Clients keep sending operations of the missing kinds until the time is up.
 
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use tribunal_histories::{NodeId, SortedMap};
@@ -14,31 +13,42 @@ use super::callbacks::Failed;
 #[derive(Debug, Default)]
 pub(super) struct Liveness {
     kinds: SortedMap<String, Responses>,
-    /// The nodes to which an operation succeeded after the faults.
-    serving: BTreeSet<NodeId>,
-    /// The nodes to which an operation failed after the faults.
-    failing: BTreeSet<NodeId>,
-    /// The nodes whose function returned after the faults, with what it returned.
-    exited: SortedMap<NodeId, String>,
+    /// The responses by the node that an operation was meant for.
+    nodes: SortedMap<NodeId, Responses>,
+    /// The nodes whose function has returned lately, with the time in microseconds and what it returned.
+    exited: SortedMap<NodeId, (u64, String)>,
 }
 
-/// The responses to one kind of operation.
+/// The responses to some operations.
 #[derive(Clone, Copy, Debug, Default)]
 struct Responses {
     has_succeeded: bool,
-    /// True if one succeeded or was refused after the faults. A correct service may refuse an operation.
-    has_recovered: bool,
+    /// The best outcome after the faults.
+    recovery: Recovery,
 }
 
-/// What is missing at the end of a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Recovery {
+    #[default]
+    Untried,
+    Silent,
+    Refused,
+    Succeeded,
+}
+
+/// The progress that is missing at the end of a run. A kind is empty if it is about all operations.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Missing<'a> {
-    /// No operation of this kind ever succeeded. The kind is empty if that holds for all operations.
+    /// No operation of this kind ever succeeded.
     Success(&'a str),
-    /// Operations of this kind succeeded, but not after the faults. The kind is empty if that holds for all operations.
+    /// Operations of this kind succeeded, but after the faults they get no response.
     Recovery(&'a str),
-    /// This node keeps exiting with this result, and serves no client.
-    Node(NodeId, &'a str),
+    /// Operations of this kind succeeded, but after the faults they are refused.
+    Acceptance(&'a str),
+    /// This node keeps exiting with this result.
+    Start(NodeId, &'a str),
+    /// After the faults, operations that are meant for this node get no response.
+    Node(NodeId),
 }
 
 /// Returns the kind of an operation: the name of its variant, or nothing if it is a plain value.
@@ -62,38 +72,43 @@ impl Liveness {
         is_final: bool,
         failure: Option<&Failed>,
     ) {
-        let responses = self.kinds.entry(kind).or_default();
-        responses.has_succeeded |= failure.is_none();
-        responses.has_recovered |= is_final && failure.is_none_or(|failure| failure.is_sure);
-
-        if is_final {
-            let nodes = if failure.is_none() {
-                &mut self.serving
-            } else {
-                &mut self.failing
-            };
-            nodes.insert(node);
+        let recovery = match failure {
+            _ if !is_final => Recovery::Untried,
+            None => Recovery::Succeeded,
+            Some(failure) if failure.is_sure => Recovery::Refused,
+            Some(_) => Recovery::Silent,
+        };
+        for responses in [
+            self.kinds.entry(kind).or_default(),
+            self.nodes.entry(node).or_default(),
+        ] {
+            responses.has_succeeded |= failure.is_none();
+            responses.recovery = responses.recovery.max(recovery);
         }
     }
 
     /// Records that the function of a node returned after the faults.
-    pub(super) fn record_exit(&mut self, node: NodeId, result: String) {
-        self.exited.insert(node, result);
+    pub(super) fn record_exit(&mut self, node: NodeId, result: String, at_us: u64) {
+        self.exited.insert(node, (at_us, result));
+    }
+
+    /// Forgets the exits of the nodes that have been running since this time.
+    pub(super) fn forget_exits_before(&mut self, since_us: u64) {
+        self.exited.retain(|_, (at_us, _)| *at_us >= since_us);
     }
 
     /// Returns whether an operation of this kind, meant for this node, could show something that is missing.
     pub(super) fn needs(&self, kind: &str, node: NodeId) -> bool {
-        self.serving.is_empty()
-            || self
-                .kinds
-                .get(kind)
-                .is_some_and(|responses| !responses.has_recovered)
-            || self.is_broken(node)
+        let kind = self.kinds.get(kind);
+        !self.is_serving()
+            || kind.is_some_and(|responses| responses.recovery < Recovery::Succeeded)
+            || self.at(node) == Recovery::Silent
+            || self.keeps_exiting(node)
     }
 
     /// Returns the most serious thing that is missing.
     pub(super) fn missing(&self) -> Option<Missing<'_>> {
-        if self.serving.is_empty() {
+        if !self.is_serving() {
             let has_succeeded = self.kinds.values().any(|responses| responses.has_succeeded);
             return Some(if has_succeeded {
                 Missing::Recovery("")
@@ -102,29 +117,40 @@ impl Liveness {
             });
         }
 
-        let silent = self
-            .kinds
-            .iter()
-            .filter(|(_, responses)| !responses.has_recovered);
-        if let Some((kind, responses)) = silent.max_by_key(|(_, responses)| responses.has_succeeded)
-        {
-            return Some(if responses.has_succeeded {
-                Missing::Recovery(kind)
-            } else {
-                Missing::Success(kind)
-            });
-        }
-        let (node, result) = self
-            .exited
-            .iter()
-            .find(|(node, _)| self.is_broken(**node))?;
-        Some(Missing::Node(*node, result))
+        let kinds = self.kinds.iter().filter_map(|(kind, responses)| {
+            Some(match (responses.recovery, responses.has_succeeded) {
+                (Recovery::Succeeded, _) => return None,
+                (_, false) => Missing::Success(kind),
+                (Recovery::Refused, true) => Missing::Acceptance(kind),
+                (Recovery::Untried | Recovery::Silent, true) => Missing::Recovery(kind),
+            })
+        });
+        let exiting = self.exited.iter();
+        let exiting = exiting.filter(|(node, _)| self.keeps_exiting(**node));
+        let silent = self.nodes.keys();
+        let silent = silent.filter(|node| self.at(**node) == Recovery::Silent);
+
+        kinds
+            .chain(exiting.map(|(node, (_, result))| Missing::Start(*node, result)))
+            .chain(silent.map(|node| Missing::Node(*node)))
+            .min_by_key(|missing| !matches!(missing, Missing::Recovery(_)))
     }
 
-    fn is_broken(&self, node: NodeId) -> bool {
-        self.exited.contains_key(&node)
-            && self.failing.contains(&node)
-            && !self.serving.contains(&node)
+    fn is_serving(&self) -> bool {
+        let mut kinds = self.kinds.values();
+        kinds.any(|responses| responses.recovery == Recovery::Succeeded)
+    }
+
+    fn at(&self, node: NodeId) -> Recovery {
+        let responses = self.nodes.get(&node);
+        responses.map_or(Recovery::Untried, |responses| responses.recovery)
+    }
+
+    /// A node may have nothing to do, but it must neither fail nor leave its clients without service.
+    fn keeps_exiting(&self, node: NodeId) -> bool {
+        let is_unserved = matches!(self.at(node), Recovery::Silent | Recovery::Refused);
+        let exit = self.exited.get(&node);
+        exit.is_some_and(|(_, result)| is_unserved || result.starts_with("Err("))
     }
 }
 
@@ -139,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_must_get_a_response_after_the_faults() {
+    fn every_kind_must_succeed_after_the_faults() {
         let (node, timeout) = (NodeId(0), Failed::maybe("timed out"));
         let mut liveness = Liveness::default();
         liveness.record("Put".to_owned(), node, false, Some(&timeout));
@@ -158,6 +184,9 @@ mod tests {
             true,
             Some(&Failed::surely("the key exists")),
         );
+        assert_eq!(liveness.missing(), Some(Missing::Acceptance("Put")));
+
+        liveness.record("Put".to_owned(), node, true, None);
         assert_eq!(liveness.missing(), None);
     }
 
@@ -173,7 +202,16 @@ mod tests {
         );
         assert_eq!(liveness.missing(), None, "a follower may refuse");
 
-        liveness.record_exit(NodeId(1), "Err(1)".to_owned());
-        assert_eq!(liveness.missing(), Some(Missing::Node(NodeId(1), "Err(1)")));
+        liveness.record_exit(NodeId(1), "()".to_owned(), 5);
+        assert_eq!(liveness.missing(), Some(Missing::Start(NodeId(1), "()")));
+        liveness.forget_exits_before(6);
+
+        liveness.record_exit(NodeId(0), "Err(1)".to_owned(), 7);
+        let missing = liveness.missing();
+        assert_eq!(missing, Some(Missing::Start(NodeId(0), "Err(1)")));
+        liveness.forget_exits_before(8);
+
+        liveness.record(String::new(), NodeId(2), true, Some(&Failed::maybe("")));
+        assert_eq!(liveness.missing(), Some(Missing::Node(NodeId(2))));
     }
 }

@@ -50,27 +50,30 @@
 //! # }
 //! ```
 //!
-//! Code that is written for tokio runs here unchanged, with madsim's replacements of tokio, tonic and others, and
-//! `--cfg madsim`. Each seed is a run in simulated time: clients carry out the workload while nodes are killed and the
+//! The code must be built with `--cfg madsim`, and with madsim's replacements of tokio and of each library that does
+//! I/O. To test a binary as it is, use `tribunal::audit` instead. Each seed is a run in simulated time: clients carry out the workload while nodes are killed and the
 //! network is cut, and what they saw must be linearizable. With `kill` the example fails, because the count is only in
 //! memory: the test shows the two requests that got the same number.
 
 mod callbacks;
 mod covered;
 #[cfg(madsim)]
-mod disk;
 #[cfg(madsim)]
 pub mod fs;
 mod liveness;
 mod plan;
 mod subject;
+#[cfg(madsim)]
+mod tasks;
 #[cfg(all(test, madsim))]
 mod tests;
+#[cfg(all(madsim, unix))]
+mod tokio_seed;
 #[cfg(madsim)]
 mod world;
 
 use std::fmt::Debug;
-use std::ops::Range;
+use std::ops::RangeBounds;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -78,10 +81,12 @@ use std::time::Duration;
 use tribunal_checkers::Spec;
 use tribunal_engine::quantity::counted;
 
+use super::seeds::Seeds;
 use super::test_run::TestRun;
-use super::{Failure, SelectFaults};
+use super::{Failure, SelectFaults, regressions};
 
-pub use callbacks::{Client, Failed, Node, Random};
+pub use crate::calls::Random;
+pub use callbacks::{Client, Failed, Node};
 pub use covered::Covered;
 pub use plan::IS_AVAILABLE;
 use plan::Plan;
@@ -91,7 +96,7 @@ use plan::Plan;
 #[must_use = "nothing runs before `run` or `assert_valid`"]
 pub struct SimulateAsync<S: Spec> {
     plan: Plan<S>,
-    seeds: Range<u64>,
+    seeds: Seeds,
     /// Where the page of a failure is written.
     trace_dir: Option<PathBuf>,
 }
@@ -100,7 +105,7 @@ pub struct SimulateAsync<S: Spec> {
 pub fn simulate_async<S: Spec>() -> SimulateAsync<S> {
     SimulateAsync {
         plan: Plan::default(),
-        seeds: 0..100,
+        seeds: Seeds::default(),
         trace_dir: None,
     }
 }
@@ -159,9 +164,30 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
-    /// Sets the seeds; each is a run.
-    pub fn seeds(mut self, seeds: Range<u64>) -> Self {
-        self.seeds = seeds;
+    /// Sets the seeds, each of which is one run. The default is `0..100`. A range without an end needs a
+    /// [budget](Self::budget). `TRIBUNAL_SEED` and `TRIBUNAL_SEEDS` override this.
+    pub fn seeds(mut self, seeds: impl RangeBounds<u64>) -> Self {
+        self.seeds.set(&seeds);
+        self
+    }
+
+    /// Runs one seed after another for this much wall time. `TRIBUNAL_BUDGET` overrides this.
+    pub fn budget(mut self, budget: Duration) -> Self {
+        self.seeds.budget = Some(budget);
+        self
+    }
+
+    /// Lets spawned tasks panic with a message that contains this text. As in tokio, only the task ends.
+    ///
+    /// Without this, a panic fails the test unless the task that spawned it is awaiting it at that moment.
+    pub fn allow_panics(mut self, message: &str) -> Self {
+        self.plan.panics.messages.push(message.to_owned());
+        self
+    }
+
+    /// Makes even an awaited panic fail the test, unless it is [allowed](Self::allow_panics).
+    pub fn deny_panics(mut self) -> Self {
+        self.plan.panics.is_strict = true;
         self
     }
 
@@ -172,8 +198,8 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
-    /// Writes a page about a failing run into this folder: `failure.html` shows in a browser what clients saw, and the
-    /// faults.
+    /// Writes what clients saw in a failing run to `history.jsonl` in this folder. With the feature `html`,
+    /// `failure.html` shows it in a browser.
     pub fn trace_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.trace_dir = Some(folder.into());
         self
@@ -184,6 +210,10 @@ impl<S: Spec> SimulateAsync<S> {
     /// # Errors
     /// The report on a shrunk failing run, or the reason why the runs prove nothing.
     pub fn run(self) -> Result<Covered, Failure> {
+        self.run_seeds(&self.seeds.resolve()?)
+    }
+
+    fn run_seeds(&self, seeds: &Seeds) -> Result<Covered, Failure> {
         self.plan.check()?;
 
         let (nodes, clients) = (
@@ -192,21 +222,20 @@ impl<S: Spec> SimulateAsync<S> {
         );
         let what = format!("{nodes}, {clients}");
         let test = TestRun {
-            subject: &self.plan,
+            subject: Arc::new(self.plan.clone()),
             what: &what,
             trace_dir: self.trace_dir.as_deref(),
         };
-        Ok(Covered::of(test.run(self.seeds)?, &what))
+        Ok(Covered::of(test.run(seeds)?, &what))
     }
 
-    /// Runs all seeds, and panics with the report if one fails.
+    /// Runs all seeds, and panics with the report if one fails. That seed is added to `tribunal-regressions.txt`, and
+    /// runs first from then on.
     ///
     /// # Panics
     /// If a run is not valid, or the runs prove nothing.
     #[track_caller]
     pub fn assert_valid(self) {
-        if let Err(story) = self.run() {
-            panic!("{story}");
-        }
+        regressions::assert_valid(&self.seeds, &|seeds| self.run_seeds(seeds).map(drop));
     }
 }

@@ -24,17 +24,13 @@ use tribunal_engine::nemesis::{Capability, Nemesis, Pace, Selection};
 use tribunal_engine::script::Script;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::callbacks::{Client, Failed, Node, Random};
+use super::callbacks::{Client, Failed, Node};
+use crate::calls::Random;
 use crate::runtime::sim;
-use crate::testing::{Failure, Reason};
+use crate::testing::Failure;
 
 /// True if this is a build with `--cfg madsim`. Without that flag nothing can be run here.
 pub const IS_AVAILABLE: bool = cfg!(madsim);
-
-/// Returns the failure of a test that cannot run.
-fn refused(why: impl Into<String>) -> Failure {
-    Failure::new(Reason::Refused, why.into())
-}
 
 /// Faults supported by the async simulator.
 const CAPABILITIES: [Capability; 6] = [
@@ -97,6 +93,15 @@ impl<S: Spec> Debug for Service<S> {
     }
 }
 
+/// Which panics of spawned tasks do not fail a run.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tolerated {
+    /// True if even an awaited panic fails it.
+    pub(super) is_strict: bool,
+    /// Parts of the messages of panics that never fail it.
+    pub(super) messages: Vec<String>,
+}
+
 /// See the [module](self).
 #[derive(Clone, Debug)]
 pub(super) struct Plan<S: Spec> {
@@ -106,6 +111,7 @@ pub(super) struct Plan<S: Spec> {
     pub(super) operations: usize,
     pub(super) patience: Duration,
     pub(super) faults: Selection,
+    pub(super) panics: Tolerated,
 }
 
 impl<S: Spec> Default for Plan<S> {
@@ -122,6 +128,7 @@ impl<S: Spec> Default for Plan<S> {
             operations: 100,
             patience: Duration::from_millis(300),
             faults: Selection::Swarm,
+            panics: Tolerated::default(),
         }
     }
 }
@@ -142,11 +149,11 @@ impl<S: Spec> Plan<S> {
             ),
         ];
         if let Some((_, why)) = missing.into_iter().find(|(is_missing, _)| *is_missing) {
-            return Err(refused(why));
+            return Err(Failure::refused(why));
         }
         for (count, what) in [(self.nodes, "nodes"), (self.clients, "clients")] {
             if !(1..=HOSTS_MAX).contains(&count) {
-                return Err(refused(format!(
+                return Err(Failure::refused(format!(
                     "expected 1 to {HOSTS_MAX} {what}, not {count}"
                 )));
             }
@@ -154,7 +161,7 @@ impl<S: Spec> Plan<S> {
         let nemesis = self.nemesis(0);
         nemesis
             .map(|_| ())
-            .map_err(|error| refused(error.to_string()))
+            .map_err(|error| Failure::refused(error.to_string()))
     }
 
     fn pace(&self) -> sim::Pace {
@@ -221,12 +228,8 @@ impl<S: Spec> Plan<S> {
 
     /// Draws an operation, and the client's view of the cluster for it.
     pub(super) fn operation(&self, seed: u64, number: u64) -> (Client, S::Op) {
-        let mut random = Random {
-            draw: Draw::keyed(seed, Domain::Generator, number, 0),
-            number,
-        };
         let draw = self.service.draw.as_ref().expect("the plan was checked");
-        let op = draw(&mut random);
+        let op = draw(&mut Random::of_operation(seed, number));
 
         let mut draw = Draw::keyed(seed, Domain::Client, number, 0);
         let client = Client {

@@ -12,9 +12,18 @@ use super::plan::{Plan, Rerun};
 #[cfg(madsim)]
 use super::world::run;
 
+/// The probe for runs in which the faults met a working service.
+pub(super) const SERVED_EARLY: &str = "an operation succeeded before the faults ended";
+
 /// The probe for runs in which disk faults can have an effect.
 pub(super) const USES_DISK: &str =
     "a node wrote to a file of `asynchronous::fs`, which disk faults need";
+
+/// The probe for runs in which a task panicked without failing the run.
+pub(super) const TOLERATED_PANIC: &str = "a task panicked, and that was awaited or allowed";
+
+/// The runs that the shrinking of a failure may try.
+const ATTEMPTS_MAX: usize = 1_500;
 
 /// How many seeds of madsim are tried before a part of a script counts as necessary. madsim draws latencies one after
 /// another, so removing an operation changes all later ones.
@@ -46,9 +55,14 @@ impl<S: Spec> Subject for Plan<S> {
         Description {
             has_faults: !matches!(self.faults, Selection::None),
             checks_liveness: true,
-            required_probes: Vec::from_iter(needs_disk.then_some(USES_DISK)),
-            determinism_advice: "add `biased;` to each `tokio::select!`, take random numbers from `madsim::rand`, and \
-                                 keep no state in a `static` between runs",
+            required_probes: Vec::from_iter(
+                needs_disk
+                    .then_some(USES_DISK)
+                    .into_iter()
+                    .chain([SERVED_EARLY]),
+            ),
+            determinism_advice: "take random numbers from `madsim::rand`, keep no state in a `static` between runs, \
+                                 and except on Linux add `biased;` to each `tokio::select!`",
             ..Description::new("the service", demands)
         }
     }
@@ -88,5 +102,9 @@ impl<S: Spec> Scripted for Plan<S> {
 
     fn variations(&self) -> u64 {
         RESEED_ATTEMPTS
+    }
+
+    fn attempts_max(&self) -> usize {
+        ATTEMPTS_MAX
     }
 }

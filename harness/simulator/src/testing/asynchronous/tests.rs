@@ -17,6 +17,10 @@ const PANICS: u8 = 2;
 const STAYS_DOWN: u8 = 3;
 const COUNTS_RUNS: u8 = 4;
 const NEVER_LISTENS: u8 = 5;
+const SELECTS: u8 = 6;
+const AWAITS_A_PANIC: u8 = 7;
+const IGNORES_A_PANIC: u8 = 8;
+const YIELDS: u8 = 9;
 
 /// A register: 0 reads it, and everything else is written.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -50,6 +54,14 @@ async fn serve<const WAY: u8>(node: Node) -> Result<()> {
         tokio::time::sleep(Duration::from_millis(RUNS.fetch_add(1, Ordering::Relaxed))).await;
     }
 
+    if WAY == YIELDS {
+        tokio::spawn(async {
+            loop {
+                tokio::task::yield_now().await;
+            }
+        });
+    }
+
     let listener = TcpListener::bind((node.ip(), 80)).await?;
     let file = madsim::fs::File::create("register").await?;
     file.write_all_at(&register.to_be_bytes(), 0).await?;
@@ -59,6 +71,16 @@ async fn serve<const WAY: u8>(node: Node) -> Result<()> {
             continue;
         };
         assert!(WAY != PANICS || op % 7 != 3, "nobody writes {op}");
+        if WAY == SELECTS {
+            tokio::select! {
+                () = async {} => {}
+                () = async {} => tokio::time::sleep(Duration::from_millis(3)).await,
+            }
+        }
+        if WAY == AWAITS_A_PANIC || WAY == IGNORES_A_PANIC {
+            let task = tokio::spawn(async { panic!("a plug-in has failed") });
+            assert!(WAY == IGNORES_A_PANIC || task.await.is_err());
+        }
         if op > 0 {
             register = op;
         }
@@ -79,7 +101,7 @@ async fn call(client: Client, op: u64) -> std::result::Result<u64, Failed> {
 
 fn simulate<const WAY: u8>() -> SimulateAsync<Register> {
     let write_or_read = |random: &mut Random| {
-        if random.chance(500_000) {
+        if random.chance(0.5) {
             random.unique()
         } else {
             0
@@ -141,6 +163,42 @@ fn a_panic_has_its_place() {
     let failure = story::<PANICS>("panic");
     assert!(failure.contains("nobody writes"), "{failure}");
     assert!(failure.contains("asynchronous/tests.rs:"), "{failure}");
+}
+
+#[test]
+fn only_a_panic_that_nobody_awaits_fails_the_test() {
+    let awaits = || simulate::<AWAITS_A_PANIC>().faults("none").seeds(..=1);
+    let covered = awaits().run().unwrap();
+    assert!(covered.to_string().contains("a task panicked"), "{covered}");
+
+    let ignores = || simulate::<IGNORES_A_PANIC>().faults("none").seeds(..=1);
+    ignores().allow_panics("plug-in").run().unwrap();
+
+    for test in [ignores().allow_panics("other"), awaits().deny_panics()] {
+        let failure = test.operations(4).run().unwrap_err();
+        assert!(failure.contains("n1 panicked at"), "{failure}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_seed_decides_the_branch_of_a_select() {
+    let run = || simulate::<SELECTS>().faults("none").seeds(0..1).run();
+    assert_eq!(run().unwrap(), run().unwrap());
+}
+
+#[test]
+fn a_task_that_only_yields_lets_time_pass() {
+    let test = simulate::<YIELDS>().faults("none").operations(10);
+    test.seeds(1..2).run().unwrap();
+}
+
+#[test]
+fn any_error_can_end_an_operation() {
+    let fail = |error: Box<dyn std::error::Error + Send + Sync>| Failed::from(error);
+    assert_eq!(fail("gone".into()), Failed::maybe("gone"));
+    let error = anyhow::anyhow!("gone").context("cannot read");
+    assert_eq!(Failed::from(error), Failed::maybe("cannot read: gone"));
 }
 
 #[test]
@@ -226,29 +284,4 @@ fn what_cannot_be_run_is_refused() {
     ] {
         assert_eq!(simulate.run().unwrap_err().reason, Reason::Refused);
     }
-}
-
-#[test]
-fn directories_can_be_created_listed_synced_and_removed() {
-    let runtime = madsim::runtime::Runtime::new();
-    runtime.add_simulator::<fs::Disks>();
-    let use_files = async {
-        fs::create_dir("log").await?;
-        fs::File::open("log").await?.sync_all().await?;
-        fs::File::open(".").await?.sync_all().await?;
-        assert!(fs::create_dir("log").await.is_err() && fs::create_dir("a/b").await.is_err());
-
-        fs::write("./log/1", "abc").await?;
-        assert_eq!(fs::copy("log/1", "log/0").await?, 3);
-        let (mut entries, mut found) = (fs::read_dir("log").await?, Vec::new());
-        while let Some(entry) = entries.next_entry().await? {
-            found.push((entry.path(), entry.metadata().await?.len()));
-        }
-        assert_eq!(found, [("log/0".into(), 3), ("log/1".into(), 3)]);
-
-        fs::remove_dir_all("log").await?;
-        fs::try_exists("log").await
-    };
-
-    assert!(!runtime.block_on(use_files).unwrap());
 }

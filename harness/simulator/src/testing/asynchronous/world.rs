@@ -24,11 +24,11 @@ use tribunal_protocols::actor::caught;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::callbacks::{Failed, Node, ip_of, ip_of_client};
-use super::disk::Disk;
-use super::fs::Disks;
+use super::fs::{Disk, Disks};
 use super::liveness::{Liveness, Missing, kind_of};
 use super::plan::{Plan, Rerun};
-use super::subject::USES_DISK;
+use super::subject::{SERVED_EARLY, TOLERATED_PANIC, USES_DISK};
+use super::tasks::Tasks;
 
 /// The longest time to look for an order of a history.
 const CHECK_LIMIT: Duration = Duration::from_secs(20);
@@ -62,6 +62,7 @@ struct World<S: Spec> {
     seed: u64,
     rerun: Option<Rerun>,
     recorder: Recorder<S>,
+    tasks: Tasks,
     log: Mutex<Log>,
 }
 
@@ -79,6 +80,9 @@ struct Log {
     done: usize,
     liveness: Liveness,
     has_disk: bool,
+    has_served_early: bool,
+    /// True once the supervisor has ended.
+    is_over: bool,
 }
 
 fn now_us() -> u64 {
@@ -100,6 +104,7 @@ impl<S: Spec> World<S> {
             seed,
             rerun: rerun.cloned(),
             recorder: Recorder::new(),
+            tasks: Tasks::default(),
             log: Mutex::default(),
         })
     }
@@ -113,15 +118,36 @@ impl<S: Spec> World<S> {
         self.log().times_us.push(now_us());
     }
 
+    /// Runs everything to its end, or to the first panic that is not handled.
+    fn execute(self: &Arc<Self>) {
+        let variation = self.rerun.as_ref().map_or(0, |rerun| rerun.variation);
+        let mut draw = Draw::keyed(self.seed, Domain::Link, variation, 0);
+        let runtime = Runtime::with_seed_and_config(draw.next_u64(), madsim::Config::default());
+        runtime.add_simulator::<Disks>();
+        #[cfg(unix)]
+        super::tokio_seed::seed_thread(draw.next_u64());
+
+        // A panic of any task unwinds out of `block_on`, but the other tasks remain. So the supervisor is one of them.
+        let mut supervisor = Some(supervise(Arc::clone(self), runtime.handle().clone()));
+        while self.tasks.failure().is_none() {
+            let (world, supervisor) = (Arc::clone(self), supervisor.take());
+            let wait = async move {
+                drop(supervisor.map(madsim::task::spawn_local));
+                while !world.log().is_over && world.tasks.failure().is_none() {
+                    sleep(10 * TICK).await;
+                }
+            };
+            let Err(panicked) = caught(|| runtime.block_on(wait)) else {
+                return;
+            };
+            self.tasks
+                .panicked(&panicked.to_string(), &self.plan.panics);
+        }
+    }
+
     /// Runs everything to its end, and judges it.
     fn run(self: Arc<Self>) -> (Outcomes, Script) {
-        let variation = self.rerun.as_ref().map_or(0, |rerun| rerun.variation);
-        let seed = Draw::keyed(self.seed, Domain::Link, variation, 0).next_u64();
-        let ended = caught(|| {
-            let runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
-            runtime.add_simulator::<Disks>();
-            runtime.block_on(supervise(&self, runtime.handle()))
-        });
+        self.tasks.watch(|| self.execute());
 
         let history = self.history();
         let events = history.records().map(|event| {
@@ -131,7 +157,7 @@ impl<S: Spec> World<S> {
         let digest = events.fold(Digest::default(), |digest, event| digest.then(&event));
 
         let log = self.log();
-        let (verdict, violated) = self.judge(ended.map_err(|panicked| panicked.to_string()), &log);
+        let (verdict, violated) = self.judge(&log);
         let mut outcomes = Outcomes {
             digest,
             violated: violated.to_owned(),
@@ -146,9 +172,10 @@ impl<S: Spec> World<S> {
                 .or_default()
                 .count += 1;
         }
-        outcomes
-            .probes
-            .extend(log.has_disk.then_some((USES_DISK, 1)));
+        let probes = &mut outcomes.probes;
+        probes.extend(log.has_disk.then_some((USES_DISK, 1)));
+        probes.extend(log.has_served_early.then_some((SERVED_EARLY, 1)));
+        probes.extend(self.tasks.has_panicked().then_some((TOLERATED_PANIC, 1)));
         (outcomes, log.script.clone())
     }
 
@@ -166,13 +193,12 @@ impl<S: Spec> World<S> {
     }
 
     /// Returns the verdict, and the violated property if there is one.
-    fn judge(&self, ended: Result<(), String>, log: &Log) -> (Verdict, &'static str) {
-        if let Err(panicked) = ended {
+    fn judge(&self, log: &Log) -> (Verdict, &'static str) {
+        if let Some(headline) = self.tasks.failure() {
             let counterexample = Counterexample::Cluster {
                 step: 0,
                 nodes: Vec::new(),
             };
-            let headline = format!("a node or a client {panicked}");
             return (
                 Verdict::new(PANIC, Judgement::Invalid { counterexample }, vec![headline]),
                 PANIC,
@@ -204,8 +230,14 @@ impl<S: Spec> World<S> {
         let unknown = |why: String| (Verdict::unknown(LIVENESS, why, Vec::new()), "");
         match missing {
             Missing::Success(kind) => unknown(format!("no {} succeeded{error}", operation(kind))),
-            Missing::Node(node, result) => unknown(format!(
-                "{node} keeps exiting and serves no client: {result}"
+            Missing::Acceptance(kind) => unknown(format!(
+                "every {} was refused after the faults{error}\nIf the service may refuse it, make the refusal a result \
+                 of the Spec.",
+                operation(kind)
+            )),
+            Missing::Start(node, result) => unknown(format!("{node} keeps exiting: {result}")),
+            Missing::Node(node) => unknown(format!(
+                "no operation at {node} got a response after the faults{error}"
             )),
             Missing::Recovery(kind) => {
                 let (seconds, operation) = (self.plan.liveness().as_secs_f64(), operation(kind));
@@ -249,6 +281,7 @@ impl<S: Spec> World<S> {
 
     /// Performs the operations of a client.
     async fn client(self: Arc<Self>, client: usize) {
+        self.tasks.begin(&format!("client {client}"));
         let recorder = self.recorder.client();
         for (at_us, number) in self.schedule(client) {
             sleep_until_us(at_us).await;
@@ -311,6 +344,7 @@ impl<S: Spec> World<S> {
         self.log()
             .liveness
             .record(kind, node, is_final, answer.as_ref().err());
+        self.log().has_served_early |= answer.is_ok() && !is_final;
         match answer {
             Ok(ret) => begun.returned(ret),
             Err(Failed { why, is_sure }) => {
@@ -327,7 +361,8 @@ impl<S: Spec> World<S> {
 }
 
 /// Starts all hosts, injects the faults, and waits for the clients.
-async fn supervise<S: Spec>(world: &Arc<World<S>>, handle: &Handle) {
+async fn supervise<S: Spec>(world: Arc<World<S>>, handle: Handle) {
+    let (world, handle) = (&world, &handle);
     let plan = &world.plan;
     let mut nemesis = match &world.rerun {
         Some(rerun) => Nemesis::scripted(rerun.script.faults.clone()),
@@ -364,6 +399,7 @@ async fn supervise<S: Spec>(world: &Arc<World<S>>, handle: &Handle) {
         handle.kill(host.id());
     }
     sleep(Duration::from_millis(1)).await;
+    world.log().is_over = true;
 }
 
 /// The hosts of a run, and the faults that they have.
@@ -420,6 +456,9 @@ impl<'a, S: Spec> Hosts<'a, S> {
     /// Starts the nodes again whose functions have returned, as a supervisor of processes does.
     fn restart_ended(&mut self) {
         let ended = std::mem::take(&mut self.world.log().ended);
+        let since_us = now_us().saturating_sub(self.world.plan.patience.as_micros() as u64);
+        self.world.log().liveness.forget_exits_before(since_us);
+
         for node in ended.intersection(&self.up) {
             self.handle.kill(self.nodes[node.index()].id());
             self.handle.restart(self.nodes[node.index()].id());
@@ -441,6 +480,7 @@ impl<'a, S: Spec> Hosts<'a, S> {
                 true
             }
             Fault::Pause { nodes } => {
+                self.world.tasks.pause();
                 for node in nodes {
                     self.handle.pause(self.nodes[node.index()].id());
                     self.paused.insert(*node);
@@ -557,6 +597,7 @@ fn disturb(rates: PacketRates) -> bool {
 
 /// Runs a node until its function returns.
 async fn serve<S: Spec>(world: Arc<World<S>>, node: Node) {
+    world.tasks.begin(&node.id.to_string());
     let serve = world
         .plan
         .service
@@ -571,6 +612,6 @@ async fn serve<S: Spec>(world: Arc<World<S>>, node: Node) {
     log.error = Some(what);
     log.ended.insert(node.id);
     if now_us() >= world.plan.healed_us() {
-        log.liveness.record_exit(node.id, ended);
+        log.liveness.record_exit(node.id, ended, now_us());
     }
 }

@@ -1,24 +1,55 @@
 //! Directories and metadata.
 
-use std::collections::btree_set;
 use std::ffi::OsString;
-use std::io::{ErrorKind, Result};
-use std::path::{Path, PathBuf};
+use std::io::Result;
+use std::path::{Component, Path, PathBuf};
 
-use super::{Disk, Inode, normalised, not_found, on_disk};
+use tribunal_engine::disk::FileId;
+
+use super::disk::{Disk, blocking};
+
+/// Tells a file from a directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileType {
+    is_dir: bool,
+}
+
+impl FileType {
+    /// Returns whether it is a regular file.
+    pub fn is_file(&self) -> bool {
+        !self.is_dir
+    }
+
+    /// Returns whether it is a directory.
+    pub fn is_dir(&self) -> bool {
+        self.is_dir
+    }
+
+    /// Returns false, because there are no symbolic links.
+    pub fn is_symlink(&self) -> bool {
+        false
+    }
+}
 
 /// The type and the length of a file.
 #[derive(Clone, Debug)]
 pub struct Metadata {
-    /// `None` for a directory.
-    length: Option<u64>,
+    file_type: FileType,
+    length: u64,
 }
 
 impl Metadata {
-    pub(super) fn of(disk: &Disk, file: Option<Inode>) -> Self {
+    pub(super) fn of(disk: &Disk, file: FileId) -> Self {
+        let is_dir = disk.files.is_folder(file);
         Self {
-            length: file.map(|inode| disk.content(inode).len() as u64),
+            file_type: FileType { is_dir },
+            length: disk.files.content(file).len() as u64,
         }
+    }
+
+    /// Returns the type.
+    pub fn file_type(&self) -> FileType {
+        self.file_type
     }
 
     /// Returns the length in bytes, which is 0 for a directory.
@@ -27,26 +58,26 @@ impl Metadata {
         reason = "the metadata of std has no such method"
     )]
     pub fn len(&self) -> u64 {
-        self.length.unwrap_or_default()
+        self.length
     }
 
     /// Returns whether it is a regular file.
     pub fn is_file(&self) -> bool {
-        self.length.is_some()
+        self.file_type.is_file()
     }
 
     /// Returns whether it is a directory.
     pub fn is_dir(&self) -> bool {
-        self.length.is_none()
+        self.file_type.is_dir()
     }
 }
 
-/// The entries of a directory, in the order of their names.
+/// The entries of a directory, newest first. As on a real disk, they are not sorted by name.
 #[derive(Debug)]
 pub struct ReadDir {
     /// The directory, as the caller spelled it.
     directory: PathBuf,
-    entries: btree_set::IntoIter<PathBuf>,
+    entries: Vec<OsString>,
 }
 
 impl ReadDir {
@@ -55,8 +86,8 @@ impl ReadDir {
     /// # Errors
     /// Never.
     pub async fn next_entry(&mut self) -> Result<Option<DirEntry>> {
-        let entry = self.entries.next();
-        Ok(entry.map(|path| DirEntry(self.directory.join(path.file_name().unwrap_or_default()))))
+        let name = self.entries.pop();
+        Ok(name.map(|name| DirEntry(self.directory.join(name))))
     }
 }
 
@@ -82,6 +113,14 @@ impl DirEntry {
     pub async fn metadata(&self) -> Result<Metadata> {
         metadata(&self.0).await
     }
+
+    /// Returns its type.
+    ///
+    /// # Errors
+    /// If it has been removed.
+    pub async fn file_type(&self) -> Result<FileType> {
+        Ok(self.metadata().await?.file_type)
+    }
 }
 
 /// Returns the type and the length of a file or directory.
@@ -89,11 +128,35 @@ impl DirEntry {
 /// # Errors
 /// If it does not exist.
 pub async fn metadata(path: impl AsRef<Path>) -> Result<Metadata> {
-    let path = &normalised(path);
-    on_disk(|disk| match disk.find(path) {
-        None if !disk.is_directory(path) => Err(not_found(path)),
-        file => Ok(Metadata::of(disk, file)),
-    })
+    let path = path.as_ref();
+    blocking(|disk| Ok(Metadata::of(disk, disk.find(path)?))).await
+}
+
+/// Does the same as [`metadata`], because there are no symbolic links.
+///
+/// # Errors
+/// If the path does not exist.
+pub async fn symlink_metadata(path: impl AsRef<Path>) -> Result<Metadata> {
+    metadata(path).await
+}
+
+/// Returns the absolute form of a path. The working directory is `/`.
+///
+/// # Errors
+/// If the path does not exist.
+pub async fn canonicalize(path: impl AsRef<Path>) -> Result<PathBuf> {
+    let path = path.as_ref();
+    blocking(|disk| disk.find(path)).await?;
+
+    let mut absolute = PathBuf::from("/");
+    for part in path.components() {
+        match part {
+            Component::Normal(name) => absolute.push(name),
+            Component::ParentDir => _ = absolute.pop(),
+            _ => {}
+        }
+    }
+    Ok(absolute)
 }
 
 /// Lists a directory.
@@ -101,14 +164,9 @@ pub async fn metadata(path: impl AsRef<Path>) -> Result<Metadata> {
 /// # Errors
 /// If it does not exist, or is a file.
 pub async fn read_dir(path: impl AsRef<Path>) -> Result<ReadDir> {
-    let (directory, path) = (path.as_ref().to_owned(), &normalised(path));
-    on_disk(|disk| {
-        require_directory(disk, path)?;
-        Ok(ReadDir {
-            directory,
-            entries: disk.entries(path).into_iter(),
-        })
-    })
+    let directory = path.as_ref().to_owned();
+    let entries = blocking(|disk| Ok(disk.files.entries(disk.directory(&directory)?))).await?;
+    Ok(ReadDir { directory, entries })
 }
 
 /// Creates a directory.
@@ -116,30 +174,40 @@ pub async fn read_dir(path: impl AsRef<Path>) -> Result<ReadDir> {
 /// # Errors
 /// If the path exists, or its parent does not.
 pub async fn create_dir(path: impl AsRef<Path>) -> Result<()> {
-    let path = &normalised(path);
-    on_disk(|disk| {
-        if disk.find(path).is_some() || disk.is_directory(path) {
-            return Err(ErrorKind::AlreadyExists.into());
-        }
-        require_directory(disk, path.parent().unwrap_or(path))?;
-        disk.create_directory(path);
-        Ok(())
-    })
+    let path = path.as_ref();
+    blocking(|disk| disk.files.create_folder(path).map(drop)).await
 }
 
 /// Creates a directory and its missing parents.
 ///
 /// # Errors
-/// If the path is a file.
+/// If the path or one of its parents is a file.
 pub async fn create_dir_all(path: impl AsRef<Path>) -> Result<()> {
-    let path = &normalised(path);
-    on_disk(|disk| {
-        if disk.find(path).is_some() {
-            return Err(ErrorKind::AlreadyExists.into());
+    let path = path.as_ref();
+    blocking(|disk| {
+        let mut directory = PathBuf::new();
+        for part in path.components() {
+            directory.push(part);
+            if disk.directory(&directory).is_err() {
+                disk.files.create_folder(&directory)?;
+            }
         }
-        disk.create_directory(path);
         Ok(())
     })
+    .await
+}
+
+/// Removes an empty directory.
+///
+/// # Errors
+/// If it does not exist, is not empty, or is a file.
+pub async fn remove_dir(path: impl AsRef<Path>) -> Result<()> {
+    let path = path.as_ref();
+    blocking(|disk| {
+        disk.directory(path)?;
+        disk.files.remove(path)
+    })
+    .await
 }
 
 /// Removes a directory with everything in it.
@@ -147,20 +215,17 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> Result<()> {
 /// # Errors
 /// If it does not exist, or is a file.
 pub async fn remove_dir_all(path: impl AsRef<Path>) -> Result<()> {
-    let path = &normalised(path);
-    on_disk(|disk| {
-        require_directory(disk, path)?;
-        disk.remove_directory(path);
-        Ok(())
+    let path = path.as_ref();
+    blocking(|disk| {
+        disk.directory(path)?;
+        remove_tree(disk, path)
     })
+    .await
 }
 
-fn require_directory(disk: &Disk, path: &Path) -> Result<()> {
-    if disk.find(path).is_some() {
-        Err(ErrorKind::NotADirectory.into())
-    } else if disk.is_directory(path) {
-        Ok(())
-    } else {
-        Err(not_found(path))
+fn remove_tree(disk: &mut Disk, path: &Path) -> Result<()> {
+    for name in disk.files.entries(disk.find(path)?) {
+        remove_tree(disk, &path.join(name))?;
     }
+    disk.files.remove(path)
 }

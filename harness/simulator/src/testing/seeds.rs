@@ -1,0 +1,215 @@
+//! Which seeds a test runs, and for how long. The environment overrides what the test says.
+//!
+//! | variable | the test runs |
+//! |---|---|
+//! | `TRIBUNAL_SEED=17` | seed 17 alone |
+//! | `TRIBUNAL_SEEDS=0..5000` | these seeds |
+//! | `TRIBUNAL_BUDGET=10m` | one seed after another for ten minutes, or at most the seeds of the other variables |
+
+use std::ops::{Bound, Range, RangeBounds};
+use std::time::Duration;
+
+use tribunal_engine::quantity;
+
+use super::Failure;
+
+/// The variables that [`Seeds::resolve`] reads.
+pub const VARIABLES: [&str; 3] = ["TRIBUNAL_SEED", "TRIBUNAL_SEEDS", "TRIBUNAL_BUDGET"];
+
+/// The seeds and the budget of a test.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Seeds {
+    /// The seeds, unless the default applies. An open range ends with [`u64::MAX`].
+    pub range: Option<Range<u64>>,
+    /// After this wall time, no further run begins.
+    pub budget: Option<Duration>,
+}
+
+impl Seeds {
+    /// Returns one seed.
+    pub fn only(seed: u64) -> Self {
+        Self {
+            range: Some(seed..seed.saturating_add(1)),
+            budget: None,
+        }
+    }
+
+    /// Returns the seed, if there is only one.
+    pub fn single(&self) -> Option<u64> {
+        let range = self.range.as_ref()?;
+        (range.end.saturating_sub(range.start) == 1).then_some(range.start)
+    }
+
+    /// Sets the seeds.
+    pub fn set(&mut self, seeds: &impl RangeBounds<u64>) {
+        let start = match seeds.start_bound() {
+            Bound::Included(start) => *start,
+            Bound::Excluded(start) => start.saturating_add(1),
+            Bound::Unbounded => 0,
+        };
+        let end = match seeds.end_bound() {
+            Bound::Included(end) => end.saturating_add(1),
+            Bound::Excluded(end) => *end,
+            Bound::Unbounded => u64::MAX,
+        };
+        self.range = Some(start..end);
+    }
+
+    /// Applies the environment. With a budget, the result has a range.
+    ///
+    /// # Errors
+    /// If a variable is malformed, or the seeds would never end.
+    pub fn resolve(&self) -> Result<Self, Failure> {
+        let resolved = self.with_variables(&|name| std::env::var(name).ok());
+        resolved.map_err(Failure::refused)
+    }
+
+    fn with_variables(&self, variable: Variables<'_>) -> Result<Self, String> {
+        let [one, several, budget] = VARIABLES;
+        if let Some(seed) = parsed(variable, one, seed)? {
+            return Ok(Self::only(seed));
+        }
+
+        let range = parsed(variable, several, seeds)?;
+        let resolved = match (range, parsed(variable, budget, seconds)?) {
+            (None, None) => Self {
+                range: self.range.clone().or(self.budget.map(|_| 0..u64::MAX)),
+                budget: self.budget,
+            },
+            (None, budget) => Self {
+                range: Some(self.range.as_ref().map_or(0, |range| range.start)..u64::MAX),
+                budget,
+            },
+            (Some(range), budget) => Self {
+                budget: budget.or(self.budget.filter(|_| range.end == u64::MAX)),
+                range: Some(range),
+            },
+        };
+
+        match &resolved.range {
+            Some(range) if range.is_empty() => Err(format!("there is no seed in {range:?}")),
+            Some(range) if range.end == u64::MAX && resolved.budget.is_none() => Err(format!(
+                "the seeds have no end; call `.budget(…)`, or set {budget}"
+            )),
+            _ => Ok(resolved),
+        }
+    }
+}
+
+/// Returns the budget that the environment sets.
+pub(super) fn budget_of_environment() -> Result<Option<Duration>, Failure> {
+    let [_, _, budget] = VARIABLES;
+    parsed(&|name| std::env::var(name).ok(), budget, seconds).map_err(Failure::refused)
+}
+
+/// Looks up an environment variable.
+type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+fn parsed<T>(
+    variable: Variables<'_>,
+    name: &str,
+    parse: fn(&str) -> Result<T, String>,
+) -> Result<Option<T>, String> {
+    let Some(text) = variable(name).filter(|text| !text.is_empty()) else {
+        return Ok(None);
+    };
+    let value = parse(&text).map_err(|why| format!("{name}={text}: {why}"))?;
+    Ok(Some(value))
+}
+
+/// Parses a seed, which is decimal, or hexadecimal after `0x`.
+pub fn seed(text: &str) -> Result<u64, String> {
+    let parsed = match text.strip_prefix("0x") {
+        Some(digits) => u64::from_str_radix(digits, 16),
+        None => text.parse(),
+    };
+    parsed.map_err(|_| "expected a 64-bit number such as 7 or 0x5f3a".to_owned())
+}
+
+/// Parses a range of seeds: `0..200`, or `50..+200` for 200 seeds from 50 on. `0..` ends with [`u64::MAX`], so it
+/// continues until the time is up.
+pub fn seeds(text: &str) -> Result<Range<u64>, String> {
+    let (start, end) = text
+        .split_once("..")
+        .ok_or("expected a range such as 0..100 (end excluded); for one seed use `--seed`")?;
+    let start = seed(start)?;
+    let end = match end.strip_prefix('+') {
+        Some(count) => start.saturating_add(seed(count)?),
+        None if end.is_empty() => u64::MAX,
+        None => seed(end)?,
+    };
+    if end < start {
+        return Err(
+            "the end of the range is less than its start; for N seeds from A, write A..+N".into(),
+        );
+    }
+    Ok(start..end)
+}
+
+/// Parses a duration such as `500ms` or `10m`. A bare number is seconds.
+pub fn seconds(text: &str) -> Result<Duration, String> {
+    let number = text.parse().ok();
+    let bare = number.and_then(|number| Duration::try_from_secs_f64(number).ok());
+    bare.or_else(|| quantity::duration(text).ok())
+        .ok_or_else(|| "expected a duration such as 30 (seconds), 500ms, 10m or 2h".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn resolved(seeds: impl RangeBounds<u64>, variables: &str) -> String {
+        let mut test = Seeds::default();
+        test.set(&seeds);
+        let variable = |name: &str| {
+            let mut pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
+            let pair = pairs.find(|(short, _)| name == format!("TRIBUNAL_{short}"));
+            pair.map(|(_, value)| value.to_owned())
+        };
+        let told = |seeds: Seeds| format!("{:?} {:?}", seeds.range.unwrap(), seeds.budget);
+        let text = test.with_variables(&variable).map_or_else(|why| why, told);
+        text.replace(&u64::MAX.to_string(), "")
+    }
+
+    #[test]
+    fn the_environment_overrides_the_test() {
+        let lines = [
+            resolved(..=9, ""),
+            resolved(5..9, "SEED=0x11 BUDGET=1s"),
+            resolved(5..9, "SEEDS=100..+50"),
+            resolved(5..9, "BUDGET=2m"),
+            resolved(5..9, "SEEDS=0..3 BUDGET=2"),
+            resolved(5.., ""),
+            resolved(5..5, ""),
+            resolved(5..9, "SEED=x"),
+        ];
+        insta::assert_snapshot!(lines.join("\n"), @r"
+        0..10 None
+        17..18 None
+        100..150 None
+        5.. Some(120s)
+        0..3 Some(2s)
+        the seeds have no end; call `.budget(…)`, or set TRIBUNAL_BUDGET
+        there is no seed in 5..5
+        TRIBUNAL_SEED=x: expected a 64-bit number such as 7 or 0x5f3a
+        ");
+    }
+
+    #[test]
+    fn seeds_are_decimal_or_hexadecimal() {
+        assert_eq!(seed("0x5f3a"), Ok(0x5f3a));
+        assert_eq!(seeds("0..0x10"), Ok(0..16));
+        assert_eq!(seeds("5.."), Ok(5..u64::MAX));
+        assert!(seeds("5..3").is_err() && seeds("5").is_err());
+    }
+
+    #[test]
+    fn a_bare_number_is_seconds() {
+        assert_eq!(seconds("30"), Ok(Duration::from_secs(30)));
+        assert_eq!(seconds("0.5"), Ok(Duration::from_millis(500)));
+        assert_eq!(seconds("10m"), Ok(Duration::from_secs(600)));
+        for text in ["", "-1", "soon", "inf", "NaN"] {
+            assert!(seconds(text).is_err(), "{text}");
+        }
+    }
+}
