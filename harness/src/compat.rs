@@ -1,16 +1,18 @@
 //! Paths of earlier releases, for items that have moved to other crates.
 
+#[cfg(feature = "cli")]
 pub use crate::cli::mutation;
-pub use tribunal_audit::live::cross_replay;
-pub use tribunal_audit::relay;
+#[cfg(feature = "cli")]
+pub use tribunal_audit::{live::cross_replay, relay};
 pub use tribunal_simulator::{
-    Simulate, command, coverage, deadline, draw, experiment, explore, generator, investigate,
-    judge, nearest, nemesis, orchestrator, plan, quantity, replay, runner, scenario, shrink,
-    simulate, simulate_nodes, spelling, sweep, testing, totals, workload,
+    command, coverage, deadline, experiment, generator, investigate, judge, nearest, nemesis,
+    orchestrator, plan, quantity, replay, runner, scenario, shrink, spelling, sweep, totals,
+    workload,
 };
 
-/// The interface between the engine and a running system.
-pub mod audit {
+/// The interface between the engine and a running system, which is also in `tribunal::audit`.
+#[cfg(feature = "cli")]
+pub(crate) mod system {
     pub use tribunal_audit::Availability;
     pub use tribunal_engine::system::{
         self as subject, CannotInject, Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault,
@@ -28,6 +30,7 @@ pub mod audit {
 
 /// The runtimes of protocol nodes: simulated, and as real processes.
 pub mod runtime {
+    #[cfg(feature = "cli")]
     pub use tribunal_audit::live;
     pub use tribunal_simulator::runtime::{env, sim};
 }

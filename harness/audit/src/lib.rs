@@ -18,6 +18,8 @@
 
 mod command;
 mod compat;
+#[doc(hidden)]
+pub mod embedded;
 mod ending;
 pub mod live;
 #[doc(hidden)]

@@ -33,7 +33,10 @@ const LEFT_OUT: [&str; 18] = [
 /// Returns the command line of this process with these seeds, such as `--seed 4`. Other flags in `seeds` replace those
 /// that the user typed, under any of their names.
 pub(super) fn with_seeds(seeds: &str) -> String {
-    of_arguments(arguments(), seeds)
+    match tribunal_audit::embedded::host() {
+        Some(test) => test.command(seeds),
+        None => of_arguments(arguments(), seeds),
+    }
 }
 
 /// Returns the command line of this process.

@@ -42,6 +42,7 @@ mod traces;
 mod values;
 mod world;
 
+use std::ffi::OsString;
 use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -134,11 +135,16 @@ fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    panics::report();
-    run().unwrap_or_else(|error| failed(&error)).into()
+    main_with(std::env::args_os().collect()).into()
 }
 
-fn run() -> anyhow::Result<Exit> {
+/// Runs a command line, which begins with the name of the program.
+pub(crate) fn main_with(arguments: Vec<OsString>) -> Exit {
+    panics::report();
+    run(arguments).unwrap_or_else(|error| failed(&error))
+}
+
+fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
     // An audit starts many clients, which need neither the parser nor the user's profile.
     #[cfg(target_os = "linux")]
     if std::env::args_os()
@@ -155,7 +161,7 @@ fn run() -> anyhow::Result<Exit> {
         return Ok(Exit::Valid);
     }
 
-    let (cli, resolved) = parse()?;
+    let (cli, resolved) = parse(arguments)?;
     cli.color.write_global();
     match &cli.command {
         CliCommand::Init(args) => init::run(args),
@@ -193,8 +199,8 @@ fn node(args: &NodeArgs) -> anyhow::Result<Exit> {
 }
 
 /// Parses the arguments. If a profile changes any defaults, they are parsed again with those.
-fn parse() -> anyhow::Result<(Cli, Resolved)> {
-    let arguments = audit::with_kind(std::env::args_os());
+fn parse(arguments: Vec<OsString>) -> anyhow::Result<(Cli, Resolved)> {
+    let arguments = audit::with_kind(arguments.into_iter());
     let definition = || aliases::with_old_variables(command());
     let mut parser = definition();
     let mut matches = parser.try_get_matches_from_mut(&arguments)?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::sweep;
+pub(crate) use tribunal_simulator::testing::seeds::{seed, seeds};
 
 use super::Failure;
 use super::answer::ReportArgs;
@@ -60,67 +61,22 @@ impl SeedArgs {
     }
 
     /// Returns the options for a sweep of these seeds, or of the first `default_count` seeds if the user names none. Runs are
-    /// made one at a time. `--expect invalid` stops at the first failure.
+    /// made one at a time. `--expect invalid` and a `#[test]` stop at the first failure.
     pub(crate) fn sweep(
         &self,
         default_count: u64,
         run_limit: Duration,
         report: &ReportArgs,
     ) -> Result<sweep::Options, Failure> {
+        let is_test = tribunal_audit::embedded::host().is_some();
         Ok(sweep::Options {
             seeds: self.range(default_count)?,
             jobs: 1,
             run_limit,
             budget: self.budget,
             twice_every: 0,
-            until: report.expect.filter(|verdict| *verdict == Answer::Invalid),
+            until: (report.expect == Some(Answer::Invalid) || is_test).then_some(Answer::Invalid),
             until_violated: None,
         })
-    }
-}
-
-/// Parses a seed, which is decimal, or hexadecimal after `0x`.
-pub(crate) fn seed(text: &str) -> Result<u64, String> {
-    let parsed = match text.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16),
-        None => text.parse(),
-    };
-    parsed.map_err(|_| "expected a 64-bit number such as 7 or 0x5f3a".to_owned())
-}
-
-/// Parses a range of seeds: `0..200`, or `50..+200` for 200 seeds from 50 on. `0..` ends with [`u64::MAX`], so it
-/// continues until the time is up.
-pub(crate) fn seeds(text: &str) -> Result<Range<u64>, String> {
-    let (start, end) = text
-        .split_once("..")
-        .ok_or("expected a range such as 0..100 (end excluded); for one seed use `--seed`")?;
-    let start = seed(start)?;
-    let end = match end.strip_prefix('+') {
-        Some(count) => start.saturating_add(seed(count)?),
-        None if end.is_empty() => u64::MAX,
-        None => seed(end)?,
-    };
-    if end < start {
-        return Err(
-            "the end of the range is less than its start; for N seeds from A, write A..+N".into(),
-        );
-    }
-    Ok(start..end)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn seeds_are_decimal_or_hexadecimal() {
-        assert_eq!(seed("0x5f3a"), Ok(0x5f3a));
-        assert_eq!(seed("17"), Ok(17));
-        assert!(seed("x").is_err());
-        assert_eq!(seeds("0..0x10"), Ok(0..16));
-        assert_eq!(seeds("5.."), Ok(5..u64::MAX));
-        assert_eq!(seeds("5..+3"), Ok(5..8));
-        assert!(seeds("5..3").is_err());
-        assert!(seeds("5").is_err());
     }
 }

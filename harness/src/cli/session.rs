@@ -221,6 +221,11 @@ impl<'a> SweepCommand<'a> {
                 .push(Fact::new("all flags", &finding.command));
 
             let json = self.folder.write_finding(finding, &mut failure);
+            if tribunal_audit::embedded::host().is_some() {
+                // These commands need the test's own code.
+                failure.more_links.clear();
+                tribunal_simulator::testing::drop_long_table(&mut failure, finding);
+            }
             let text = terminal::plain_failure(&failure, Detail::Verbose);
             self.events.emit(&Event::Failure {
                 finding: &json,

@@ -161,6 +161,10 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
             .ok()
     }
 
+    fn attempts_max(&self) -> usize {
+        crate::embedded::attempts_max()
+    }
+
     fn keep(&self, seed: u64, attempt: Option<Attempt>) -> Option<String> {
         let (attempts, shrunk) = (self.attempts_folder(seed), self.shrunk_folder(seed));
         let recording = attempt.map(|attempt| attempts.join(format!("{}/{seed}", attempt.number)));

@@ -14,6 +14,7 @@ use tribunal_virtual_time::{Ending, Outcome};
 use super::inner::INSIDE;
 use super::outcomes;
 use super::recipe::Recipe;
+use crate::embedded;
 use crate::pinned::Pinned;
 
 /// The ending of a world whose run was complete.
@@ -66,7 +67,12 @@ pub(super) fn run_world(
     command.arg("world").arg(folder);
     let mut pinned = Pinned::to_one_processor();
     let printed = wait_for_end(command, folder, stop, || pinned.unpin())?;
-    serde_json::from_slice(&printed).map_err(|_| {
+    // A test harness prints its own lines first.
+    let last_line = printed
+        .trim_ascii_end()
+        .rsplit(|byte| *byte == b'\n')
+        .next();
+    serde_json::from_slice(last_line.unwrap_or_default()).map_err(|_| {
         let stderr = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
         match stderr.trim() {
             "" => "the run in virtual time ended without a result".to_owned(),
@@ -93,7 +99,9 @@ fn judge(recipe: &Recipe, folder: &Path, stop: &dyn Fn() -> bool) -> Result<(), 
 
 fn this_program() -> Result<Command, String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
-    Ok(Command::new(program))
+    let mut command = Command::new(program);
+    command.args(embedded::host().map_or(&[][..], |test| &test.arguments));
+    Ok(command)
 }
 
 /// Returns the last line of a run's log.

@@ -22,6 +22,7 @@ use super::Cluster;
 use super::client::{ClientLine, client_name};
 use super::codec::{self, is_read};
 use crate::Time;
+use crate::embedded;
 use crate::output::shown;
 use crate::server::plugins::leader::LeaderWatch;
 use crate::server::process::failure::failed_with_log;
@@ -69,7 +70,8 @@ impl Cluster {
     fn take(&mut self, (thread, began, line): ClientLine) -> Option<Completion> {
         let client = &mut self.clients[thread];
         // Lines are ignored if the client timed out, or if the run cannot continue.
-        if client.began != began || self.failure.is_some() {
+        let is_noise = line.as_deref().is_some_and(embedded::is_noise);
+        if client.began != began || self.failure.is_some() || is_noise {
             return None;
         }
 
@@ -99,7 +101,8 @@ impl Cluster {
             Ok((kind, value)) => {
                 client.has_answered = true;
                 self.silent_exits = None;
-                if kind == Kind::Info {
+                // The client function of a test has returned, so its process can go on.
+                if kind == Kind::Info && embedded::host().is_none() {
                     self.restart_client(thread, kind);
                 }
                 Some(self.complete(thread, kind, value))

@@ -356,6 +356,9 @@ impl Tables {
     }
 
     pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
+        if let Some(test) = crate::embedded::host() {
+            return Ok(vec![test.workload]);
+        }
         let Some(names) = &self.client.get_ref().workloads else {
             // `--workload` may choose any other.
             let (mut all, others): (Vec<_>, Vec<_>) =

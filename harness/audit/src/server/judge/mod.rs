@@ -25,6 +25,7 @@ use super::process::failure::{PROCESSES, failed};
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::program::ProgramStart;
 use super::run::EndedRun;
+use crate::embedded;
 use crate::ending::judge_availability;
 use crate::moment::moment_of;
 
@@ -42,6 +43,9 @@ pub(super) fn judge(
         Ok(run) => run,
         Err(verdict) => return unjudged(plan, seed, *verdict, History::default()),
     };
+    if let Some(test) = embedded::host() {
+        (test.restore)(&mut run.events);
+    }
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
     let judge = Judge {
@@ -280,6 +284,11 @@ impl Judge<'_> {
 
     /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
     fn check_recovery(&self, history: &History) -> Verdict {
+        let test = embedded::host().zip(self.run.healed_after);
+        if let Some(doubt) = test.and_then(|(test, since)| test.doubt(history, since)) {
+            return doubt;
+        }
+
         let is_answered = self.run.healed_after.is_some_and(|since| {
             let mut late = history.operations().filter(|late| late.invoked >= since);
             // This does not matter for a workload without final reads.

@@ -1,0 +1,105 @@
+//! Audits whose program is a test binary instead of `tribunal`.
+//!
+//! An audit starts its own program again: for each world, inside the world, and to judge the run. A test binary gets to
+//! the audit only by running the test, so `tribunal world nodes/3` becomes:
+//!
+//! ```text
+//! store-1f3a --exact --nocapture is_linearizable -- tribunal-audit=0 world nodes/3
+//! ```
+
+use std::sync::OnceLock;
+
+use tribunal_checkers::Verdict;
+use tribunal_engine::command::quoted;
+use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::workload::Entry;
+use tribunal_histories::{EventRecord, History, Kind, Value};
+
+/// Marks the error of an operation whose client has panicked: `["panic", MESSAGE]`.
+pub const PANIC: &str = "panic";
+
+/// The runs that shrinking may try. A test is bounded by work, so that a busy machine prints the same result.
+const ATTEMPTS_MAX: usize = 40;
+
+/// The test that contains the audit.
+#[derive(Debug)]
+pub struct Host {
+    /// The test's name, or `None` in a program without a test harness.
+    pub test: Option<String>,
+    /// The arguments that lead the binary to the audit.
+    pub arguments: Vec<String>,
+    pub workload: &'static Entry,
+    /// Prepares the events of a run for the workload's checker.
+    pub restore: fn(&mut [EventRecord]),
+}
+
+static HOST: OnceLock<Host> = OnceLock::new();
+
+/// Returns the test that this process audits for, if it is not `tribunal`.
+pub fn host() -> Option<&'static Host> {
+    HOST.get()
+}
+
+/// Returns the number of runs that shrinking may try.
+pub(crate) fn attempts_max() -> usize {
+    host().map_or(usize::MAX, |_| ATTEMPTS_MAX)
+}
+
+/// Returns whether a line on a client's output is from the test harness, or from the test before it reached the audit.
+pub(crate) fn is_noise(line: &str) -> bool {
+    host().is_some() && !line.starts_with("{\"type\"")
+}
+
+/// Returns the message if the error of an operation is a panic.
+fn panic_in(error: &Value) -> Option<String> {
+    match error.as_items()? {
+        [tag, message] if tag.as_name() == Some(PANIC) => message.as_name().map(str::to_owned),
+        _ => None,
+    }
+}
+
+impl Host {
+    /// Makes this process audit for the test.
+    ///
+    /// # Panics
+    /// If it already does.
+    pub fn install(self) {
+        HOST.set(self).expect("a process has one audit");
+    }
+
+    /// Returns the command that runs the test with seeds, given as a flag: `--seed 4` or `--seeds 20..40`.
+    pub fn command(&self, flag: &str) -> String {
+        let variable = match flag.rsplit_once(' ') {
+            Some((flag, seed)) if flag.ends_with("seed") => format!("TRIBUNAL_SEED={seed}"),
+            Some((flag, seeds)) if flag.ends_with("seeds") => format!("TRIBUNAL_SEEDS={seeds}"),
+            _ => "TRIBUNAL_BUDGET=10m".to_owned(),
+        };
+        match &self.test {
+            Some(test) => format!("{variable} cargo test {}", quoted(test)),
+            None => format!("{variable} cargo run"),
+        }
+    }
+
+    /// Returns why a run proves nothing: a client has panicked, or a kind of operation did not succeed again after the
+    /// first `healed_after` events.
+    pub(crate) fn doubt(&self, history: &History, healed_after: usize) -> Option<Verdict> {
+        let unknown =
+            |why| Verdict::unknown(LIVENESS, why, vec!["whether the system recovers".into()]);
+        if let Some(message) = history.records().find_map(|event| panic_in(&event.error)) {
+            return Some(unknown(format!("the client function panicked: {message}")));
+        }
+
+        let succeeds_again = |kinds: &[&str]| {
+            (healed_after..history.len()).any(|position| {
+                let event = history.record(position);
+                let is_late = history.pair(position) >= Some(healed_after);
+                event.kind == Kind::Ok && is_late && kinds.contains(&&*event.function)
+            })
+        };
+        let mut kinds = self.workload.evidence.iter();
+        let missing = kinds.find(|kinds| !succeeds_again(kinds))?.join(" or ");
+        Some(unknown(format!(
+            "no {missing} succeeded after all faults were healed"
+        )))
+    }
+}
