@@ -36,5 +36,5 @@ install_tool() {
 
 cp -r "$repository/harness/examples/library" "$place/library"
 cd "$place/library"
-sed -i -E "s#^(tribunal-[a-z]+) = .*#\1 = { path = \"$place/\1\" }#" Cargo.toml
+sed -i -E "s#^(tribunal = \{ path = )\"[^\"]*\"#\1\"$place/tribunal\"#" Cargo.toml
 cargo test --quiet "${patches[@]}"

@@ -5,8 +5,8 @@ mod register;
 
 #[cfg(test)]
 mod tests {
-    use tribunal_simulator::explore;
-    use tribunal_simulator::testing::Asked;
+    use tribunal::explore;
+    use tribunal::testing::Asked;
 
     use crate::register::Register;
 

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tribunal_simulator::actor::{Actor, Context, Event, NodeId, Request};
-use tribunal_simulator::state_machine::{Action, Object, Output};
+use tribunal::actor::{Actor, Context, Event, NodeId, Request};
+use tribunal::state_machine::{Action, Object, Output};
 
 /// A client and the number of its operation.
 type Id = (u32, u32);

@@ -11,7 +11,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Mutex;
 #[cfg(madsim)]
-use tribunal_simulator::asynchronous::fs;
+use tribunal::asynchronous::fs;
 
 /// The keys of a server, and the log that they come back from after a crash.
 struct Store {
@@ -90,9 +90,9 @@ pub async fn ask(address: SocketAddr, request: &str) -> Result<u64> {
 
 #[cfg(all(test, madsim))]
 mod tests {
-    use tribunal_checkers::Spec;
-    use tribunal_simulator::asynchronous::{Client, Failed, SimulateAsync};
-    use tribunal_simulator::simulate_async;
+    use tribunal::Spec;
+    use tribunal::asynchronous::{Client, Failed, SimulateAsync};
+    use tribunal::simulate_async;
 
     use super::*;
 
@@ -136,7 +136,7 @@ mod tests {
         simulate_async()
             .nodes(3, move |node| serve((node.ip(), 4000).into(), syncs))
             .clients(5, call)
-            .workload(|random| match random.chance(500_000) {
+            .workload(|random| match random.chance(0.5) {
                 true => Op::Put(random.index(3), random.unique()),
                 false => Op::Get(random.index(3)),
             })

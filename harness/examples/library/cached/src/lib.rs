@@ -73,9 +73,9 @@ async fn answer(stream: TcpStream, front: Arc<Front>) -> Result<()> {
 
 #[cfg(all(test, madsim))]
 mod tests {
-    use tribunal_checkers::Spec;
-    use tribunal_simulator::asynchronous::{Client, Failed, Node, SimulateAsync};
-    use tribunal_simulator::simulate_async;
+    use tribunal::Spec;
+    use tribunal::asynchronous::{Client, Failed, Node, SimulateAsync};
+    use tribunal::simulate_async;
 
     use super::*;
 
@@ -111,7 +111,7 @@ mod tests {
         simulate_async()
             .nodes(2, move |node| run(node, waits))
             .clients(5, call)
-            .workload(|random| random.chance(300_000).then(|| random.unique()))
+            .workload(|random| random.chance(0.3).then(|| random.unique()))
             .faults("kill,partition,packet")
     }
 

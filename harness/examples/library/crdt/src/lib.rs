@@ -5,8 +5,8 @@ mod tests {
     use std::time::Duration;
 
     use crdts::{CmRDT, CvRDT, PNCounter};
-    use tribunal_simulator::Simulate;
-    use tribunal_simulator::prelude::*;
+    use tribunal::Simulate;
+    use tribunal::prelude::*;
 
     const GOSSIP: Duration = Duration::from_millis(50);
 
@@ -80,7 +80,7 @@ mod tests {
     }
 
     fn simulate<const REPEATS: bool>() -> Simulate {
-        tribunal_simulator::simulate::<Replica<REPEATS>>()
+        tribunal::simulate::<Replica<REPEATS>>()
             .nodes(3)
             .faults([Faults::Partition, Faults::Packet, Faults::Kill])
             .eventually(agree::<REPEATS>)

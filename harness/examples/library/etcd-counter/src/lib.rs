@@ -44,9 +44,9 @@ async fn read(etcd: &Client) -> Result<u64> {
 #[cfg(all(test, madsim))]
 mod tests {
     use etcd_client::SimServer;
-    use tribunal_checkers::Spec;
-    use tribunal_simulator::asynchronous::{self, Failed, SimulateAsync};
-    use tribunal_simulator::simulate_async;
+    use tribunal::Spec;
+    use tribunal::asynchronous::{self, Failed, SimulateAsync};
+    use tribunal::simulate_async;
 
     use super::*;
 

@@ -6,8 +6,8 @@ mod token;
 
 #[cfg(test)]
 mod tests {
-    use tribunal_simulator::actor::{Actor, Context, Event};
-    use tribunal_simulator::state_machine::StateMachine;
+    use tribunal::actor::{Actor, Context, Event};
+    use tribunal::state_machine::StateMachine;
 
     /// The first node has all objects. The others send clients to it.
     #[derive(Debug)]
@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn what_was_acknowledged_survives_a_crash() {
-        tribunal_simulator::simulate::<Central<true>>()
+        tribunal::simulate::<Central<true>>()
             .nodes(3)
             .faults("kill,partition")
             .seeds(0..200)
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "INVALID")]
     fn an_answer_before_the_disk_is_found_out() {
-        tribunal_simulator::simulate::<Central<false>>()
+        tribunal::simulate::<Central<false>>()
             .nodes(3)
             .faults("kill,partition")
             .seeds(0..200)

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tribunal_simulator::actor::{Actor, Context, Event, Running};
-use tribunal_simulator::state_machine::StateMachine;
+use tribunal::actor::{Actor, Context, Event, Running};
+use tribunal::state_machine::StateMachine;
 
 /// A node of the ring. The first node also has the objects that clients ask for.
 #[derive(Debug)]
@@ -80,7 +80,7 @@ impl<const COUNTS: bool> Actor for Ring<COUNTS> {
 
 #[test]
 fn the_token_is_in_one_place() {
-    tribunal_simulator::simulate::<Ring<true>>()
+    tribunal::simulate::<Ring<true>>()
         .nodes(3)
         .faults("packet,partition")
         .seeds(0..100)
@@ -90,7 +90,7 @@ fn the_token_is_in_one_place() {
 #[test]
 #[should_panic(expected = "both hold the token")]
 fn a_token_that_arrives_twice_is_found_out() {
-    tribunal_simulator::simulate::<Ring<false>>()
+    tribunal::simulate::<Ring<false>>()
         .nodes(3)
         .faults("packet,partition")
         .seeds(0..100)

@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use tribunal_checkers::{Recorder, Spec};
+use tribunal::{Recorder, Spec};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum CacheOp {

@@ -39,8 +39,8 @@ impl Shared {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_checkers::assert_linearizable;
-    use tribunal_histories::{History, Recorder, Value};
+    use tribunal::checkers::assert_linearizable;
+    use tribunal::histories::{History, Recorder, Value};
 
     use super::*;
 

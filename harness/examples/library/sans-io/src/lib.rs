@@ -8,8 +8,8 @@ mod tests {
     use std::time::Duration;
 
     use serde::{Deserialize, Serialize};
-    use tribunal_simulator::actor::{Actor, Context, Event, Request};
-    use tribunal_simulator::state_machine::{Action, Object, Output};
+    use tribunal::actor::{Actor, Context, Event, Request};
+    use tribunal::state_machine::{Action, Object, Output};
 
     use crate::register::{Message, Node, Operation, Ready, Stored};
 
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn an_application_that_saves_first_is_linearizable() {
-        tribunal_simulator::simulate::<Application<true>>()
+        tribunal::simulate::<Application<true>>()
             .nodes(3)
             .faults("kill,partition")
             .seeds(0..100)
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "INVALID")]
     fn one_that_forgets_to_save_is_found_out() {
-        tribunal_simulator::simulate::<Application<false>>()
+        tribunal::simulate::<Application<false>>()
             .nodes(3)
             .faults("kill,partition")
             .seeds(0..200)

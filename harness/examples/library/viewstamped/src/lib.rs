@@ -5,7 +5,7 @@ mod replica;
 
 #[cfg(test)]
 mod tests {
-    use tribunal_simulator::{Explore, explore, simulate};
+    use tribunal::{Explore, explore, simulate};
 
     use crate::replica::{Replica, Timer};
 

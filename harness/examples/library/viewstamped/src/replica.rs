@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_simulator::actor::{Actor, Context, Event, NodeId, Request, Running};
-use tribunal_simulator::state_machine::StateMachine;
+use tribunal::actor::{Actor, Context, Event, NodeId, Request, Running};
+use tribunal::state_machine::StateMachine;
 
 /// The state that survives a crash.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
