@@ -14,7 +14,7 @@
 //! ```
 
 use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -114,7 +114,9 @@ pub(crate) enum Order {
 }
 
 fn order(order: &Order) -> io::Result<()> {
-    fs::write(FILE, serde_json::to_vec(order)?)
+    // Outside a world, there is no such file, and none must be created.
+    let mut file = fs::File::options().write(true).open(FILE)?;
+    file.write_all(&serde_json::to_vec(order)?)
 }
 
 /// Puts a process on a host, together with the processes that it starts from now on. Sockets stay on the host on which
@@ -191,13 +193,23 @@ pub fn set_clock(host: Host, ahead_ns: i64, rate_ppm: u32) -> io::Result<()> {
 }
 
 /// Marks the beginning of the test. A world that [listens](crate::World::listens) keeps the messages between hosts from
-/// then on.
+/// then on, and the times of its [branches](crate::Branch) count from here. Returns when the world's
+/// [late files](crate::World::late_file) are there.
 ///
 /// # Errors
 ///
 /// If this program is not in a world.
 pub fn begin() -> io::Result<()> {
     order(&Order::Begin)
+}
+
+/// Returns the note of the world's branch with this index, if that has been taken. Asking costs no stop.
+#[must_use]
+pub fn branch_note(index: usize) -> Option<String> {
+    let path = Path::new(crate::FOLDER).join(crate::world::note_file(index));
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    rustix::fs::access(&path, rustix::fs::Access::EXISTS).ok()?;
+    fs::read_to_string(path).ok()
 }
 
 /// Records a message that this program itself has passed from one host to another.

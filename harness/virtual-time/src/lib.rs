@@ -42,14 +42,16 @@ mod supervisor;
 #[doc(hidden)]
 pub mod hosts;
 mod outcome;
+mod snapshot;
 mod world;
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-pub use outcome::{Ending, Error, Outcome};
-pub use world::{FOLDER, REFUSED_CALLS, ServeDisk, World};
+pub use outcome::{Difference, Ending, Error, Outcome};
+pub use snapshot::Snapshot;
+pub use world::{Branch, FIRST_DIFFERENCE, FOLDER, REFUSED_CALLS, ServeDisk, World};
 
 /// Returns a digest of a file's content. Before a run is repeated, it shows whether the files that the run depends on
 /// have changed.
@@ -73,17 +75,27 @@ pub fn file_digest(path: &Path) -> io::Result<u64> {
 impl World {
     /// Runs the program to its end.
     ///
-    /// A process with several threads, such as a `#[test]`, can run any number of worlds: it forks a helper for each. A
-    /// process with a single thread enters the world's namespaces itself, so it can run only one. If the caller is
-    /// killed, nothing of its world remains.
+    /// Any thread can run any number of worlds, even at the same time. If the caller is killed, nothing of its worlds
+    /// remains.
     ///
     /// # Errors
     ///
     /// If this machine does not allow something, if the program cannot be started, or if its results cannot be written.
     pub fn run(&self) -> Result<Outcome, Error> {
+        let outcome = self.run_until(&|| false)?;
+        outcome.ok_or_else(|| Error::Supervisor("it was stopped".to_owned()))
+    }
+
+    /// Runs the program to its end, or until `stop` returns true. In that case there is no outcome, but the
+    /// [results](Self::results) so far are copied.
+    ///
+    /// # Errors
+    ///
+    /// As for [`run`](Self::run).
+    pub fn run_until(&self, stop: &dyn Fn() -> bool) -> Result<Option<Outcome>, Error> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        return supervisor::run(self);
+        return supervisor::run(self, stop);
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-        return Err(Error::OtherSystem);
+        return Err((stop, Error::OtherSystem).1);
     }
 }

@@ -36,6 +36,22 @@ pub struct Outcome {
     pub stderr: Vec<u8>,
 }
 
+/// The first system call in which a run differs from the one that was [expected](crate::World::expect).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Difference {
+    /// The call's name.
+    pub call: String,
+    /// The virtual time at which it ended.
+    pub time: Duration,
+    /// The number of the process that made it.
+    pub process: i32,
+    /// The name of that process's program.
+    pub program: String,
+    /// The host of that process.
+    pub host: u32,
+}
+
 /// Why a world ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ending {

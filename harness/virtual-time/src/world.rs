@@ -6,12 +6,42 @@ use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 /// The folder of a world, as its programs see it. At the beginning, it contains only the world's [files](World::file).
 pub const FOLDER: &str = "/tmp/world";
 
 /// The file among a world's [results](World::results) that lists the unsupported system calls that programs made. It
 /// exists only if there were any.
 pub const REFUSED_CALLS: &str = "refused-calls.txt";
+
+/// The file among a world's results that has its [`Difference`](crate::Difference) as JSON, if there is one.
+pub const FIRST_DIFFERENCE: &str = "first-difference.json";
+
+/// A moment from which a run continues differently. Runs that differ only in a branch are the same up to it, so they
+/// can start from one [`Snapshot`](crate::Snapshot).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Branch {
+    /// The virtual time since a program has [begun](crate::hosts::begin) the test.
+    pub after: Duration,
+    /// The seed of all later decisions, if that changes.
+    pub seed: Option<u64>,
+    /// A text that programs can [read](crate::hosts::branch_note) from then on.
+    pub note: String,
+}
+
+/// A branch, or the arrival of the late files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Change {
+    pub(crate) after: Duration,
+    pub(crate) seed: Option<u64>,
+    pub(crate) files: Vec<(String, Vec<u8>)>,
+}
+
+/// Returns the name of the file in [`FOLDER`] with the note of a branch.
+pub(crate) fn note_file(index: usize) -> String {
+    format!("branch-{index}")
+}
 
 /// A function that serves a disk. It answers the requests that Linux sends to a FUSE device from the content of a
 /// folder, until the device is closed.
@@ -36,6 +66,11 @@ pub struct World {
     pub(crate) first_watches: bool,
     pub(crate) listens: bool,
     pub(crate) files: Vec<(String, Vec<u8>)>,
+    pub(crate) late_files: Vec<(String, Vec<u8>)>,
+    pub(crate) branches: Vec<Branch>,
+    pub(crate) shown: Vec<(PathBuf, PathBuf)>,
+    pub(crate) checksums: Option<String>,
+    pub(crate) expected: Option<Vec<u8>>,
     pub(crate) disks: Option<ServeDisk>,
 }
 
@@ -58,6 +93,11 @@ impl World {
             first_watches: false,
             listens: false,
             files: Vec::new(),
+            late_files: Vec::new(),
+            branches: Vec::new(),
+            shown: Vec::new(),
+            checksums: None,
+            expected: None,
             disks: None,
         }
     }
@@ -129,6 +169,64 @@ impl World {
     #[must_use]
     pub fn file(mut self, name: impl Into<String>, text: impl Into<Vec<u8>>) -> Self {
         self.files.push((name.into(), text.into()));
+        self
+    }
+
+    /// Adds a file to [`FOLDER`] when a program [begins](crate::hosts::begin) the test. Worlds that differ only in such
+    /// files can start from one [`Snapshot`](crate::Snapshot).
+    #[must_use]
+    pub fn late_file(mut self, name: impl Into<String>, text: impl Into<Vec<u8>>) -> Self {
+        self.late_files.push((name.into(), text.into()));
+        self
+    }
+
+    /// Adds a branch. It is not taken before those that were added earlier.
+    #[must_use]
+    pub fn branch(mut self, branch: Branch) -> Self {
+        self.branches.push(branch);
+        self
+    }
+
+    /// Returns everything that changes while the world runs, in the order of time.
+    pub(crate) fn changes(&self) -> Vec<Change> {
+        let mut after = Duration::ZERO;
+        let mut changes = vec![Change {
+            after,
+            seed: None,
+            files: self.late_files.clone(),
+        }];
+        for (index, branch) in self.branches.iter().enumerate() {
+            after = after.max(branch.after);
+            let files = vec![(note_file(index), branch.note.clone().into_bytes())];
+            changes.push(Change {
+                after,
+                seed: branch.seed,
+                files,
+            });
+        }
+        changes
+    }
+
+    /// Shows programs a file or folder of the machine at another absolute path, which need not exist. A run that was
+    /// recorded in `/builds/app` can thus be repeated from a copy in `/home/me/app`.
+    #[must_use]
+    pub fn show(mut self, real: impl Into<PathBuf>, at: impl Into<PathBuf>) -> Self {
+        self.shown.push((real.into(), at.into()));
+        self
+    }
+
+    /// Writes a checksum of each system call to a file with this name in [`FOLDER`], for [`expect`](Self::expect).
+    #[must_use]
+    pub fn checksums(mut self, name: impl Into<String>) -> Self {
+        self.checksums = Some(name.into());
+        self
+    }
+
+    /// Compares the run with the [checksums](Self::checksums) of an earlier one. If a call differs, the results have the
+    /// file [`FIRST_DIFFERENCE`].
+    #[must_use]
+    pub fn expect(mut self, checksums: Vec<u8>) -> Self {
+        self.expected = Some(checksums);
         self
     }
 

@@ -4,9 +4,12 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::time::Duration;
 
 use tribunal_test_needs::needs;
-use tribunal_virtual_time::{Ending, Error, REFUSED_CALLS, World};
+use tribunal_virtual_time::{
+    Branch, Difference, Ending, Error, FIRST_DIFFERENCE, REFUSED_CALLS, World,
+};
 
 /// Runs a program in virtual time.
 fn run(seed: u32, program: &[&str]) -> Output {
@@ -238,4 +241,105 @@ fn what_others_do_does_not_depend_on_how_much_the_first_program_watches() {
         text(&output.stdout)
     };
     assert_eq!(told(1), told(200));
+}
+
+#[needs(ptrace, python3)]
+#[test]
+fn a_snapshot_continues_like_a_run_from_the_start() {
+    let world = World::new("python3").args(["-S", &program("snapshot.py")]);
+    let after = Duration::from_secs(1);
+    let snapshot = world.snapshot(after, &|| false).unwrap();
+    let [first, second] = [1, 2].map(|seed| {
+        let branched = world.clone().branch(Branch {
+            after,
+            seed: Some(seed),
+            note: format!("note {seed}"),
+        });
+        let resumed = snapshot.resume(&branched, &|| false).unwrap().unwrap();
+        assert!(
+            text(&resumed.stdout).contains(&format!("note {seed}")),
+            "{}",
+            text(&resumed.stderr)
+        );
+        assert_eq!(resumed, branched.run().unwrap());
+        resumed
+    });
+    assert_ne!(first.digest, second.digest);
+    assert!(snapshot.resume(&world.seed(5), &|| false).is_err());
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_folder_is_shown_at_a_path_that_the_machine_lacks() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("file"), "moved").unwrap();
+    for at in [
+        "/no-such-folder/app",
+        "/usr/no-such-folder",
+        "/tmp/no-such-folder/app",
+    ] {
+        let world = World::new("cat")
+            .args(["file"])
+            .directory(at)
+            .show(folder.path(), at);
+        assert_eq!(text(&world.run().unwrap().stdout), "moved");
+        assert!(!Path::new(at).exists());
+    }
+}
+
+#[needs(ptrace)]
+#[test]
+fn the_first_call_that_differs_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = |seconds| {
+        World::new("sh")
+            .args(["-c", &format!("sleep {seconds}; true")])
+            .results(folder.path())
+    };
+    world(1).checksums("sums").run().unwrap();
+    let difference = |seconds| {
+        world(seconds)
+            .expect(std::fs::read(folder.path().join("sums")).unwrap())
+            .run()
+            .unwrap();
+        let text = std::fs::read(folder.path().join(FIRST_DIFFERENCE)).ok()?;
+        serde_json::from_slice::<Difference>(&text).ok()
+    };
+    assert_eq!(difference(1), None);
+    let Difference { program, call, .. } = difference(2).unwrap();
+    assert_eq!((&*program, &*call), ("sleep", "clock_nanosleep"));
+}
+
+#[needs(ptrace)]
+#[test]
+fn a_world_that_is_stopped_leaves_its_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new("sh")
+        .args(["-c", "echo started >/tmp/world/log; while :; do cd .; done"])
+        .results(folder.path());
+    // The wait is in real time, so it is repeated until the program has come far enough.
+    for checks in (0..10).map(|round| 2 << round) {
+        let left = std::cell::Cell::new(checks);
+        assert_eq!(
+            world
+                .run_until(&|| left.replace(left.get() - 1) == 0)
+                .unwrap(),
+            None
+        );
+        if std::fs::read(folder.path().join("log")).is_ok_and(|log| log == b"started\n") {
+            return;
+        }
+    }
+    panic!("the log was never copied");
+}
+
+#[needs(ptrace, python3)]
+#[test]
+fn programs_can_change_their_root_and_calibrate_against_the_clock() {
+    let script = "import os, time
+os.makedirs('/tmp/image/etc'); open('/tmp/image/etc/name', 'w').write('inside')
+os.chroot('/tmp/image'); print(open('/etc/name').read())
+while -time.monotonic_ns() + time.monotonic_ns() < 1000: pass";
+    let output = run(1, &["python3", "-Sc", script]);
+    assert_eq!(text(&output.stdout), "inside\n", "{}", text(&output.stderr));
 }

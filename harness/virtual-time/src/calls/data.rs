@@ -308,10 +308,9 @@ impl Supervisor {
         if is_hosts || is_netlink {
             let bytes = from.gather(call.thread, 0, usize::MAX)?;
             if is_hosts {
-                self.obey(&bytes)
-            } else {
-                self.answer_netlink(call, id, &bytes)
-            }?;
+                return self.obey(call, &bytes);
+            }
+            self.answer_netlink(call, id, &bytes)?;
             return Ok(Reply::Result(bytes.len() as i64));
         }
 

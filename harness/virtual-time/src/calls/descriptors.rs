@@ -198,14 +198,18 @@ pub(super) fn fcntl(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
                 Some(end) if !end.reads => libc::O_WRONLY,
                 _ => libc::O_RDWR,
             };
-            let waits = !world.kernel.object(id).nonblocking;
-            let flags = access | if waits { 0 } else { libc::O_NONBLOCK };
+            let object = world.kernel.object(id);
+            let flag = |is_set, flag| if is_set { flag } else { 0 };
+            let flags = access
+                | flag(object.nonblocking, libc::O_NONBLOCK)
+                | flag(object.is_asynchronous, libc::O_ASYNC);
             Ok(Reply::Result(flags.into()))
         }
-        libc::F_SETFL if argument & libc::O_ASYNC != 0 => {
-            Err(world.refuse(call, "O_ASYNC", Errno::EINVAL))
-        }
+        libc::F_SETOWN => world.set_owner(call, id),
+        // `F_SETSIG` and `F_SETOWN_EX`.
+        10 | 15 => Err(world.refuse(call, "another signal or owner for O_ASYNC", Errno::EINVAL)),
         libc::F_SETFL => {
+            world.kernel.object(id).is_asynchronous = argument & libc::O_ASYNC != 0;
             world.kernel.object(id).nonblocking = argument & libc::O_NONBLOCK != 0;
             Ok(Reply::Result(0))
         }
@@ -246,7 +250,9 @@ pub(super) fn ioctl(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
         libc::SIOCGIFNAME..=libc::SIOCGIFMAP if is_socket => {
             return world.describe_device(call, id);
         }
-        libc::FIOASYNC => return Err(world.refuse(call, "FIOASYNC", Errno::ENOTTY)),
+        libc::FIOASYNC => {
+            world.kernel.object(id).is_asynchronous = memory::read_u32(call.thread, address)? != 0
+        }
         _ => return Err(Errno::ENOTTY),
     }
     Ok(Reply::Result(0))

@@ -32,6 +32,9 @@ pub(super) fn seen_by(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
     if let Ok(own) = path.strip_prefix("/proc/self") {
         return Path::new(&format!("/proc/{}", call.process)).join(own);
     }
+    if let Ok(path) = path.strip_prefix("/") {
+        return Path::new(&format!("/proc/{}/root", call.thread)).join(path);
+    }
     folder_link(call, folder).join(path)
 }
 
@@ -91,6 +94,10 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         return Ok(Reply::Kernel);
     }
 
+    let path = match (world.root_of(call), path.strip_prefix("/")) {
+        (Some(root), Ok(inside)) if !path.starts_with(root) => root.join(inside),
+        _ => path,
+    };
     if flags & libc::O_EXCL == 0
         && let Ok(file) = fs::metadata(&path)
         && file.file_type().is_fifo()
@@ -105,12 +112,27 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
     Ok(Reply::Kernel)
 }
 
+pub(super) fn chroot(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+    Ok(Reply::KernelThen(After::RootChanged))
+}
+
 impl Supervisor {
+    pub(crate) fn follow_root(&mut self, call: &Call) {
+        let root = fs::read_link(format!("/proc/{}/root", call.thread)).ok();
+        self.processes.entry(call.process).or_default().root =
+            root.filter(|root| root.parent().is_some());
+    }
+
+    fn root_of(&self, call: &Call) -> Option<&Path> {
+        self.processes.get(&call.process)?.root.as_deref()
+    }
+
     /// Opens a text as a real file, so that the program can also seek in it.
     fn open_text(&mut self, call: &Call, text: String, flags: i32) -> Result<Reply, Errno> {
         let flags = (flags & libc::O_CLOEXEC) as u64;
         // The name is in the clock page, which a program may lack.
-        if memory::read(call.thread, TEXT_FILE_NAME, 1).is_err()
+        if self.root_of(call).is_some()
+            || memory::read(call.thread, TEXT_FILE_NAME, 1).is_err()
             || fs::write(TEXT_FILE, &text).is_err()
         {
             let text = text.into_bytes();

@@ -163,6 +163,15 @@ fn operate(thread: i32, address: u64, encoded: u32) -> Result<bool, Errno> {
 }
 
 impl Supervisor {
+    /// Finds the words in shared memory again for which threads wait, after that memory has been replaced by a copy.
+    pub(crate) fn find_shared_words(&mut self) {
+        for waiter in self.futexes.waiters_mut() {
+            if let (Word::Shared { .. }, Some(address)) = (waiter.word, waiter.public_address) {
+                waiter.word = shared_word(waiter.thread, address).unwrap_or(waiter.word);
+            }
+        }
+    }
+
     /// Wakes the threads that wait for a robust mutex whose owner has just ended. Linux has marked it, but does not know
     /// the waiters.
     pub(crate) fn wake_heirs(&mut self) {

@@ -1,11 +1,12 @@
 //! The file through which a test program controls the [hosts](crate::hosts) of the programs that it tests.
 
 use nix::errno::Errno;
-use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use nix::mount::{MntFlags, umount2};
 
+use super::{Call, Reply};
 use crate::hosts::Order;
 use crate::kernel::{BEGINNING, HostClock, Kind, NEVER, Time};
-use crate::supervisor::Supervisor;
+use crate::supervisor::{Supervisor, mounts};
 
 impl Supervisor {
     /// Returns the file as it is when it is opened. It then contains the traffic so far.
@@ -18,7 +19,7 @@ impl Supervisor {
     }
 
     /// Carries out an order that a program has written to the file.
-    pub(super) fn obey(&mut self, order: &[u8]) -> Result<(), Errno> {
+    pub(super) fn obey(&mut self, call: &Call, order: &[u8]) -> Result<Reply, Errno> {
         match serde_json::from_slice(order).map_err(|_| Errno::EINVAL)? {
             Order::Place { process, host } => {
                 let process = self.processes.get_mut(&process).ok_or(Errno::ESRCH)?;
@@ -28,8 +29,8 @@ impl Supervisor {
                 self.kernel.network.give_address(host, address);
             }
             Order::Replace { file, by } => {
-                let nothing = None::<&str>;
-                mount(Some(&by), &file, nothing, MsFlags::MS_BIND, nothing)?;
+                mounts::bind(&by, &file)?;
+                self.replaced.push((by, file));
             }
             Order::Cut(links) => self.kernel.cut(links),
             Order::Disturb(lateness) => self.kernel.network.disturb(lateness),
@@ -42,7 +43,12 @@ impl Supervisor {
                 let clock = HostClock::new(self.kernel.now, ahead_ns, rate_ppm);
                 self.kernel.clocks.insert(host, clock);
             }
-            Order::Begin => self.kernel.message_log.since = Some(self.kernel.now),
+            Order::Begin => {
+                self.kernel.message_log.since = Some(self.kernel.now);
+                if let Some(wait) = self.begin_test(call.thread) {
+                    return Ok(Reply::Wait(wait));
+                }
+            }
             Order::Carried { from, to, bytes } => {
                 self.kernel
                     .message_log
@@ -55,7 +61,7 @@ impl Supervisor {
                 self.kernel.sync_delays.insert(host, delay);
             }
         }
-        Ok(())
+        Ok(Reply::Result(order.len() as i64))
     }
 
     /// Returns the date at which the world began, calculated from what a process's clock shows now.

@@ -63,13 +63,15 @@ fn describe(leaf: u32, subleaf: u32) -> [u32; 4] {
     let real = system::with_cpuid(true, || __cpuid_count(leaf, subleaf));
     let [a, b, c, d] = [real.eax, real.ebx, real.ecx, real.edx];
     match (leaf, subleaf) {
-        // Without the processor's number and `rdrand`.
-        (1, _) => [a, b & 0x00ff_ffff, c & !(1 << 30), d],
+        // Without the processor's number, the count of processors and `rdrand`.
+        (1, _) => [a, b & 0xffff | 1 << 16, c & !(1 << 30), d],
         // Without `rdseed`, transactional memory and `rdpid`.
         (7, 0) => [a, b & !(1 << 18 | 1 << 11 | 1 << 4), c & !(1 << 22), d],
-        // The topology, without the processor's place in it.
-        (0xb | 0x1f | 0x8000_0026, _) => [a, b, c, 0],
-        (0x8000_001e, _) => [0, b & !0xff, c & !0xff, d],
+        // Caches that no other processor shares, and the topology of a single processor.
+        (4 | 0x8000_001d, _) => [a & 0x3fff, b, c, d],
+        (0xb | 0x1f | 0x8000_0026, _) => [0, b.min(1), c, 0],
+        (0x8000_0008, _) => [a, b, c & !0xf0ff, d],
+        (0x8000_001e, _) => [0; 4],
         _ => [a, b, c, d],
     }
 }

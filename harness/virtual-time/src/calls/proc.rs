@@ -1,16 +1,17 @@
 //! The files in /proc and /sys whose real content differs between runs or machines. They describe an idle machine with
 //! one processor and 8 GiB of memory.
 
-use std::collections::BTreeMap;
 use std::fs;
 
+use nix::errno::Errno;
 use nix::libc;
 
-use super::Call;
 use super::addresses::octets;
 use super::options::{TCP_CLOSED, tcp_state};
+use super::{Call, Reply};
 use crate::kernel::{Address, BEGINNING, SECOND, Time, UPTIME};
-use crate::supervisor::Supervisor;
+use crate::supervisor::mounts::{LISTED, NAME};
+use crate::supervisor::{Supervisor, memory};
 
 impl Supervisor {
     /// Returns the text of a file, if it is one of these.
@@ -19,6 +20,10 @@ impl Supervisor {
             path.strip_prefix("/sys/devices/system/cpu/")
         {
             return Some("0\n".to_owned());
+        }
+        // This is a link to /proc/self/mounts.
+        if path == "/etc/mtab" {
+            return Some(mounts(false));
         }
         let (name, own) = (path.strip_prefix("/proc/")?, call.process);
         let uptime = (UPTIME + self.kernel.now) / SECOND;
@@ -29,6 +34,12 @@ impl Supervisor {
             "vmstat" => "nr_free_pages 1572864\npgpgin 0\npgpgout 0\npswpin 0\npswpout 0\npgfault 0\npgmajfault 0\n".to_owned(),
             "diskstats" | "interrupts" | "softirqs" | "schedstat" => String::new(),
             "sys/net/core/somaxconn" => "4096\n".to_owned(),
+            "sys/vm/max_map_count" => "65530\n".to_owned(),
+            "sys/vm/overcommit_memory" => "1\n".to_owned(),
+            "sys/kernel/osrelease" => format!("{RELEASE}\n"),
+            "version" => format!("Linux version {RELEASE}\n"),
+            "cgroups" => "#subsys_name\thierarchy\tnum_cgroups\tenabled\n".to_owned(),
+            "mounts" => mounts(false),
             "uptime" => format!("{uptime}.00 {uptime}.00\n"),
             "loadavg" => "0.00 0.00 0.00 1/20 1\n".to_owned(),
             "meminfo" => "MemTotal: 8388608 kB\nMemFree: 6291456 kB\nMemAvailable: 6291456 kB\n\
@@ -46,9 +57,9 @@ impl Supervisor {
             _ => {
                 let (process, file) = name.split_once('/')?;
                 let process = if process == "self" {
- own
- } else if process == "thread-self" {
- call.thread
+                    own
+                } else if process == "thread-self" {
+                    call.thread
                 } else {
                     process.parse().ok()?
                 };
@@ -57,7 +68,9 @@ impl Supervisor {
                     "status" => process_status(name, process)?,
                     "io" => "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n".to_owned(),
                     "statm" => "25600 10240 2560 0 0 0 0\n".to_owned(),
-                    "mountinfo" => mounts(process)?,
+                    "mountinfo" => mounts(true),
+                    "mounts" => mounts(false),
+                    "cgroup" => "0::/\n".to_owned(),
                     "schedstat" => "0 0 0\n".to_owned(),
                     _ => return None,
                 }
@@ -177,28 +190,29 @@ fn processor() -> Option<String> {
     Some(lines.collect::<String>() + "\n")
 }
 
-/// Lists the mounted file systems, with our own numbers. The kernel's numbers count all mounts since the machine was
-/// started.
-fn mounts(process: i32) -> Option<String> {
-    let text = fs::read_to_string(format!("/proc/{process}/mountinfo")).ok()?;
-    let mut numbers = BTreeMap::new();
-    let mut renumbered = |old: &str| {
-        let next = numbers.len() + 1;
-        *numbers.entry(old.to_owned()).or_insert(next)
-    };
-    let lines = text.lines().filter_map(|line| {
-        // The number of the mount, the number of its parent, and its device.
-        let (mount, rest) = line.split_once(' ')?;
-        let (parent, rest) = rest.split_once(' ')?;
-        let (device, rest) = rest.split_once(' ')?;
-        let (mount, parent) = (renumbered(mount), renumbered(parent));
-        let device = match device.strip_prefix("0:") {
-            Some(_) => format!("0:{}", renumbered(device)),
-            None => device.to_owned(),
-        };
-        Some(format!("{mount} {parent} {device} {rest}\n"))
-    });
-    Some(lines.collect())
+/// Lists the mounted file systems, in the format of `mountinfo` or of `mounts`.
+fn mounts(is_detailed: bool) -> String {
+    let lines = LISTED
+        .iter()
+        .zip(1..)
+        .map(|((path, kind, access), number)| {
+            if is_detailed {
+                format!("{number} 1 0:{number} / {path} {access} - {kind} {NAME} {access}\n")
+            } else {
+                format!("{NAME} {path} {kind} {access} 0 0\n")
+            }
+        });
+    lines.collect()
 }
+
+pub(super) fn uname(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let fields = ["Linux", NAME, RELEASE, "#1 SMP", "x86_64", "(none)"]
+        .map(|field| format!("{field:\0<65}"));
+    memory::write(call.thread, call.arguments[0], fields.concat().as_bytes())?;
+    Ok(Reply::Result(0))
+}
+
+/// The version of Linux that programs see. They choose their system calls by it, and most of those are answered here.
+const RELEASE: &str = "5.15.0";
 
 const CONNECTIONS: &str = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";

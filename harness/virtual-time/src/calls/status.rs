@@ -12,12 +12,14 @@ use nix::libc;
 
 use super::{Call, Reply, field};
 use crate::kernel::{BEGINNING, Kind, ObjectId, SECOND};
-use crate::supervisor::{After, Supervisor, memory};
+use crate::supervisor::{After, Supervisor, USER, memory};
 
 /// The offsets of fields in a `stat` or `statx`.
 struct Layout {
     length: usize,
     mode: usize,
+    /// The user, who is followed by the group.
+    owner: usize,
     inode: usize,
     /// The time of the last access comes first.
     times: &'static [usize],
@@ -26,12 +28,14 @@ struct Layout {
 const STAT: Layout = Layout {
     length: 144,
     mode: 24,
+    owner: 28,
     inode: 8,
     times: &[72, 88, 104],
 };
 const STATX: Layout = Layout {
     length: 152,
     mode: 28,
+    owner: 20,
     inode: 32,
     times: &[64, 80, 96, 112],
 };
@@ -59,6 +63,15 @@ impl FileStatus {
         }
     }
 
+    /// Records that a file system has been replaced by a copy, which has another device.
+    pub(crate) fn move_device(&mut self, old: u64, new: u64) {
+        if libc::major(old) == 0
+            && let Some(number) = self.devices.remove(&libc::minor(old).into())
+        {
+            self.devices.insert(libc::minor(new).into(), number);
+        }
+    }
+
     fn is_from_this_run(&self, (seconds, nanoseconds): (i64, u32)) -> bool {
         // Some file systems keep only seconds.
         let least = if nanoseconds == 0 {
@@ -81,6 +94,25 @@ pub(super) fn stat(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
 
 pub(super) fn statfs(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
     Ok(Reply::KernelThen(After::DiskSpace))
+}
+
+/// Lets a file that reserves much space grow by a hole. The world's files are in memory, which would otherwise be cleared
+/// for them, and searched for data at the end.
+pub(super) fn fallocate(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let [descriptor, _, offset, length, ..] = call.arguments;
+    let end = offset.saturating_add(length);
+    let grows = || {
+        let file = std::fs::metadata(format!("/proc/{}/fd/{}", call.thread, call.int(0)));
+        file.is_ok_and(|file| file.is_file() && file.len() < end)
+    };
+    if call.int(1) != 0 || length < 1 << 20 || end > i64::MAX as u64 || !grows() {
+        return Ok(Reply::Kernel);
+    }
+    Ok(Reply::Instead {
+        number: libc::SYS_ftruncate as u64,
+        arguments: [descriptor, end, 0, 0, 0, 0],
+        then: After::Nothing,
+    })
 }
 
 /// Handles `utime` and its relatives.
@@ -154,6 +186,9 @@ impl Supervisor {
         let real = bytes.clone();
         let word = |at| field(&real, at).map(u64::from_ne_bytes);
         let mut set = |at: usize, value: &[u8]| bytes[at..at + value.len()].copy_from_slice(value);
+
+        // A world has a single user. Which files are really that user's depends on who has started it.
+        set(layout.owner, &[USER.to_ne_bytes(); 2].concat());
 
         // A stand-in has the type of an `eventfd`, and an inode that the whole machine counts.
         let mode = u32::from(u16::from_ne_bytes(field(&real, layout.mode)?)) & libc::S_IFMT;

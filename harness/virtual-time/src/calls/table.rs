@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::{
-    Handler, aio, alarms, children, data, descriptors, files, futex, inotify, options, poll,
+    Handler, aio, alarms, children, data, descriptors, files, futex, inotify, options, poll, proc,
     signals, sockets, splice, status, time,
 };
 
@@ -113,7 +113,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::getegid, Kernel),
     (Sysno::getresuid, Kernel),
     (Sysno::getresgid, Kernel),
-    (Sysno::getgroups, Kernel),
+    (Sysno::getgroups, Succeeds),
     (Sysno::setuid, Kernel),
     (Sysno::setgid, Kernel),
     (Sysno::setreuid, Kernel),
@@ -131,7 +131,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::getrlimit, Kernel),
     (Sysno::setrlimit, Kernel),
     (Sysno::prlimit64, Kernel),
-    (Sysno::uname, Kernel),
+    (Sysno::uname, Answer(proc::uname)),
     (Sysno::personality, Kernel),
     (Sysno::ioprio_get, Kernel),
     (Sysno::ioprio_set, Kernel),
@@ -268,6 +268,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::access, Kernel),
     (Sysno::faccessat, Kernel),
     (Sysno::faccessat2, Kernel),
+    (Sysno::chroot, Answer(files::chroot)),
     (Sysno::getcwd, Kernel),
     (Sysno::chdir, Kernel),
     (Sysno::fchdir, Kernel),
@@ -296,7 +297,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::umask, Kernel),
     (Sysno::truncate, Kernel),
     (Sysno::ftruncate, Kernel),
-    (Sysno::fallocate, Kernel),
+    (Sysno::fallocate, Answer(status::fallocate)),
     (Sysno::fadvise64, Kernel),
     (Sysno::readahead, Kernel),
     (Sysno::getdents, Kernel),
@@ -330,7 +331,6 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::setns, Without(Errno::EPERM)),
     (Sysno::mount, Without(Errno::EPERM)),
     (Sysno::umount2, Without(Errno::EPERM)),
-    (Sysno::chroot, Without(Errno::EPERM)),
     (Sysno::perf_event_open, Without(Errno::EACCES)),
     (Sysno::bpf, Without(Errno::EPERM)),
 ];

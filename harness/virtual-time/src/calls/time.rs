@@ -13,10 +13,6 @@ use crate::supervisor::{Awaited, Supervisor, memory};
 
 const ABSOLUTE: u64 = 1;
 
-/// Every `nanosleep` takes at least this long. Go's monitor looks after its threads every 20 µs, and made nine out of
-/// ten calls of a server.
-const SHORTEST_SLEEP: Time = 1_000_000;
-
 impl Supervisor {
     /// Returns what a clock of a process showed when the world began.
     fn origin(&self, process: i32, clock: i32) -> u64 {
@@ -122,9 +118,15 @@ pub(super) fn time(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
 }
 
 pub(super) fn nanosleep(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let shortest = world.kernel.now + SHORTEST_SLEEP;
-    let until = world.time_at(call, call.arguments[0], None);
-    world.sleep(call, until.map(|until| until.max(shortest)))
+    if let Some(until) = call.again {
+        return world.sleep(call, Ok(until));
+    }
+    let (now, until) = (
+        world.kernel.now,
+        world.time_at(call, call.arguments[0], None)?,
+    );
+    let shortest = world.shortest_sleep(call, until - now);
+    world.sleep(call, Ok(until.max(now + shortest)))
 }
 
 pub(super) fn clock_nanosleep(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {

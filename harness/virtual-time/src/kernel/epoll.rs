@@ -63,7 +63,12 @@ impl Epoll {
             .extend(descriptors.map(|descriptor| (*descriptor, id)));
     }
 
-    pub(super) fn is_ready(&self, kernel: &Kernel) -> bool {
+    /// Returns the descriptor whose events were reported last.
+    pub(crate) fn last_reported(&self) -> Option<i32> {
+        self.last.map(|(descriptor, _)| descriptor)
+    }
+
+    pub(crate) fn is_ready(&self, kernel: &Kernel) -> bool {
         let mut candidates = self.candidates.iter();
         candidates.any(|key| events(kernel, key.1, &self.interests[key]) != 0)
     }

@@ -40,6 +40,10 @@ impl Futexes {
         self.0.iter()
     }
 
+    pub(crate) fn waiters_mut(&mut self) -> impl Iterator<Item = &mut Waiter> {
+        self.0.iter_mut()
+    }
+
     /// Wakes up to `most` threads that wait at the same address as `by`.
     pub(crate) fn wake(&mut self, by: &Waiter, most: usize) -> Vec<i32> {
         let mut woken = Vec::new();

@@ -57,6 +57,9 @@ pub(crate) use crate::hosts::NOWHERE;
 pub(crate) struct Object {
     pub(crate) kind: Kind,
     pub(crate) nonblocking: bool,
+    /// Whether it has `O_ASYNC`, and the process that then gets SIGIO.
+    pub(crate) is_asynchronous: bool,
+    pub(crate) owner: i32,
     pub(crate) socket: Option<Socket>,
     /// The host of a socket.
     pub(crate) host: Host,
@@ -170,11 +173,40 @@ impl Kernel {
         }
     }
 
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        self.latencies = Draws::new(seed, draw::Domain::Latency);
+    }
+
+    /// Records that the file of a Unix socket or a FIFO has been replaced by a copy.
+    pub(crate) fn move_file(&mut self, old: FileId, new: FileId) {
+        self.ports.move_file(old, new);
+        for socket in self
+            .objects
+            .values_mut()
+            .filter_map(|object| object.socket.as_mut())
+        {
+            if let Some(Address::File { file, .. }) = &mut socket.bound
+                && *file == old
+            {
+                *file = new;
+            }
+        }
+        for pipe in self
+            .pipes
+            .values_mut()
+            .filter(|pipe| pipe.file == Some(old))
+        {
+            pipe.file = Some(new);
+        }
+    }
+
     pub(crate) fn create(&mut self, kind: Kind) -> ObjectId {
         self.last_object += 1;
         let object = Object {
             kind,
             nonblocking: false,
+            is_asynchronous: false,
+            owner: 0,
             socket: None,
             host: NOWHERE,
             descriptors: 0,

@@ -17,7 +17,7 @@ pub(crate) type PipeId = ObjectId;
 pub(crate) struct Pipe {
     pub(crate) bytes: VecDeque<u8>,
     pub(crate) capacity: usize,
-    file: Option<FileId>,
+    pub(super) file: Option<FileId>,
     ends: Vec<ObjectId>,
     readers: Openings,
     writers: Openings,

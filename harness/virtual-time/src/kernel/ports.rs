@@ -55,6 +55,14 @@ impl Ports {
         }
     }
 
+    pub(super) fn move_file(&mut self, old: FileId, new: FileId) {
+        if let Some(sockets) = self.sockets.remove(&Place::File(old)) {
+            self.places
+                .extend(sockets.iter().map(|id| (*id, Place::File(new))));
+            self.sockets.insert(Place::File(new), sockets);
+        }
+    }
+
     fn at(&self, place: &Place) -> &[ObjectId] {
         self.sockets.get(place).map_or(&[], Vec::as_slice)
     }

@@ -159,6 +159,15 @@ impl Kernel {
         }
     }
 
+    /// Returns all bytes that a TCP socket has, if they are at most `most`, and if a read after them would have to wait.
+    pub(crate) fn peek_all(&self, id: ObjectId, most: usize) -> Option<Vec<u8>> {
+        let (socket, stream) = (self.socket(id).ok()?, self.stream(id)?);
+        let is_open =
+            socket.is_tcp() && socket.error.is_none() && stream.link == Link::Open && !stream.ended;
+        let (first, second) = stream.incoming.as_slices();
+        (is_open && stream.incoming.len() <= most).then(|| [first, second].concat())
+    }
+
     pub(super) fn read_stream(
         &mut self,
         id: ObjectId,

@@ -14,7 +14,6 @@ use super::system::{self, Until};
 use super::{After, Awaited, CALL, Stopped, Supervisor, Turn, Wait};
 use crate::calls::table::{self, Row};
 use crate::calls::{Call, Reply, status};
-use crate::kernel::BEGINNING;
 
 /// A result that tells the kernel "a signal arrived". The kernel then restarts the call or lets it fail with `EINTR`,
 /// as the program's handler demands. After [`RESTARTS_WITHOUT_HANDLER`], it never restarts a call for which a handler
@@ -46,6 +45,7 @@ impl Supervisor {
         // A call that has waited is looked at again. It was already counted when it was made.
         if call.again.is_none() {
             self.calls += 1;
+            self.expect_calls_after(&call);
             if !self.watches(call.thread) {
                 self.kernel.now += CALL;
             }
@@ -146,12 +146,11 @@ impl Supervisor {
 
         call.again = Some(wait.until);
         thread.stopped = Stopped::AtCall(call, registers);
-        self.next_deadline = self.next_deadline.min(wait.until);
         if is_interrupted {
             thread.is_interrupted = true;
             self.futexes.forget(call.thread);
         } else {
-            thread.wait = Some(wait);
+            self.begin_wait(call.thread, wait);
         }
     }
 
@@ -274,6 +273,7 @@ impl Supervisor {
             // These cannot fail, because the kernel has just written there.
             After::FileStatus => self.settle_status(call).unwrap_or(()),
             After::DiskSpace => status::settle_space(call).unwrap_or(()),
+            After::RootChanged => self.follow_root(call),
             After::Signals => self.follow_signal(call),
             After::SignalsRead => self.look_for_signals(call.process),
             After::Interrupted
@@ -292,12 +292,11 @@ impl Supervisor {
     /// Adds a call to the run's digest and to its trace.
     fn record(&mut self, call: &Call, result: i64) {
         let now = self.kernel.now;
+        // The arguments are left out: unused ones are whatever was in the registers, such as a part of a secret.
         for number in [call.thread as u64, call.number, call.at, result as u64, now] {
             self.digest.add(number);
         }
-        call.arguments[..4]
-            .iter()
-            .for_each(|argument| self.digest.add(*argument));
+        self.add_checksum(call);
 
         if let Some(trace) = &mut self.trace {
             let (thread, at, name) = (call.thread, call.at, call.name());
@@ -315,17 +314,19 @@ impl Supervisor {
 
     /// Lets a thread continue, and waits until it next stops.
     fn go(&mut self, id: i32, until: Until) {
-        let signal = match self.threads.get_mut(&id) {
-            Some(thread) => std::mem::take(&mut thread.signal),
-            None => return,
+        let Some(thread) = self.threads.get_mut(&id) else {
+            return;
         };
-        // If the thread was killed in the meantime, its next stop says so.
-        let reading = if self.watches(id) { 0 } else { READING };
-        let date = { self.threads.get(&id) }.map(|thread| self.beginning(thread.process));
+        let (signal, process) = (std::mem::take(&mut thread.signal), thread.process);
+        let reading = if self.is_watcher(process) { 0 } else { READING };
         self.clock
-            .set(self.kernel.now, date.unwrap_or(BEGINNING), reading);
+            .set(self.kernel.now, self.beginning(process), reading);
+        self.make_offer(process);
+
+        // If the thread was killed in the meantime, its next stop says so.
         let _ = system::resume(id, until, signal);
         self.await_stop(id);
+        self.close_offer();
     }
 }
 

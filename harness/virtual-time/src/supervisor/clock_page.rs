@@ -1,17 +1,20 @@
 //! Lets programs read the clock without a system call.
 //!
 //! Programs read the time by the vDSO, which is code that the kernel provides and that reads a page of the kernel. Go
-//! does this for each timer. In an audit of etcd, two out of three stops were for the clock. So a file of two pages is
-//! mapped into each program. One page has the time, and the other has code that reads it. The functions of the vDSO
+//! does this for each timer. In an audit of etcd, two out of three stops were for the clock. So a small file is
+//! mapped into each program. One page has the time, and the next has code that reads it. The functions of the vDSO
 //! jump to that code.
 //!
 //! | address | what is there |
 //! |---|---|
 //! | `0x10000` | nanoseconds since the world began; the date then; the uptime then; how long a reading takes |
 //! | `0x10020` | how many readings are left until the thread yields |
+//! | `0x10028` | an [`Offer`]: the idle epoll set; the socket; the number of its bytes; how many answers were taken |
 //! | `0x10100` | the path of [`TEXT_FILE`] |
+//! | `0x10200` | the bytes of the offer |
 //! | `0x10400` | zeros: [`SPARE`] |
 //! | `0x11000` | `clock_gettime`, and behind it the other functions |
+//! | `0x12000` | [`SCRATCH`] |
 
 #![expect(
     unsafe_code,
@@ -32,13 +35,42 @@ use object::{Object, ObjectSymbol};
 
 use super::memory;
 use super::registers::set_call;
+use super::shortcuts::Offer;
 use super::system::{self, Status, Until};
 use crate::kernel::{BEGINNING, Time, UPTIME};
 
 const PAGE: usize = 4096;
 
 /// Programs never use addresses this low.
-const ADDRESS: u64 = 0x10000;
+pub(super) const ADDRESS: u64 = 0x10000;
+
+/// The room for the calls that the supervisor makes a program execute. The file ends with it.
+pub(super) const SCRATCH: std::ops::Range<u64> = 0x12000..0x20000;
+const LENGTH: u64 = SCRATCH.end - ADDRESS;
+
+/// The positions of an [`Offer`] in the first page, in words.
+const IDLE_AT: usize = 5;
+const SOCKET_AT: usize = 6;
+const OFFERED_AT: usize = 7;
+const TAKEN_AT: usize = 8;
+const BYTES_AT: usize = 64;
+pub(super) const OFFERED_MAX: usize = 512;
+const NO_DESCRIPTOR: u64 = 1 << 31;
+
+/// The functions behind those of the vDSO.
+#[derive(Clone, Copy)]
+pub(super) enum Entry {
+    GoCall = 6,
+    GoPoll,
+    /// Makes the calls in the table at `r12`: a number, six arguments and room for the result in each row.
+    Batch,
+}
+
+impl Entry {
+    pub(super) fn address(self) -> u64 {
+        ADDRESS + PAGE as u64 + PLACES[self as usize]
+    }
+}
 
 const PATH: &str = "/dev/shm/world-clock";
 
@@ -53,8 +85,10 @@ pub(crate) const SPARE: u64 = ADDRESS + 0x400;
 const READINGS_PER_TURN: u64 = 1000;
 const READINGS_LEFT_AT: usize = 4;
 
-/// How long each reading takes, so that a loop which waits for a certain time ends.
+/// How long the first reading in a turn takes, so that a loop which waits for a certain time ends. Each further one takes
+/// this much longer, up to a limit. For example, .NET doubles some work until it takes a microsecond between two readings.
 pub(super) const READING: Time = 40;
+const LONGEST_READING: Time = 2000;
 
 /// The position of that duration in the first page, in words.
 const READING_AT: usize = 3;
@@ -81,6 +115,16 @@ std::arch::global_asm!(
     "syscall",
     "9:",
     ".endm",
+    // Lets a reading take its time, and makes the next take longer.
+    ".macro tribunal_pass_time",
+    "mov rdx, [0x10018]",
+    "add [0x10000], rdx",
+    "dec rdx",
+    "cmp rdx, {longest} - 1",
+    "jae 9f",
+    "add qword ptr [0x10018], {reading}",
+    "9:",
+    ".endm",
     "tribunal_clock_code:",
     // clock_gettime(edi: clock, rsi: result). For the clocks of processes and threads, it calls the kernel.
     "10: cmp edi, 2",
@@ -99,8 +143,7 @@ std::arch::global_asm!(
     "jne 13f",
     "11: mov rcx, [0x10008]",
     "13: mov rax, [0x10000]",
-    "mov rdx, [0x10018]",
-    "add [0x10000], rdx",
+    "tribunal_pass_time",
     "add rax, rcx",
     "xor edx, edx",
     "mov ecx, 1000000000",
@@ -117,8 +160,7 @@ std::arch::global_asm!(
     "je 21f",
     "tribunal_count_reading",
     "mov rax, [0x10000]",
-    "mov rdx, [0x10018]",
-    "add [0x10000], rdx",
+    "tribunal_pass_time",
     "add rax, [0x10008]",
     "xor edx, edx",
     "mov ecx, 1000000000",
@@ -134,8 +176,7 @@ std::arch::global_asm!(
     // time(rdi: result)
     "30: tribunal_count_reading",
     "mov rax, [0x10000]",
-    "mov rdx, [0x10018]",
-    "add [0x10000], rdx",
+    "tribunal_pass_time",
     "add rax, [0x10008]",
     "xor edx, edx",
     "mov ecx, 1000000000",
@@ -154,7 +195,63 @@ std::arch::global_asm!(
     // getrandom says that it does not exist, so that programs call the kernel.
     "60: mov rax, -38",
     "ret",
-    ".org tribunal_clock_code + 512",
+    // The shortcuts return to a `syscall` instruction, or behind it if they have the answer.
+    "80: mov rdx, rdi",
+    "mov rsi, rcx",
+    "mov rdi, rbx",
+    "jmp 82f",
+    "81: xor r8d, r8d",
+    "mov eax, 281",
+    // epoll_pwait(edi: set, edx: room, r10d: timeout, r8: mask)
+    "82: cmp rax, 281",
+    "jne 83f",
+    "cmp edi, [0x10028]",
+    "jne 89f",
+    "test edx, edx",
+    "jle 89f",
+    "mov ecx, r10d",
+    "or rcx, r8",
+    "jne 89f",
+    "mov dword ptr [0x10028], 0x80000000",
+    "xor eax, eax",
+    "jmp 88f",
+    // read(edi: socket, rsi: buffer, rdx: room)
+    "83: test rax, rax",
+    "jne 89f",
+    "cmp edi, [0x10030]",
+    "jne 89f",
+    "test rdx, rdx",
+    "jle 89f",
+    "mov rcx, [0x10038]",
+    "test rcx, rcx",
+    "jne 84f",
+    "mov dword ptr [0x10030], 0x80000000",
+    "mov rax, -11",
+    "jmp 88f",
+    "84: cmp rdx, rcx",
+    "jb 89f",
+    "mov rax, rcx",
+    "mov rdi, rsi",
+    "mov esi, 0x10200",
+    "rep movsb",
+    "mov [0x10038], rcx",
+    "88: inc qword ptr [0x10040]",
+    "add qword ptr [0x10000], {call}",
+    "add qword ptr [rsp], 2",
+    "89: ret",
+    // A batch of calls. The supervisor takes the thread away at the last one.
+    "70: mov rax, [r12]",
+    "mov rdi, [r12 + 8]",
+    "mov rsi, [r12 + 16]",
+    "mov rdx, [r12 + 24]",
+    "mov r10, [r12 + 32]",
+    "mov r8, [r12 + 40]",
+    "mov r9, [r12 + 48]",
+    "syscall",
+    "mov [r12 + 56], rax",
+    "add r12, 64",
+    "jmp 70b",
+    ".org tribunal_clock_code + 1024",
     "tribunal_clock_places:",
     ".quad 10b - tribunal_clock_code",
     ".quad 20b - tribunal_clock_code",
@@ -162,22 +259,29 @@ std::arch::global_asm!(
     ".quad 40b - tribunal_clock_code",
     ".quad 50b - tribunal_clock_code",
     ".quad 60b - tribunal_clock_code",
+    ".quad 80b - tribunal_clock_code",
+    ".quad 81b - tribunal_clock_code",
+    ".quad 70b - tribunal_clock_code",
     ".purgem tribunal_count_reading",
+    ".purgem tribunal_pass_time",
     ".popsection",
+    reading = const READING,
+    longest = const LONGEST_READING,
+    call = const super::CALL,
 );
 
 // SAFETY: both are data of these sizes, defined above, and nothing changes them.
 unsafe extern "C" {
     #[link_name = "tribunal_clock_code"]
-    safe static CODE: [u8; 512];
+    safe static CODE: [u8; 1024];
     #[link_name = "tribunal_clock_places"]
-    safe static PLACES: [u64; 6];
+    safe static PLACES: [u64; 9];
 }
 
 /// The time, which all programs of the world read.
 #[derive(Debug)]
 pub(super) struct ClockPage {
-    words: &'static [AtomicU64; READINGS_LEFT_AT + 1],
+    words: &'static [AtomicU64; PAGE / 8],
 }
 
 impl ClockPage {
@@ -188,20 +292,20 @@ impl ClockPage {
             .write(true)
             .create_new(true)
             .open(PATH)?;
-        file.set_len(2 * PAGE as u64)?;
-        let times = [0, BEGINNING, UPTIME].map(u64::to_le_bytes);
+        file.set_len(LENGTH)?;
+        let times =
+            [0, BEGINNING, UPTIME, 0, 0, NO_DESCRIPTOR, NO_DESCRIPTOR].map(u64::to_le_bytes);
         file.write_all_at(&times.concat(), 0)?;
         file.write_all_at(TEXT_FILE.as_bytes(), TEXT_FILE_NAME - ADDRESS)?;
         file.write_all_at(&CODE, PAGE as u64)?;
 
         let length = NonZeroUsize::new(PAGE).expect("a page is not empty");
         let access = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
-        // SAFETY: this is a new mapping of a file that is at least this long, and it is never unmapped. Programs that
-        // read the time add to the first word, but only while this process waits for them, and the word's type is
-        // atomic.
+        // SAFETY: this is a new mapping of a file that is at least this long, and it is never unmapped. Programs
+        // change its words, but only while this process waits for them, and the words are atomic.
         let words = unsafe {
             let page = mmap(None, length, access, MapFlags::MAP_SHARED, &file, 0)?;
-            page.cast::<[AtomicU64; READINGS_LEFT_AT + 1]>().as_ref()
+            page.cast::<[AtomicU64; PAGE / 8]>().as_ref()
         };
         Ok(Self { words })
     }
@@ -212,6 +316,30 @@ impl ClockPage {
         self.words[1].store(beginning, Ordering::Relaxed);
         self.words[READING_AT].store(reading, Ordering::Relaxed);
         self.words[READINGS_LEFT_AT].store(READINGS_PER_TURN, Ordering::Relaxed);
+    }
+
+    pub(super) fn offer(&self, offer: &Offer) {
+        let set = |at: usize, value| self.words[at].store(value, Ordering::Relaxed);
+        if let Some(descriptor) = offer.idle {
+            set(IDLE_AT, descriptor as u64);
+        }
+        if let Some((descriptor, bytes)) = &offer.socket {
+            set(SOCKET_AT, *descriptor as u64);
+            set(OFFERED_AT, bytes.len() as u64);
+            for (index, chunk) in bytes.chunks(8).enumerate() {
+                let mut word = [0; 8];
+                word[..chunk.len()].copy_from_slice(chunk);
+                set(BYTES_AT + index, u64::from_ne_bytes(word));
+            }
+        }
+    }
+
+    /// Returns how many answers were taken, and whether the bytes are still there.
+    pub(super) fn withdraw_offer(&self) -> (u64, bool) {
+        self.words[IDLE_AT].store(NO_DESCRIPTOR, Ordering::Relaxed);
+        self.words[SOCKET_AT].store(NO_DESCRIPTOR, Ordering::Relaxed);
+        let taken = self.words[TAKEN_AT].swap(0, Ordering::Relaxed);
+        (taken, self.words[OFFERED_AT].load(Ordering::Relaxed) != 0)
     }
 
     pub(super) fn get(&self) -> Time {
@@ -255,21 +383,6 @@ fn map(id: i32, at: u64) -> io::Result<()> {
     let pid = Pid::from_raw(id);
     let before = ptrace::getregs(pid)?;
 
-    // Nothing is stored below the stack yet.
-    let name = before.rsp - 1024;
-    memory::write(id, name, &[PATH.as_bytes(), &[0]].concat())?;
-    let file = call(
-        id,
-        at,
-        &before,
-        libc::SYS_open,
-        [name, libc::O_RDWR as u64, 0, 0, 0, 0],
-    )?;
-    let access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
-    let how = libc::MAP_SHARED | libc::MAP_FIXED;
-    let pages = [ADDRESS, 2 * PAGE as u64, access as u64, how as u64, file, 0];
-    call(id, at, &before, libc::SYS_mmap, pages)?;
-    call(id, at, &before, libc::SYS_close, [file, 0, 0, 0, 0, 0])?;
     // Every `execve` allows `cpuid` again. Some processors cannot forbid it, and programs then see the real answers.
     let _ = call(
         id,
@@ -278,7 +391,28 @@ fn map(id: i32, at: u64) -> io::Result<()> {
         libc::SYS_arch_prctl,
         [system::ARCH_SET_CPUID, 0, 0, 0, 0, 0],
     );
+    // After `chroot`, the file is out of reach.
+    let mapped = map_file(id, at, &before);
     ptrace::setregs(pid, before)?;
+    mapped
+}
+
+fn map_file(id: i32, at: u64, before: &user_regs_struct) -> io::Result<()> {
+    // Nothing is stored below the stack yet.
+    let name = before.rsp - 1024;
+    memory::write(id, name, &[PATH.as_bytes(), &[0]].concat())?;
+    let file = call(
+        id,
+        at,
+        before,
+        libc::SYS_open,
+        [name, libc::O_RDWR as u64, 0, 0, 0, 0],
+    )?;
+    let access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
+    let how = libc::MAP_SHARED | libc::MAP_FIXED;
+    let pages = [ADDRESS, LENGTH, access as u64, how as u64, file, 0];
+    call(id, at, before, libc::SYS_mmap, pages)?;
+    call(id, at, before, libc::SYS_close, [file, 0, 0, 0, 0, 0])?;
     Ok(())
 }
 

@@ -6,8 +6,8 @@
 //! disk replaces.
 
 use std::fs::File;
-use std::io::{self, IoSlice};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::io;
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::path::Path;
 use std::thread;
 
@@ -15,10 +15,8 @@ use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
-use nix::sys::socket::{
-    AddressFamily, ControlMessage, MsgFlags, SockFlag, SockType, sendmsg, socketpair,
-};
-use nix::unistd::{ForkResult, Pid, getgid, getuid};
+use nix::sys::socket::{AddressFamily, SockFlag, SockType, socketpair};
+use nix::unistd::{ForkResult, getgid, getuid};
 
 use super::{Supervisor, system};
 use crate::ServeDisk;
@@ -27,7 +25,6 @@ use crate::ServeDisk;
 #[derive(Debug)]
 pub(crate) struct DiskServer {
     socket: OwnedFd,
-    pub(super) process: Pid,
 }
 
 impl DiskServer {
@@ -39,17 +36,14 @@ impl DiskServer {
             None,
             SockFlag::SOCK_CLOEXEC,
         )?;
-        if let ForkResult::Parent { child } = system::fork_alone()? {
-            return Ok(Self {
-                socket,
-                process: child,
-            });
+        if let ForkResult::Parent { .. } = system::fork_beside_threads(&[theirs.as_raw_fd()])? {
+            return Ok(Self { socket });
         }
 
-        drop(socket);
         // If the caller has already ended, nobody holds the other end of the socket.
         let _ = prctl::set_pdeathsig(Signal::SIGKILL);
-        while let Ok(Some([device, folder])) = system::receive_files(&theirs) {
+        while let Ok(Ok([device, folder])) = system::receive_files(&theirs).map(<[_; 2]>::try_from)
+        {
             thread::spawn(move || serve(device, File::from(folder)));
         }
         system::exit()
@@ -70,17 +64,7 @@ impl DiskServer {
         let careful = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
         mount(Some("disk"), folder, Some("fuse"), careful, Some(&*options))?;
 
-        let files = [device.as_raw_fd(), covered.as_raw_fd()];
-        let message = [ControlMessage::ScmRights(&files)];
-        let text = [IoSlice::new(b"!")];
-        sendmsg::<()>(
-            self.socket.as_raw_fd(),
-            &text,
-            &message,
-            MsgFlags::empty(),
-            None,
-        )?;
-        Ok(())
+        system::send_files(&self.socket, &[device.as_fd(), covered.as_fd()]).map_err(failed)
     }
 }
 

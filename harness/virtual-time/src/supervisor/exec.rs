@@ -56,7 +56,7 @@ impl Supervisor {
                 let _ = system::resume(other, Until::NextStop, 0);
             }
         }
-        self.threads.insert(
+        self.add_thread(
             process,
             Thread {
                 calls,

@@ -5,19 +5,26 @@
 //! event, even if that is an hour away. So the order of everything that happens depends only on the seed.
 
 mod answer;
+mod branch;
+mod checksums;
 mod clock_page;
 mod disks;
 mod exec;
-mod helper;
 mod launch;
+mod link;
 pub(crate) mod memory;
+mod monitor;
+pub(crate) mod mounts;
 mod process;
 mod registers;
+mod shortcuts;
 mod signals;
+mod snapshot;
 mod spin;
 mod start;
 mod stops;
 pub(crate) mod system;
+mod waits;
 mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +33,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub(crate) use clock_page::{SPARE, TEXT_FILE, TEXT_FILE_NAME};
-pub(crate) use launch::run;
+pub(crate) use launch::{USER, run};
 pub(crate) use process::{After, Awaited, Descriptor, Process, Stopped, Thread, Wait};
+pub(crate) use snapshot::Holder;
 pub(crate) use start::program as program_name;
 
 use clock_page::ClockPage;
@@ -67,6 +75,14 @@ pub(crate) struct Supervisor {
     processor: Processor,
     /// The files that programs have opened or run.
     pub(crate) files: BTreeSet<PathBuf>,
+    /// The files of the machine that were replaced by others.
+    pub(crate) replaced: Vec<(PathBuf, PathBuf)>,
+    branches: branch::Branches,
+    checksums: checksums::Checksums,
+    /// The socket whose bytes the running thread may take by a shortcut, and their number.
+    offered: Option<(ObjectId, usize)>,
+    /// The thread that ran last, and what it did.
+    last_turn: (i32, Turn),
     clock: ClockPage,
     disks: Option<DiskServer>,
     schedule: Draws,
@@ -81,8 +97,7 @@ pub(crate) struct Supervisor {
     patience_s: u64,
     /// Threads that had already stopped when the watchdog stopped them. They will stop once more, without a reason.
     stops_for_nothing: BTreeSet<i32>,
-    /// No thread's wait ends before this time.
-    next_deadline: Time,
+    waits: waits::Waits,
 }
 
 /// What a thread did in its turn.
@@ -94,9 +109,17 @@ enum Turn {
 }
 
 impl Supervisor {
-    fn new(world: &World, clock: ClockPage, started: Duration, trace: Option<File>) -> Self {
+    fn new(
+        world: &World,
+        clock: ClockPage,
+        started: Duration,
+        trace: Option<File>,
+        first: i32,
+    ) -> Self {
         let mut kernel = Kernel::new(world.seed);
         kernel.message_log.listens = world.listens;
+        let mut branches = branch::Branches::default();
+        branches.pending = world.changes();
         Self {
             kernel,
             futexes: Futexes::default(),
@@ -109,33 +132,42 @@ impl Supervisor {
             refused: BTreeSet::new(),
             processor: Processor::default(),
             files: BTreeSet::new(),
+            replaced: Vec::new(),
+            branches,
+            checksums: checksums::Checksums::new(world),
+            offered: None,
+            last_turn: (first, Turn::Ran),
             clock,
             disks: None,
             schedule: Draws::new(world.seed, Domain::Schedule),
             trace,
             calls: 0,
-            first: 0,
+            first,
             first_watches: world.first_watches,
             ending: None,
             limit: u64::try_from(world.limit.as_nanos()).unwrap_or(NEVER),
             patience_s: world.patience.as_secs().max(1),
             stops_for_nothing: BTreeSet::new(),
-            next_deadline: NEVER,
+            waits: waits::Waits::default(),
         }
     }
 
-    /// Runs the programs until the first of them has ended, or until nothing more can happen.
-    fn run(&mut self) -> Ending {
-        let (mut current, mut turn) = (self.first, Turn::Ran);
+    /// Runs the programs until the first of them has ended, or until nothing more can happen. Returns `None`
+    /// at the moment of a snapshot.
+    fn run(&mut self) -> Option<Ending> {
         loop {
             self.let_time_pass();
             if let Some(ending) = self.ending.take() {
-                return ending;
+                return Some(ending);
             }
             if self.kernel.now > self.limit {
-                return Ending::TimeLimit;
+                return Some(Ending::TimeLimit);
+            }
+            if self.take_branches() {
+                return None;
             }
 
+            let (current, turn) = self.last_turn;
             match self.next_thread(current, turn) {
                 Some(next) => {
                     // No other thread can run. Without this, a loop of `sched_yield` that waits for a certain time
@@ -143,14 +175,13 @@ impl Supervisor {
                     if turn == Turn::Yielded && next == current {
                         self.kernel.now += VAIN_YIELD;
                     }
-                    current = next;
-                    turn = self.give_turn(next);
+                    self.last_turn = (next, self.give_turn(next));
                 }
                 // All threads wait, so nothing can happen before the next event. An hour of waiting takes no real time.
                 None => {
-                    let next = self.kernel.next_event().min(self.next_deadline);
+                    let next = self.kernel.next_event().min(self.waits.next_deadline());
                     if next == NEVER {
-                        return Ending::Stuck(self.waiting());
+                        return Some(Ending::Stuck(self.waiting()));
                     }
                     self.kernel.now = self.kernel.now.max(next);
                 }
@@ -164,33 +195,13 @@ impl Supervisor {
         for alarm in self.kernel.advance() {
             self.ring(alarm);
         }
-        let changed = self.kernel.take_changed();
-        let now = self.kernel.now;
-        if changed.is_empty() && now < self.next_deadline {
-            return;
-        }
-
-        self.next_deadline = NEVER;
-        for thread in self.threads.values_mut() {
-            let Some(wait) = &thread.wait else {
-                continue;
-            };
-            let is_met = match &wait.what {
-                Awaited::Objects(objects) => objects.iter().any(|id| changed.contains(id)),
-                _ => false,
-            };
-            if is_met || wait.until <= now {
-                thread.wait = None;
-            } else {
-                self.next_deadline = self.next_deadline.min(wait.until);
-            }
-        }
+        self.wake_due();
     }
 
     fn can_run(&self, id: i32) -> bool {
         self.threads.get(&id).is_some_and(|thread| {
             let process = self.processes.get(&thread.process);
-            thread.wait.is_none() && process.is_some_and(|process| !process.is_paused)
+            thread.wait().is_none() && process.is_some_and(|process| !process.is_paused)
         })
     }
 
@@ -212,10 +223,9 @@ impl Supervisor {
         if turn == Turn::Ran && self.watches(current) && self.can_run(current) {
             return Some(current);
         }
-        let mut ready = self.threads.iter().filter(|(id, thread)| {
-            thread.process == self.first && thread.wait.is_none() && **id != current
-        });
-        ready.next().map(|(id, _)| *id)
+        self.waits
+            .awake()
+            .find(|id| *id != current && self.watches(*id))
     }
 
     /// Returns the thread that runs next. Usually it is the same as before, and sometimes another.
@@ -234,14 +244,7 @@ impl Supervisor {
             return Some(current);
         }
 
-        let awake = self
-            .threads
-            .iter()
-            .filter(|(_, thread)| thread.wait.is_none());
-        let mut ready: Vec<i32> = awake
-            .map(|(id, _)| *id)
-            .filter(|id| self.can_run(*id))
-            .collect();
+        let mut ready: Vec<i32> = self.waits.awake().filter(|id| self.can_run(*id)).collect();
         if turn == Turn::Yielded && ready.len() > 1 {
             ready.retain(|id| *id != current);
         }
@@ -253,13 +256,6 @@ impl Supervisor {
             self.schedule.of(*id as u64, calls ^ order << 32)
         };
         ready.into_iter().min_by_key(rank)
-    }
-
-    /// Ends a thread's wait.
-    pub(crate) fn end_wait(&mut self, id: i32) {
-        if let Some(thread) = self.threads.get_mut(&id) {
-            thread.wait = None;
-        }
     }
 
     /// Describes in which call each thread waits.

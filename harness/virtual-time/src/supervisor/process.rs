@@ -12,8 +12,7 @@ use crate::kernel::{Alarm, NEVER, ObjectId, Time};
 pub(crate) struct Thread {
     pub(crate) process: i32,
     pub(crate) stopped: Stopped,
-    /// What it waits for. `None` if it can run.
-    pub(crate) wait: Option<Wait>,
+    pub(super) waiting: super::waits::Waiting,
     /// True if a signal ends the call in which it waits.
     pub(crate) is_interrupted: bool,
     /// The signal that it gets when it continues.
@@ -78,6 +77,8 @@ pub(crate) enum After {
     DiskSpace,
     /// The file with a simulated text is open, and its name is removed.
     TextOpened,
+    /// The process has another root folder.
+    RootChanged,
     /// Descriptors have arrived with a message.
     Received(Box<Arrival>),
     /// The call ends as if a signal had interrupted it.
@@ -124,7 +125,7 @@ impl Thread {
         Self {
             process,
             stopped: Stopped::InCode,
-            wait: None,
+            waiting: Default::default(),
             is_interrupted: false,
             signal: 0,
             calls: 0,
@@ -166,4 +167,8 @@ pub(crate) struct Process {
     pub(crate) calls: u64,
     pub(crate) refusal: Option<Refusal>,
     pub(crate) has_ended: bool,
+    /// The folder that it has made its root, if any.
+    pub(crate) root: Option<std::path::PathBuf>,
+    pub(super) monitor: Option<super::monitor::Monitor>,
+    pub(super) shortcuts: super::shortcuts::Shortcuts,
 }

@@ -50,13 +50,13 @@ impl Supervisor {
         self.look_for_signals(process);
         let threads = self.threads.iter();
         let threads =
-            threads.filter(|(_, thread)| thread.process == process && thread.wait.is_some());
+            threads.filter(|(_, thread)| thread.process == process && thread.wait().is_some());
         let threads: Vec<i32> = threads.map(|(id, _)| *id).collect();
         self.processes.entry(process).or_default().has_signals = true;
 
         // Calls that wait for signals check for themselves whether this is one of theirs.
         let waits_for_it = |id: &&i32| {
-            let wait = self.threads.get(id).and_then(|thread| thread.wait.as_ref());
+            let wait = self.threads.get(id).and_then(|thread| thread.wait());
             wait.is_some_and(|wait| wait.what == Awaited::Signal)
         };
         let waiting: Vec<i32> = threads.iter().filter(waits_for_it).copied().collect();
@@ -78,16 +78,16 @@ impl Supervisor {
         let process = thread.process;
 
         self.processes.entry(process).or_default().has_signals = true;
-        match thread.wait.as_ref().map(|wait| &wait.what) {
+        match thread.wait().map(|wait| &wait.what) {
             // `vfork` is not interrupted: the parent waits until its child no longer uses the memory.
             None | Some(Awaited::Borrower(_)) => {}
-            Some(Awaited::Signal | Awaited::Memory) => thread.wait = None,
+            Some(Awaited::Signal | Awaited::Memory) => self.end_wait(id),
             // 1. A thread waits in `read`, and gets SIGTERM.
             // 2. It continues, and its call ends as interrupted.
             // 3. The handler runs, and the program calls `read` again.
             Some(_) if takes_signal => {
-                thread.wait = None;
                 thread.is_interrupted = true;
+                self.end_wait(id);
                 self.futexes.forget(id);
             }
             Some(_) => {}

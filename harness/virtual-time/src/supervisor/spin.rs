@@ -227,12 +227,14 @@ impl Supervisor {
         let until = self.kernel.now + FIRST_PAUSE.max((self.kernel.now - since) / 4);
         if let Some(thread) = self.threads.get_mut(&id) {
             thread.spin = Some(Spin { steps, since });
-            thread.wait = Some(Wait {
+        }
+        self.begin_wait(
+            id,
+            Wait {
                 what: Awaited::Memory,
                 until,
-            });
-        }
-        self.next_deadline = self.next_deadline.min(until);
+            },
+        );
         self.digest.add(steps as u64);
     }
 

@@ -5,9 +5,13 @@ use std::io;
 use std::path::PathBuf;
 use std::process::Command;
 
+use nix::libc;
 use nix::sys::ptrace::{self, Options};
 use nix::unistd::Pid;
-use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, TargetArch};
+use seccompiler::{
+    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
+    SeccompRule, TargetArch,
+};
 
 use super::{clock_page, memory, system};
 use crate::calls::table::{ROWS, Row};
@@ -32,23 +36,36 @@ pub(super) fn start(command: &mut Command) -> io::Result<i32> {
 /// Returns two filters: some calls succeed without being made, and threads stop at all other calls except those that
 /// the kernel makes.
 fn filters() -> io::Result<[BpfProgram; 2]> {
-    let filter = |is_meant: fn(&Row) -> bool, meant, others| {
+    let filter = |is_meant: fn(&Row) -> bool, more: Option<_>, meant, others| {
         let rows = ROWS.iter().filter(|(_, row)| is_meant(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
-        let filter = SeccompFilter::new(rules.collect(), others, meant, TargetArch::x86_64);
+        let filter = SeccompFilter::new(
+            rules.chain(more).collect(),
+            others,
+            meant,
+            TargetArch::x86_64,
+        );
         filter.and_then(TryInto::try_into).map_err(io::Error::other)
     };
 
+    // `isatty` has the same answer for a stand-in as for its object. Some programs ask for each line that they read.
+    let request = SeccompCondition::new(1, SeccompCmpArgLen::Dword, SeccompCmpOp::Eq, libc::TCGETS);
+    let is_terminal = request.and_then(|request| SeccompRule::new(vec![request]));
     // Error 0 means success. The kernel skips the call, and the thread does not even stop.
     let succeeds = SeccompAction::Errno(0);
     Ok([
         filter(
             |row| matches!(row, Row::Succeeds),
+            None,
             succeeds,
             SeccompAction::Allow,
         )?,
         filter(
             |row| matches!(row, Row::Kernel | Row::Succeeds),
+            Some((
+                libc::SYS_ioctl,
+                vec![is_terminal.map_err(io::Error::other)?],
+            )),
             SeccompAction::Allow,
             SeccompAction::Trace(0),
         )?,

@@ -21,7 +21,7 @@ impl Supervisor {
             // It waits in a loop, or it computed for too long and the world has ended.
             Ok(None) => return,
             Err(_) => {
-                self.threads.remove(&id);
+                self.remove_thread(id);
                 return;
             }
         };
@@ -32,6 +32,7 @@ impl Supervisor {
     pub(super) fn stopped(&mut self, id: i32, status: Status) {
         // The thread may have read the clock, which takes time.
         self.kernel.now = self.kernel.now.max(self.clock.get());
+        self.close_offer();
         match status {
             Status::Event(libc::PTRACE_EVENT_SECCOMP) => self.called(id),
             Status::EndOfCall => self.call_ended(id),
@@ -77,11 +78,12 @@ impl Supervisor {
             let at = ptrace::getregs(Pid::from_raw(id)).map_or(0, |registers| registers.rip);
             let _ = writeln!(trace, "{} {id} signal {signal} at {at:x}", self.kernel.now);
         }
-        let is_handled = SignalSets::of(id).handled & bit(signal) != 0;
         if let Some(thread) = self.threads.get_mut(&id) {
             thread.signal = signal;
             // After a handler, the program itself decides what it does next.
-            thread.resumes = thread.resumes.filter(|_| !is_handled);
+            thread
+                .resumes
+                .take_if(|_| SignalSets::of(id).handled & bit(signal) != 0);
         }
     }
 
@@ -142,12 +144,18 @@ impl Supervisor {
 
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
         if has(libc::CLONE_THREAD) {
-            self.threads.insert(child, Thread::new(process, clears));
+            self.add_thread(child, Thread::new(process, clears));
             return;
         }
         let known = self.processes.get(&process);
-        let known = known.map(|process| (process.descriptors.clone(), process.host));
-        let (descriptors, host) = known.unwrap_or_default();
+        let known = known.map(|process| {
+            (
+                process.descriptors.clone(),
+                process.host,
+                process.root.clone(),
+            )
+        });
+        let (descriptors, host, root) = known.unwrap_or_default();
         descriptors
             .values()
             .for_each(|descriptor| self.kernel.hold(descriptor.object));
@@ -155,14 +163,13 @@ impl Supervisor {
             parent: process,
             host,
             descriptors,
+            root,
             ..Process::default()
         };
         self.processes.insert(child, born);
-        self.threads.insert(child, Thread::new(child, clears));
-        if event == libc::PTRACE_EVENT_VFORK
-            && let Some(thread) = self.threads.get_mut(&id)
-        {
-            thread.wait = Some(Wait::for_ever(Awaited::Borrower(child)));
+        self.add_thread(child, Thread::new(child, clears));
+        if event == libc::PTRACE_EVENT_VFORK {
+            self.begin_wait(id, Wait::for_ever(Awaited::Borrower(child)));
         }
     }
 
@@ -174,8 +181,10 @@ impl Supervisor {
         }
         self.files.extend(start::mapped_files(id));
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
-        let descriptors = &mut self.processes.entry(process).or_default().descriptors;
-        let closed: Vec<_> = descriptors
+        let known = self.processes.entry(process).or_default();
+        (known.shortcuts, known.monitor) = Default::default();
+        let closed: Vec<_> = known
+            .descriptors
             .extract_if(.., |_, descriptor| descriptor.closes_on_exec)
             .collect();
         for (_, descriptor) in closed {
@@ -186,12 +195,7 @@ impl Supervisor {
 
     /// Lets a parent continue whose memory a process has used.
     fn give_back_memory(&mut self, process: i32) {
-        for thread in self.threads.values_mut() {
-            let is_waiting = |wait: &Wait| wait.what == Awaited::Borrower(process);
-            if thread.wait.as_ref().is_some_and(is_waiting) {
-                thread.wait = None;
-            }
-        }
+        self.end_waits(&|_, what| *what == Awaited::Borrower(process));
     }
 
     /// Records that a thread is about to end, alone or with its process.
@@ -213,7 +217,7 @@ impl Supervisor {
             return;
         }
 
-        let clears = self.threads.remove(&id).map_or(0, |thread| thread.clears);
+        let clears = self.remove_thread(id).map_or(0, |thread| thread.clears);
         let _ = system::resume(id, Until::NextStop, 0);
         // The first thread of a process remains until all others have ended.
         if id != process {
@@ -238,7 +242,7 @@ impl Supervisor {
 
     /// Ends the process of a thread that ended without announcing it, because it was killed.
     fn ended(&mut self, id: i32, code: i32, signal: i32) {
-        if let Some(thread) = self.threads.remove(&id) {
+        if let Some(thread) = self.remove_thread(id) {
             self.end_process(thread.process, code, signal);
         }
     }
@@ -246,6 +250,7 @@ impl Supervisor {
     /// Releases what a thread held while it waited.
     pub(super) fn forget_thread(&mut self, id: i32, thread: &Thread) {
         self.futexes.forget(id);
+        self.waits.remove(id, thread);
         if let Some(end) = thread.opening {
             self.kernel.release(end);
         }
@@ -308,19 +313,7 @@ impl Supervisor {
         self.wake_heirs();
         self.orphan_children(process);
 
-        for thread in self
-            .threads
-            .values_mut()
-            .filter(|thread| thread.process == parent)
-        {
-            if thread
-                .wait
-                .as_ref()
-                .is_some_and(|wait| wait.what == Awaited::Child)
-            {
-                thread.wait = None;
-            }
-        }
+        self.end_waits(&|thread, what| thread.process == parent && *what == Awaited::Child);
         if self.processes.contains_key(&parent) {
             self.interrupt_process(parent);
         }

@@ -1,7 +1,8 @@
 //! All calls of Linux that need `unsafe`: to fork, to prepare a child, to trace it, to make mounts read-only, to
 //! watch files, and to exchange files with another process.
 //!
-//! Each function explains why its call is sound. Nothing else in the crate is `unsafe`.
+//! Each function explains why its call is sound. The only other `unsafe` code is in the clock page, and in the calls for
+//! snapshots.
 
 #![expect(
     unsafe_code,
@@ -10,7 +11,7 @@
 
 use std::ffi::CStr;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -26,6 +27,9 @@ use nix::sys::socket::{
     ControlMessage, ControlMessageOwned, MsgFlags, UnixAddr, bind, recvmsg, sendmsg,
 };
 use nix::unistd::{ForkResult, fork};
+use rustix::thread::{
+    CapabilitySet, capabilities, configure_capability_in_ambient_set, set_capabilities,
+};
 use seccompiler::BpfProgram;
 
 use crate::kernel::Alarm;
@@ -38,15 +42,22 @@ pub(super) fn fork_alone() -> io::Result<ForkResult> {
 }
 
 /// Forks a process that may have other threads. The child keeps only the standard descriptors and `kept`.
-pub(super) fn fork_beside_threads(kept: &OwnedFd) -> io::Result<ForkResult> {
+pub(super) fn fork_beside_threads(kept: &[RawFd]) -> io::Result<ForkResult> {
     // SAFETY: the C library keeps its allocator usable in the child. The child takes no other lock that a thread of the
     // parent could hold, except that it reads the environment, which a program with threads must not change.
     let forked = unsafe { fork() }?;
     if forked.is_child() {
-        let kept = kept.as_raw_fd().cast_unsigned();
-        for (first, last) in [(3, kept.saturating_sub(1)), (3.max(kept + 1), u32::MAX)] {
+        let mut first = 3;
+        while first != RawFd::MAX {
+            let next = kept
+                .iter()
+                .copied()
+                .filter(|kept| *kept >= first)
+                .min()
+                .unwrap_or(RawFd::MAX);
             // SAFETY: the owners of these descriptors never run again in the child, which ends by `exit`.
-            unsafe { libc::syscall(libc::SYS_close_range, first, last, 0) };
+            unsafe { libc::syscall(libc::SYS_close_range, first, next - 1, 0) };
+            first = next.saturating_add(1);
         }
     }
     Ok(forked)
@@ -57,7 +68,7 @@ pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) 
     let prepare = move || {
         personality::set(personality::get()? | Persona::ADDR_NO_RANDOMIZE)?;
         forbid_time_stamps()?;
-        leave_descriptors()?;
+        allow_chroot()?;
         nix::sys::ptrace::traceme()?;
         // The filter that stops threads is installed last, because calls that stop fail until the supervisor has seen
         // the program start.
@@ -68,23 +79,33 @@ pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) 
     unsafe { command.pre_exec(prepare) };
 }
 
-/// Makes a program start without the descriptors that our own caller left open, because they would change the numbers
-/// of the program's own.
-fn leave_descriptors() -> io::Result<()> {
-    // SAFETY: the call takes only numbers, and closes nothing before the program starts.
-    let result = unsafe {
-        libc::syscall(
-            libc::SYS_close_range,
-            3,
-            libc::c_uint::MAX,
-            libc::CLOSE_RANGE_CLOEXEC,
-        )
-    };
-    checked(result).map(drop)
+/// Lets this process and the programs that it starts call `chroot`, although they are not root.
+fn allow_chroot() -> io::Result<()> {
+    let mut sets = capabilities(None)?;
+    sets.inheritable = CapabilitySet::SYS_CHROOT;
+    set_capabilities(None, sets)?;
+    Ok(configure_capability_in_ambient_set(
+        CapabilitySet::SYS_CHROOT,
+        true,
+    )?)
+}
+
+/// Unblocks all signals and gives them their default actions, except that SIGPIPE is ignored, as in any Rust program.
+pub(super) fn reset_signals() {
+    let _ = SigSet::empty().thread_set_mask();
+    for signal in 1..=64 {
+        let action = if signal == libc::SIGPIPE {
+            libc::SIG_IGN
+        } else {
+            libc::SIG_DFL
+        };
+        // SAFETY: neither action runs any code. The call fails for signals that cannot be handled.
+        unsafe { libc::signal(signal, action) };
+    }
 }
 
 /// Makes `rdtsc` raise SIGSEGV in this process and its children.
-fn forbid_time_stamps() -> io::Result<()> {
+pub(super) fn forbid_time_stamps() -> io::Result<()> {
     // SAFETY: the call takes only a number and no memory.
     let result = unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV, 0, 0, 0) };
     checked(result.into()).map(drop)
@@ -281,19 +302,35 @@ pub(super) fn set_read_only(path: &CStr) -> io::Result<()> {
     checked(result).map(drop)
 }
 
-/// Receives two files that another process has sent. Returns `None` if no process is left that could send them.
-pub(super) fn receive_files(socket: &OwnedFd) -> io::Result<Option<[OwnedFd; 2]>> {
+/// Sends another process one byte, and up to two files with it.
+pub(super) fn send_files(socket: &impl AsRawFd, files: &[BorrowedFd<'_>]) -> io::Result<()> {
+    let files: Vec<RawFd> = files.iter().map(AsRawFd::as_raw_fd).collect();
+    let (text, message) = ([IoSlice::new(b"!")], [ControlMessage::ScmRights(&files)]);
+    sendmsg::<()>(
+        socket.as_raw_fd(),
+        &text,
+        &message,
+        MsgFlags::MSG_NOSIGNAL,
+        None,
+    )?;
+    Ok(())
+}
+
+/// Receives the files that another process has sent. There are none if no process is left that could send them.
+pub(super) fn receive_files(socket: &impl AsRawFd) -> io::Result<Vec<OwnedFd>> {
     let mut byte = [0];
     let mut text = [IoSliceMut::new(&mut byte)];
     let mut space = nix::cmsg_space!([RawFd; 2]);
     let flags = MsgFlags::MSG_CMSG_CLOEXEC;
     let message = recvmsg::<()>(socket.as_raw_fd(), &mut text, Some(&mut space), flags)?;
-    let files = message.cmsgs()?.find_map(|message| match message {
-        ControlMessageOwned::ScmRights(files) => <[RawFd; 2]>::try_from(files).ok(),
-        _ => None,
+    let files = message.cmsgs()?.flat_map(|message| match message {
+        ControlMessageOwned::ScmRights(files) => files,
+        _ => Vec::new(),
     });
     // SAFETY: the kernel has just created these descriptors for this process, and nothing else knows their numbers.
-    Ok(files.map(|files| files.map(|file| unsafe { OwnedFd::from_raw_fd(file) })))
+    Ok(files
+        .map(|file| unsafe { OwnedFd::from_raw_fd(file) })
+        .collect())
 }
 
 /// Returns a descriptor for the same open file as a descriptor of a traced process.
@@ -370,7 +407,7 @@ pub(super) fn exit() -> ! {
     unsafe { libc::_exit(0) }
 }
 
-fn checked(result: i64) -> io::Result<i64> {
+pub(super) fn checked(result: i64) -> io::Result<i64> {
     match result {
         -1 => Err(io::Error::last_os_error()),
         result => Ok(result),

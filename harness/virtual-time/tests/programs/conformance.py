@@ -211,7 +211,27 @@ def exec_from_a_second_thread() -> Seen:
     yield os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
 
 
+def signal_for_input() -> Seen:
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+    reader, writer = socket.socketpair()
+    fcntl.fcntl(reader, fcntl.F_SETOWN, os.getpid())
+    fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
+    yield signal.sigtimedwait([signal.SIGIO], 0)
+    writer.send(b"x")
+    yield signal.sigwait([signal.SIGIO]), fcntl.fcntl(reader, fcntl.F_GETFL) & os.O_ASYNC
+    reader.close()
+
+
+def reserved_space() -> Seen:
+    with open("reserved", "wb+") as file:
+        for length in (4 << 20, 2 << 20):
+            os.posix_fallocate(file.fileno(), 10, length)
+            yield os.fstat(file.fileno()).st_size, file.read(3)
+
+
 CASES = [
+    signal_for_input,
+    reserved_space,
     exec_from_a_second_thread,
     socket_options,
     linger_resets,

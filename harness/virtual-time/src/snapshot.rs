@@ -1,0 +1,115 @@
+//! A world that was frozen at a moment, and can be continued any number of times.
+
+use std::io;
+use std::time::Duration;
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+use crate::supervisor::Holder;
+use crate::{Error, Outcome, World};
+
+/// A copy of a world at a moment. Resuming it gives the same outcome as running from the start, only sooner.
+///
+/// ```no_run
+/// use std::time::Duration;
+/// use tribunal_virtual_time::{Branch, World};
+///
+/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let (world, after) = (World::new("./cluster-test"), Duration::from_secs(30));
+/// let snapshot = world.snapshot(after, &|| false)?;
+/// for seed in 0..100 {
+///     let branch = Branch { after, seed: Some(seed), ..Branch::default() };
+///     let outcome = snapshot.resume(&world.clone().branch(branch), &|| false)?;
+/// }
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct Snapshot {
+    world: World,
+    after: Duration,
+    time: Duration,
+    holder: Holder,
+}
+
+impl World {
+    /// Runs the world until this long after a program has [begun](crate::hosts::begin) the test, and freezes it before
+    /// the branches of that moment.
+    ///
+    /// # Errors
+    ///
+    /// If the world ends or `stop` returns true before that, or if the world has something that cannot be copied.
+    pub fn snapshot(&self, after: Duration, stop: &dyn Fn() -> bool) -> io::Result<Snapshot> {
+        let (holder, time) = Holder::start(self, after, stop)?;
+        Ok(Snapshot {
+            world: self.clone(),
+            after,
+            time,
+            holder,
+        })
+    }
+
+    /// Returns whether two worlds are the same until this long after the beginning of the test.
+    #[must_use]
+    pub fn begins_like(&self, other: &Self, after: Duration) -> bool {
+        let earlier = |world: &Self| {
+            let mut changes = world.changes();
+            changes.retain(|change| change.after < after);
+            changes
+        };
+        (self.seed, &self.program, &self.arguments)
+            == (other.seed, &other.program, &other.arguments)
+            && (&self.environment, &self.directory) == (&other.environment, &other.directory)
+            && (&self.files, &self.shown, &self.expected)
+                == (&other.files, &other.shown, &other.expected)
+            && (self.first_watches, self.listens) == (other.first_watches, other.listens)
+            && self.checksums == other.checksums
+            && (&self.trace, &other.trace) == (&None, &None)
+            && earlier(self) == earlier(other)
+    }
+}
+
+impl Snapshot {
+    /// Returns the virtual time of the snapshot, counted from the start of the world like its [limit](World::limit).
+    #[must_use]
+    pub fn time(&self) -> Duration {
+        self.time
+    }
+
+    /// Continues the snapshot as a world that may have other late files, later branches, limits and results. Several
+    /// threads can do that at the same time. Otherwise this is like [`World::run_until`].
+    ///
+    /// # Errors
+    ///
+    /// If the world does not [begin like](World::begins_like) the snapshot's, or if the copy cannot be restored.
+    pub fn resume(&self, world: &World, stop: &dyn Fn() -> bool) -> Result<Option<Outcome>, Error> {
+        if !world.begins_like(&self.world, self.after) || world.limit < self.time {
+            return Err(Error::Start {
+                program: world.program.to_string_lossy().into_owned(),
+                error: "the world differs from the snapshot before the snapshot's moment"
+                    .to_owned(),
+            });
+        }
+        self.holder.resume(world, self.after, stop)
+    }
+}
+
+/// Other systems have no snapshots.
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[derive(Debug)]
+enum Holder {}
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+impl Holder {
+    fn start(_: &World, _: Duration, _: &dyn Fn() -> bool) -> io::Result<(Self, Duration)> {
+        Err(io::Error::other(Error::OtherSystem))
+    }
+
+    fn resume(
+        &self,
+        _: &World,
+        _: Duration,
+        _: &dyn Fn() -> bool,
+    ) -> Result<Option<Outcome>, Error> {
+        match *self {}
+    }
+}

@@ -1,0 +1,256 @@
+//! The caller's side of a world: it waits for the supervisor's report, and collects the results.
+//!
+//! The supervisor first sends the world's folder as a descriptor, and later a line with its [`Report`]. The descriptor
+//! keeps the folder's content, so the caller can end the world at any time and still has the logs.
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader};
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::fs::FileExt;
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::sys::wait::waitpid;
+use nix::unistd::{Pid, Whence, lseek};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use serde::{Deserialize, Serialize};
+
+use super::system;
+use crate::{Error, Outcome, World};
+
+/// The files with the output of the first program.
+pub(super) const STDOUT: &str = "stdout";
+pub(super) const STDERR: &str = "stderr";
+
+/// The time between two checks whether the caller wants to stop.
+const TICK: Timespec = Timespec {
+    tv_sec: 0,
+    tv_nsec: 20_000_000,
+};
+
+/// The steps that a machine may forbid, and what helps in each case.
+const REMEDIES: [(&str, &str); 4] = [
+    (
+        "cannot create a user namespace",
+        "Allow user namespaces with sysctl kernel.unprivileged_userns_clone=1 or kernel.apparmor_restrict_unprivileged_userns=0; a \
+         container needs --security-opt seccomp=unconfined",
+    ),
+    (
+        "cannot mount in a user namespace",
+        "Linux 5.12 or later is needed; a container needs --security-opt systempaths=unconfined --security-opt \
+         apparmor=unconfined",
+    ),
+    (
+        "cannot trace a process",
+        "Allow ptrace with sysctl kernel.yama.ptrace_scope=1; a container needs --cap-add SYS_PTRACE",
+    ),
+    (
+        "cannot read the clock",
+        "Set the machine's clock to a date after 1970",
+    ),
+];
+pub(super) const NAMESPACE: usize = 0;
+pub(super) const MOUNT: usize = 1;
+pub(super) const TRACE: usize = 2;
+pub(super) const CLOCK: usize = 3;
+
+/// The supervisor's last word.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Report {
+    Ran(Box<Outcome>),
+    /// A snapshot was taken at this virtual time.
+    Held(Duration),
+    /// The program cannot be started, or a snapshot cannot be taken or restored.
+    Failed(String),
+    /// One of the [`REMEDIES`], and the error of its step.
+    Obstacle(usize, i32),
+}
+
+impl Report {
+    pub(super) fn obstacle(step: usize) -> impl Fn(io::Error) -> Self {
+        move |error| Self::Obstacle(step, error.raw_os_error().unwrap_or(0))
+    }
+
+    pub(super) fn failed(error: io::Error) -> Self {
+        Self::Failed(error.to_string())
+    }
+
+    /// Converts a report that the caller did not hope for.
+    pub(super) fn into_error(self, world: &World) -> Error {
+        let error = match self {
+            Self::Obstacle(step, code) => {
+                let (what, remedy) = REMEDIES[step];
+                return Error::Machine {
+                    what,
+                    error: io::Error::from_raw_os_error(code),
+                    remedy,
+                };
+            }
+            Self::Failed(error) => error,
+            Self::Ran(outcome) => outcome.ending.to_string(),
+            Self::Held(_) => "it has stopped for a snapshot".to_owned(),
+        };
+        Error::Start {
+            program: world.program.to_string_lossy().into_owned(),
+            error,
+        }
+    }
+}
+
+/// The connection to a running world. The world ends when this is dropped, even by `kill -9`.
+#[derive(Debug)]
+pub(super) struct Link {
+    pub(super) socket: UnixStream,
+    /// Nothing is ever written to this. The world's helper waits until it is closed.
+    lifeline: Option<OwnedFd>,
+    /// The helper, if it is a child of this process.
+    pub(super) helper: Option<Pid>,
+    folder: Option<OwnedFd>,
+}
+
+impl Link {
+    /// Returns a link, and the other ends of its socket and its lifeline.
+    pub(super) fn new() -> io::Result<(Self, [OwnedFd; 2])> {
+        let (socket, theirs) = UnixStream::pair()?;
+        let (watched, lifeline) = io::pipe()?;
+        let link = Self {
+            socket,
+            lifeline: Some(lifeline.into()),
+            helper: None,
+            folder: None,
+        };
+        Ok((link, [theirs.into(), watched.into()]))
+    }
+
+    /// Waits for the report. Returns `None` if `stop` returns true first.
+    pub(super) fn report(&mut self, stop: &dyn Fn() -> bool) -> Result<Option<Report>, Error> {
+        if !self.wait(stop) {
+            return Ok(None);
+        }
+        self.folder = system::receive_files(&self.socket).map_err(lost)?.pop();
+        if !self.wait(stop) {
+            return Ok(None);
+        }
+
+        let mut line = Vec::new();
+        BufReader::new(&self.socket)
+            .read_until(b'\n', &mut line)
+            .map_err(lost)?;
+        let report = serde_json::from_slice(&line);
+        report
+            .map(Some)
+            .map_err(|_| Error::Supervisor("it reported no result".to_owned()))
+    }
+
+    fn wait(&self, stop: &dyn Fn() -> bool) -> bool {
+        while !matches!(
+            poll(&mut [PollFd::new(&self.socket, PollFlags::IN)], Some(&TICK)),
+            Ok(1..)
+        ) {
+            if stop() {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Waits for the end of the world, or ends it if `stop` returns true. Copies its results in both cases.
+    pub(super) fn finish(
+        mut self,
+        world: &World,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Option<Outcome>, Error> {
+        let mut outcome = match self.report(stop)? {
+            Some(Report::Ran(outcome)) => Some(*outcome),
+            Some(report) => return Err(report.into_error(world)),
+            None => None,
+        };
+        let Some(descriptor) = self.folder.take() else {
+            return Ok(outcome);
+        };
+        drop(self);
+
+        let folder = PathBuf::from(format!("/proc/self/fd/{}", descriptor.as_raw_fd()));
+        let [stdout, stderr] = [STDOUT, STDERR].map(|name| {
+            // A program may have removed the file.
+            let text = fs::read(folder.join(name)).unwrap_or_default();
+            let _ = fs::remove_file(folder.join(name));
+            text
+        });
+        if let Some(outcome) = &mut outcome {
+            // A file that does not exist here belonged to the world only.
+            outcome.files.retain(|path| path.is_file());
+            (outcome.stdout, outcome.stderr) = (stdout, stderr);
+        }
+        if let Some(path) = &world.results {
+            copy(&folder, path).map_err(|error| Error::Results {
+                path: path.clone(),
+                error,
+            })?;
+        }
+        Ok(outcome)
+    }
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.lifeline = None;
+        while self
+            .helper
+            .is_some_and(|helper| waitpid(helper, None) == Err(Errno::EINTR))
+        {}
+    }
+}
+
+pub(super) fn lost(error: io::Error) -> Error {
+    Error::Supervisor(error.to_string())
+}
+
+/// Copies a folder with its content. Skips special files, and files that their owner may not read.
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
+        let is_copied = kind.is_dir() || kind.is_file();
+        let Some(source) = is_copied.then(|| File::open(entry.path()).ok()).flatten() else {
+            continue;
+        };
+        if kind.is_dir() {
+            copy(&entry.path(), &target)?;
+        } else {
+            let target = File::create(target)?;
+            for_each_block(&source, &mut |at, block| target.write_all_at(block, at))?;
+            target.set_len(source.metadata()?.len())?;
+        }
+    }
+    Ok(())
+}
+
+/// Calls a function with each block of a file that is not all zeros, and with its offset. For example, a log of etcd has
+/// 64 MB of zeros before it has an entry.
+pub(super) fn for_each_block(
+    file: &File,
+    take: &mut dyn FnMut(u64, &[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    let (mut block, zeros) = (vec![0; 64 << 10], vec![0; 64 << 10]);
+    let mut at = 0;
+    loop {
+        at = match lseek(file, at as i64, Whence::SeekData) {
+            Ok(data) => data as u64,
+            Err(Errno::ENXIO) => return Ok(()),
+            // The file system cannot tell where its holes are.
+            Err(_) => at,
+        };
+        let read = file.read_at(&mut block, at)?;
+        if read == 0 {
+            return Ok(());
+        }
+        if block[..read] != zeros[..read] {
+            take(at, &block[..read])?;
+        }
+        at += read as u64;
+    }
+}

@@ -1,0 +1,148 @@
+//! Answers the most frequent calls of Go programs inside their own process, without a stop.
+//!
+//! For example, `epoll_pwait` reports a socket. Go then reads its 44 bytes, reads again to get `EAGAIN`, and polls once
+//! more to find nothing. The supervisor knows all three answers when it lets the thread continue, so it puts them into
+//! the [clock page](super::clock_page) as an [`Offer`]. The instructions before Go's `syscall` are replaced by a call of
+//! code that takes each answer at most once. These are almost half of etcd's calls.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
+use nix::libc;
+
+use super::clock_page::{Entry, OFFERED_MAX};
+use super::{Supervisor, memory};
+use crate::calls::Call;
+use crate::kernel::Kind;
+
+/// The instructions before `syscall` that are replaced, and the code that takes their place.
+const SITES: [(&[u8], Entry); 2] = [
+    // `Syscall6`: mov rdx, rdi; mov rsi, rcx; mov rdi, rbx
+    (
+        &[0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf],
+        Entry::GoCall,
+    ),
+    // `epollwait` up to Go 1.19: mov r8, 0; mov eax, 281
+    (
+        &[0x49, 0xc7, 0xc0, 0, 0, 0, 0, 0xb8, 0x19, 0x01, 0, 0],
+        Entry::GoPoll,
+    ),
+];
+
+/// The state of the shortcuts in one program.
+#[derive(Debug, Default)]
+pub(crate) struct Shortcuts {
+    /// The `syscall` instructions that were looked at.
+    seen: Vec<u64>,
+    is_patched: bool,
+    /// The descriptor that was polled last, and the one that was read since then.
+    polled: Option<i32>,
+    read: Option<i32>,
+}
+
+impl Shortcuts {
+    pub(super) fn is_go(&self) -> bool {
+        self.is_patched
+    }
+}
+
+/// The answers that a thread may take during its turn.
+#[derive(Debug, Default)]
+pub(super) struct Offer {
+    /// An epoll set that has no events.
+    pub(super) idle: Option<i32>,
+    /// A non-blocking socket, and all the bytes that it has.
+    pub(super) socket: Option<(i32, Vec<u8>)>,
+}
+
+/// Replaces the instructions before the `syscall` of a call, if they are Go's.
+fn patch(call: &Call) -> Option<()> {
+    let end = call.at - 2;
+    let before = memory::read(call.thread, end - 12, 12).ok()?;
+    let (site, entry) = SITES.into_iter().find(|(site, _)| before.ends_with(site))?;
+    // A program may lack the clock page.
+    memory::read(call.thread, entry.address(), 1).ok()?;
+
+    // nop; mov r11d, ADDRESS; call r11
+    let address = (entry.address() as u32).to_le_bytes();
+    let code = [
+        &[0x0f, 0x1f, 0x00, 0x41, 0xbb][..],
+        &address,
+        &[0x41, 0xff, 0xd3],
+    ]
+    .concat();
+    let memory = File::options()
+        .write(true)
+        .open(format!("/proc/{}/mem", call.thread))
+        .ok()?;
+    memory
+        .write_all_at(&code[code.len() - site.len()..], end - site.len() as u64)
+        .ok()
+}
+
+impl Supervisor {
+    /// Learns from a call which calls will follow.
+    pub(super) fn expect_calls_after(&mut self, call: &Call) {
+        let is_poll = call.number == libc::SYS_epoll_pwait as u64;
+        if !is_poll && call.number != libc::SYS_read as u64 || self.is_watcher(call.process) {
+            return;
+        }
+        let shortcuts = &mut self.processes.entry(call.process).or_default().shortcuts;
+        if !shortcuts.seen.contains(&call.at) {
+            shortcuts.seen.push(call.at);
+            shortcuts.is_patched |= patch(call).is_some();
+        }
+        if is_poll {
+            shortcuts.polled = Some(call.int(0));
+        }
+        shortcuts.read = (!is_poll).then_some(call.int(0));
+    }
+
+    /// Offers answers to a thread of a process that is about to continue.
+    pub(super) fn make_offer(&mut self, process: i32) {
+        let Some(process) = self
+            .processes
+            .get(&process)
+            .filter(|it| it.shortcuts.is_patched)
+        else {
+            return;
+        };
+        let find = |descriptor: i32| {
+            let id = process.descriptors.get(&descriptor)?.object;
+            Some((id, self.kernel.find(id)?))
+        };
+
+        let mut offer = Offer::default();
+        let mut read = process.shortcuts.read;
+        if let Some((_, object)) = process.shortcuts.polled.and_then(find)
+            && let Kind::Epoll(epoll) = &object.kind
+        {
+            offer.idle = process
+                .shortcuts
+                .polled
+                .filter(|_| !epoll.is_ready(&self.kernel));
+            read = read.or(epoll.last_reported());
+        }
+        let mut taken = None;
+        if let Some(descriptor) = read
+            && let Some((id, object)) = find(descriptor)
+            && object.nonblocking
+            && let Some(bytes) = self.kernel.peek_all(id, OFFERED_MAX)
+        {
+            taken = (!bytes.is_empty()).then_some((id, bytes.len()));
+            offer.socket = Some((descriptor, bytes));
+        }
+        self.offered = taken;
+        self.clock.offer(&offer);
+    }
+
+    /// Carries out what a thread that has just stopped took of its offer.
+    pub(super) fn close_offer(&mut self) {
+        let (calls, are_bytes_left) = self.clock.withdraw_offer();
+        self.calls += calls;
+        if let Some((id, length)) = self.offered.take().filter(|_| !are_bytes_left) {
+            // The thread has these bytes already.
+            let _ = self.kernel.receive(id, length, false);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Makes a stopped thread execute system calls. They are written to a table in the clock page, whose code goes through
+//! the table without a stop between the calls.
+
+use std::io;
+
+use nix::libc;
+use nix::sys::ptrace;
+use nix::unistd::Pid;
+use syscalls::Sysno;
+
+use crate::supervisor::clock_page::{Entry, SCRATCH};
+use crate::supervisor::memory;
+use crate::supervisor::registers::NO_CALL;
+use crate::supervisor::system::{self, Status, Until};
+
+/// The words of a call in the table: its number, its arguments and its result.
+const ROW: usize = 8;
+const ROWS_MAX: usize = 255;
+/// The data to which arguments point comes after the table.
+const DATA: u64 = SCRATCH.start + 8 * (ROW * (ROWS_MAX + 1)) as u64;
+
+/// The number of a call that does not exist. It ends a table, and the thread stays stopped before it.
+const END: u64 = 1000;
+
+#[derive(Default)]
+pub(super) struct Batch {
+    rows: Vec<u64>,
+    data: Vec<u8>,
+}
+
+impl Batch {
+    /// Runs a single call, and returns its result.
+    pub(super) fn one(thread: i32, call: Sysno, arguments: &[u64]) -> io::Result<u64> {
+        let mut batch = Self::default();
+        batch.call(call, arguments);
+        Ok(batch.run(thread)?[0])
+    }
+
+    pub(super) fn call(&mut self, call: Sysno, arguments: &[u64]) {
+        let end = self.rows.len() + ROW;
+        self.rows.push(call.id() as u64);
+        self.rows.extend(arguments);
+        self.rows.resize(end, 0);
+    }
+
+    /// Returns the address at which the thread will have these bytes.
+    pub(super) fn data(&mut self, bytes: &[u8]) -> u64 {
+        let at = self.data.len();
+        self.data.extend(bytes);
+        self.data.resize(self.data.len().next_multiple_of(8), 0);
+        DATA + at as u64
+    }
+
+    pub(super) fn words(&mut self, words: &[u64]) -> u64 {
+        let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_ne_bytes()).collect();
+        self.data(&bytes)
+    }
+
+    /// Runs the calls, and returns their results. Fails if one of them does. The thread must block all signals. After
+    /// `execve` or `exit`, there are no results.
+    pub(super) fn run(&self, thread: i32) -> io::Result<Vec<u64>> {
+        memory::write(thread, DATA, &self.data)?;
+        let mut results = Vec::new();
+        for rows in self.rows.chunks(ROW * ROWS_MAX) {
+            memory::write_words(thread, SCRATCH.start, &[rows, &[END]].concat())?;
+            if !run_table(thread)? {
+                break;
+            }
+            for row in memory::read_words(thread, SCRATCH.start, rows.len())?.chunks(ROW) {
+                let result = row[ROW - 1] as i64;
+                if (-4095..0).contains(&result) {
+                    let (call, error) = (
+                        Sysno::from(row[0] as u32),
+                        io::Error::from_raw_os_error(-result as i32),
+                    );
+                    return Err(io::Error::other(format!(
+                        "{call} in thread {thread}: {error}"
+                    )));
+                }
+                results.push(result as u64);
+            }
+        }
+        Ok(results)
+    }
+}
+
+/// Lets a thread go through the table. Returns false if it has started a program or ended instead.
+fn run_table(thread: i32) -> io::Result<bool> {
+    let pid = Pid::from_raw(thread);
+    let mut registers = ptrace::getregs(pid)?;
+    (registers.rip, registers.r12, registers.orig_rax) =
+        (Entry::Batch.address(), SCRATCH.start, NO_CALL);
+    ptrace::setregs(pid, registers)?;
+
+    loop {
+        system::resume(thread, Until::NextStop, 0)?;
+        match system::wait_for(thread)? {
+            Status::Event(libc::PTRACE_EVENT_SECCOMP) if ptrace::getregs(pid)?.orig_rax == END => {
+                return Ok(true);
+            }
+            Status::Event(libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK) => {
+                system::wait_for(ptrace::getevent(pid)? as i32)?;
+            }
+            Status::Event(libc::PTRACE_EVENT_EXEC) => return finish_call(thread).map(|()| false),
+            Status::Ended { .. } => return Ok(false),
+            Status::Signal(signal) if signal != libc::SIGSTOP => {
+                return Err(io::Error::other(format!(
+                    "thread {thread} got signal {signal}"
+                )));
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Lets a thread that has stopped in a call go to the end of it.
+pub(super) fn finish_call(thread: i32) -> io::Result<()> {
+    system::resume(thread, Until::EndOfCall, 0)?;
+    system::wait_for(thread).map(drop)
+}

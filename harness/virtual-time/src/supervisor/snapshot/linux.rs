@@ -1,0 +1,121 @@
+//! The calls of Linux that snapshots need, and that have no safe interface.
+
+#![expect(unsafe_code, reason = "system calls without a safe interface")]
+
+use std::io;
+use std::os::fd::{FromRawFd, OwnedFd, RawFd};
+
+use nix::libc;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::supervisor::system::{self, Until, checked};
+
+/// The set of registers that `xsave` stores: floating point, vectors and masks.
+const NT_X86_XSTATE: usize = 0x202;
+
+/// A `siginfo_t`, which begins with the signal's number.
+pub(super) type SignalInformation = [u8; 128];
+
+pub(super) fn extended_registers(thread: i32) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0_u8; 16 << 10];
+    let mut room = libc::iovec {
+        iov_base: bytes.as_mut_ptr().cast(),
+        iov_len: bytes.len(),
+    };
+    // SAFETY: the call writes at most as many bytes as the vector has, and then their number.
+    checked(unsafe { libc::ptrace(libc::PTRACE_GETREGSET, thread, NT_X86_XSTATE, &raw mut room) })?;
+    bytes.truncate(room.iov_len);
+    Ok(bytes)
+}
+
+pub(super) fn set_extended_registers(thread: i32, bytes: &[u8]) -> io::Result<()> {
+    let mut room = libc::iovec {
+        iov_base: bytes.as_ptr().cast_mut().cast(),
+        iov_len: bytes.len(),
+    };
+    // SAFETY: the call only reads the bytes.
+    checked(unsafe { libc::ptrace(libc::PTRACE_SETREGSET, thread, NT_X86_XSTATE, &raw mut room) })
+        .map(drop)
+}
+
+/// Returns the signals that are queued for a thread or, if they are `shared`, for its process.
+pub(super) fn queued_signals(thread: i32, shared: bool) -> io::Result<Vec<SignalInformation>> {
+    let mut signals = Vec::new();
+    loop {
+        let mut signal = [0_u8; 128];
+        let which = libc::ptrace_peeksiginfo_args {
+            off: signals.len() as u64,
+            flags: shared.into(),
+            nr: 1,
+        };
+        // SAFETY: the call writes one `siginfo_t`, for which there is room.
+        if checked(unsafe {
+            libc::ptrace(
+                libc::PTRACE_PEEKSIGINFO,
+                thread,
+                &raw const which,
+                &raw mut signal,
+            )
+        })? == 0
+        {
+            // Only the watchdog sends SIGSTOP through the kernel.
+            signals.retain(|signal: &SignalInformation| i32::from(signal[0]) != libc::SIGSTOP);
+            return Ok(signals);
+        }
+        signals.push(signal);
+    }
+}
+
+/// Returns whether two descriptors, each with its process, share their offset and their locks.
+pub(super) fn is_same_description(one: (i32, i32), other: (i32, i32)) -> io::Result<bool> {
+    const KCMP_FILE: i32 = 0;
+    // SAFETY: the call takes only numbers.
+    let order = unsafe {
+        libc::syscall(
+            libc::SYS_kcmp,
+            one.0,
+            other.0,
+            KCMP_FILE,
+            i64::from(one.1),
+            i64::from(other.1),
+        )
+    };
+    Ok(checked(order)? == 0)
+}
+
+pub(super) fn signal_descriptor(mask: u64) -> io::Result<OwnedFd> {
+    // SAFETY: the call reads 8 bytes, and returns a new descriptor that nothing else knows.
+    unsafe {
+        let descriptor = libc::syscall(
+            libc::SYS_signalfd4,
+            -1,
+            &raw const mask,
+            8_usize,
+            libc::O_NONBLOCK | libc::O_CLOEXEC,
+        );
+        Ok(OwnedFd::from_raw_fd(checked(descriptor)? as RawFd))
+    }
+}
+
+/// Creates a segment of System V shared memory, and returns its id.
+pub(super) fn create_segment(key: i32, size: usize, mode: i32) -> io::Result<i64> {
+    // SAFETY: the call takes only numbers.
+    checked(unsafe { libc::shmget(key, size, libc::IPC_CREAT | mode) }.into())
+}
+
+/// Kills all programs of the world, and waits until they are gone.
+pub(super) fn kill_all() {
+    // This reaches only the namespace of which the supervisor is process 1.
+    assert_eq!(std::process::id(), 1);
+    let _ = kill(Pid::from_raw(-1), Signal::SIGKILL);
+    loop {
+        let mut status = 0;
+        // SAFETY: the call writes the status to a variable that outlives it.
+        let thread = unsafe { libc::waitpid(-1, &raw mut status, libc::__WALL) };
+        if thread < 0 {
+            return;
+        }
+        let _ = system::resume(thread, Until::NextStop, 0);
+    }
+}

@@ -1,0 +1,340 @@
+//! The memory of a process: its mappings, and the pages that it has written.
+
+use std::fs::{self, File};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+
+use nix::libc;
+use syscalls::Sysno;
+
+use super::batch::Batch;
+use super::files::{DELETED, Files, Opened, Source};
+use super::tree::Pieces;
+use super::{linux, unsupported};
+use crate::supervisor::{clock_page, memory};
+
+const PAGE: u64 = 4096;
+/// The end of the addresses that programs use.
+const END: u64 = 0x7fff_ffff_f000;
+/// The most bytes that are read at once.
+const CHUNK: u64 = 4 << 20;
+
+/// The bits of `/proc/N/pagemap`: a page is in memory or swapped out, and it belongs to a file.
+const IS_THERE: u64 = 3 << 62;
+const IS_OF_FILE: u64 = 1 << 61;
+
+/// The `VmFlags` that come from `mmap`, and those that come from `madvise`.
+const FLAGS: [(&str, i32); 2] = [("gd", libc::MAP_GROWSDOWN), ("nr", libc::MAP_NORESERVE)];
+const ADVICE: [(&str, i32); 2] = [("dc", libc::MADV_DONTFORK), ("wf", libc::MADV_WIPEONFORK)];
+
+enum Backing {
+    Anonymous,
+    /// A description, and the offset in it.
+    File(usize, u64),
+    /// A segment of System V shared memory: its id and key.
+    Segment(u64, i32),
+}
+
+struct Mapping {
+    range: Range<u64>,
+    protection: i32,
+    flags: i32,
+    advice: Vec<i32>,
+    backing: Backing,
+    pages: Pieces,
+}
+
+#[derive(Default)]
+pub(super) struct Memory {
+    mappings: Vec<Mapping>,
+    /// The clock page and the kernel's own mappings, which a new program has already.
+    kept: Vec<Range<u64>>,
+}
+
+/// The first line about a mapping: `7ffff7fc1000-7ffff7fc2000 rw-s 00000000 00:01 1034    /memfd:shared (deleted)`.
+struct Line<'a> {
+    range: Range<u64>,
+    access: &'a str,
+    offset: u64,
+    file: (u64, u64),
+    name: &'a str,
+}
+
+impl<'a> Line<'a> {
+    fn parse(line: &'a str) -> Option<Self> {
+        let number = |text| u64::from_str_radix(text, 16).ok();
+        let mut fields = line.splitn(6, ' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        let (access, offset) = (fields.next()?, number(fields.next()?)?);
+        let (major, minor) = fields.next()?.split_once(':')?;
+        let file = (
+            libc::makedev(number(major)? as u32, number(minor)? as u32),
+            fields.next()?.parse().ok()?,
+        );
+        Some(Self {
+            range: number(start)?..number(end)?,
+            access,
+            offset,
+            file,
+            name: fields.next().unwrap_or("").trim(),
+        })
+    }
+
+    fn is_kept(&self) -> bool {
+        self.name.starts_with("[v") || self.range.start == clock_page::ADDRESS
+    }
+}
+
+/// Reads a range of memory. Leaves out the pages of zeros, unless the caller `wants_zeros`.
+fn read_pages(memory: &File, range: Range<u64>, wants_zeros: bool, pages: &mut Pieces) {
+    for start in range.clone().step_by(CHUNK as usize) {
+        let mut bytes = vec![0; (range.end - start).min(CHUNK) as usize];
+        // This ends early at the end of a mapped file.
+        let length = memory.read_at(&mut bytes, start).unwrap_or(0);
+        for (page, at) in bytes[..length]
+            .chunks(PAGE as usize)
+            .zip((start..).step_by(PAGE as usize))
+        {
+            match pages.last_mut() {
+                _ if !wants_zeros && page == [0; PAGE as usize] => {}
+                Some((start, bytes)) if *start + bytes.len() as u64 == at => {
+                    bytes.extend_from_slice(page)
+                }
+                _ => pages.push((at, page.to_vec())),
+            }
+        }
+    }
+}
+
+/// Returns the ranges of the pages that a process has written in a private mapping.
+fn written(pagemap: &File, range: &Range<u64>) -> io::Result<Vec<Range<u64>>> {
+    let mut entries = vec![0; ((range.end - range.start) / PAGE * 8) as usize];
+    pagemap.read_exact_at(&mut entries, range.start / PAGE * 8)?;
+    let mut ranges: Vec<Range<u64>> = Vec::new();
+    for (entry, at) in entries
+        .as_chunks()
+        .0
+        .iter()
+        .zip(range.clone().step_by(PAGE as usize))
+    {
+        let entry = u64::from_ne_bytes(*entry);
+        match ranges.last_mut() {
+            _ if entry & IS_THERE == 0 || entry & IS_OF_FILE != 0 => {}
+            Some(last) if last.end == at => last.end += PAGE,
+            _ => ranges.push(at..at + PAGE),
+        }
+    }
+    Ok(ranges)
+}
+
+impl Memory {
+    pub(super) fn save(process: i32, files: &mut Files) -> io::Result<Self> {
+        let memory = File::open(format!("/proc/{process}/mem"))?;
+        let pagemap = File::open(format!("/proc/{process}/pagemap"))?;
+        let text = fs::read_to_string(format!("/proc/{process}/smaps"))?;
+
+        let mut saved = Self::default();
+        let (mut first, mut is_written) = (None, false);
+        for line in text.lines() {
+            let mut words = line.split_whitespace();
+            match words.next() {
+                _ if first.is_none() => (first, is_written) = (Line::parse(line), false),
+                Some("Anonymous:" | "Swap:") => is_written |= words.next() != Some("0"),
+                Some("VmFlags:") => match first.take() {
+                    Some(first) if first.is_kept() => saved.kept.push(first.range),
+                    Some(first) => {
+                        let pagemap = is_written.then_some(&pagemap);
+                        saved
+                            .mappings
+                            .push(Mapping::save(first, line, &memory, pagemap, files)?);
+                    }
+                    None => {}
+                },
+                _ => {}
+            }
+        }
+        Ok(saved)
+    }
+
+    /// Adds the calls that replace the mappings of a program that has just started.
+    pub(super) fn map(&self, process: i32, opened: &Opened, batch: &mut Batch) -> io::Result<()> {
+        let maps = fs::read_to_string(format!("/proc/{process}/maps"))?;
+        let kept = maps.lines().filter_map(Line::parse).filter(Line::is_kept);
+        if !kept.map(|line| line.range).eq(self.kept.iter().cloned()) {
+            return unsupported(format!("the vDSO of process {process} has moved"));
+        }
+        let mut start = 0;
+        for kept in self
+            .kept
+            .iter()
+            .filter(|kept| kept.start < END)
+            .chain([&(END..END)])
+        {
+            if start < kept.start {
+                batch.call(Sysno::munmap, &[start, kept.start - start]);
+            }
+            start = kept.end;
+        }
+
+        for Mapping {
+            range,
+            protection,
+            flags,
+            advice,
+            backing,
+            ..
+        } in &self.mappings
+        {
+            let (start, length) = (range.start, range.end - range.start);
+            let (flags, descriptor, offset) = match *backing {
+                Backing::Anonymous => (flags | libc::MAP_ANONYMOUS, u64::MAX, 0),
+                Backing::File(description, offset) => (*flags, opened.number(description), offset),
+                Backing::Segment(id, key) => {
+                    // For a second process, the segment is there already.
+                    if !fs::read_to_string("/proc/sysvipc/shm")?
+                        .lines()
+                        .any(|line| line.split_whitespace().nth(1) == Some(&id.to_string()))
+                    {
+                        fs::write("/proc/sys/kernel/shm_next_id", id.to_string())?;
+                        linux::create_segment(key, length as usize, 0o600)?;
+                    }
+                    batch.call(Sysno::shmat, &[id, start]);
+                    continue;
+                }
+            };
+            let flags = flags | libc::MAP_FIXED;
+            batch.call(
+                Sysno::mmap,
+                &[
+                    start,
+                    length,
+                    *protection as u64,
+                    flags as u64,
+                    descriptor,
+                    offset,
+                ],
+            );
+            for advice in advice {
+                batch.call(Sysno::madvise, &[start, length, *advice as u64]);
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the pages into the mappings.
+    pub(super) fn fill(&self, process: i32) -> io::Result<()> {
+        let forced = File::options()
+            .write(true)
+            .open(format!("/proc/{process}/mem"))?;
+        for mapping in &self.mappings {
+            for (at, bytes) in &mapping.pages {
+                if mapping.protection & libc::PROT_WRITE != 0 {
+                    memory::write(process, *at, bytes)?;
+                } else {
+                    forced.write_all_at(bytes, *at)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Mapping {
+    /// Saves a mapping, given its first and last line in `smaps`. It needs the `pagemap` only if it has private pages.
+    fn save(
+        line: Line<'_>,
+        last: &str,
+        memory: &File,
+        pagemap: Option<&File>,
+        files: &mut Files,
+    ) -> io::Result<Self> {
+        let Line {
+            range,
+            access,
+            offset,
+            file,
+            name,
+        } = line;
+        let has = |flag: &str| last.split(' ').any(|word| word == flag);
+        let is_shared = access.ends_with('s');
+        let mode = if is_shared && has("mw") {
+            libc::O_RDWR
+        } else {
+            libc::O_RDONLY
+        };
+
+        let mut pages = Vec::new();
+        let backing = if let Some(key) = name
+            .strip_prefix("/SYSV")
+            .and_then(|rest| rest.strip_suffix(DELETED))
+        {
+            read_pages(memory, range.clone(), false, &mut pages);
+            Backing::Segment(
+                file.1,
+                u32::from_str_radix(key, 16).map_err(io::Error::other)? as i32,
+            )
+        } else if name.ends_with(DELETED) {
+            let index = files.add_unnamed(file);
+            let (unnamed, part) = (&mut files.unnamed[index], (offset, range.end - range.start));
+            if let Some(known) = unnamed
+                .known
+                .as_mut()
+                .filter(|known| !known.contains(&part))
+            {
+                known.push(part);
+                let mut read = Vec::new();
+                read_pages(memory, range.clone(), false, &mut read);
+                unnamed.content.pieces.extend(
+                    read.into_iter()
+                        .map(|(at, bytes)| (at - range.start + offset, bytes)),
+                );
+                unnamed.content.length = unnamed.content.length.max(part.0 + part.1);
+            }
+            Backing::File(files.add(Source::Unnamed(index), mode), offset)
+        } else if name.starts_with('/') {
+            Backing::File(files.add(Source::Path(name.into()), mode), offset)
+        } else {
+            Backing::Anonymous
+        };
+        if let Some(pagemap) = pagemap {
+            for range in written(pagemap, &range)? {
+                read_pages(
+                    memory,
+                    range,
+                    !matches!(backing, Backing::Anonymous),
+                    &mut pages,
+                );
+            }
+        }
+
+        let rights = [
+            ('r', libc::PROT_READ),
+            ('w', libc::PROT_WRITE),
+            ('x', libc::PROT_EXEC),
+        ];
+        let set = |table: [(&str, i32); 2]| {
+            table
+                .map(|(name, value)| has(name).then_some(value))
+                .into_iter()
+                .flatten()
+        };
+        Ok(Self {
+            range,
+            protection: rights
+                .iter()
+                .filter(|(letter, _)| access.contains(*letter))
+                .map(|(_, bit)| bit)
+                .sum(),
+            flags: set(FLAGS).sum::<i32>()
+                | if is_shared {
+                    libc::MAP_SHARED
+                } else {
+                    libc::MAP_PRIVATE
+                },
+            advice: set(ADVICE).collect(),
+            backing,
+            pages,
+        })
+    }
+}

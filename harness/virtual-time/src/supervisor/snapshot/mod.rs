@@ -1,0 +1,266 @@
+//! Snapshots: a world is saved once, and restored any number of times.
+//!
+//! Sockets, timers and futexes are data of the supervisor, so `fork` copies them. Everything that Linux keeps is read
+//! into the supervisor's memory first: [files](tree), [descriptors](files), [memory](mappings), and the rest of each
+//! [process](image). The programs are then killed, and the supervisor becomes the snapshot's *holder*.
+//!
+//! For each continuation, the holder forks a helper and a supervisor in new namespaces, as for a new world. That
+//! supervisor starts each program again under its old id, and makes it execute the [calls](batch) that rebuild it.
+
+mod batch;
+mod files;
+mod image;
+mod linux;
+mod mappings;
+mod tree;
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::Shutdown;
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nix::sched::{CloneFlags, sched_getcpu, setns};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::ForkResult;
+
+use self::files::Files;
+use self::image::ProcessImage;
+use self::tree::Tree;
+use super::clock_page::ClockPage;
+use super::launch::{Reporter, help, launch};
+use super::link::{Link, Report, lost};
+use super::mounts::{self, SHARED_MEMORY, path_of};
+use super::{Supervisor, system};
+use crate::kernel::{FileId, NEVER};
+use crate::world::Change;
+use crate::{Error, FOLDER, Outcome, World};
+
+/// The id of the process or thread that was created last. The next gets the following one.
+const LAST_ID: &str = "/proc/sys/kernel/ns_last_pid";
+
+/// The request for a continuation: its changes, its limit, its patience, and the processor on which it is to run.
+type Request = (Vec<Change>, Duration, Duration, Option<usize>);
+
+/// The caller's connection to the holder of a snapshot.
+#[derive(Debug)]
+pub(crate) struct Holder(Link);
+
+impl Holder {
+    /// Runs a world up to a snapshot. Also returns the snapshot's virtual time.
+    pub(crate) fn start(
+        world: &World,
+        after: Duration,
+        stop: &dyn Fn() -> bool,
+    ) -> io::Result<(Self, Duration)> {
+        let mut link = launch(world, Some(after)).map_err(io::Error::other)?;
+        let why = match link.report(stop).map_err(io::Error::other)? {
+            Some(Report::Held(time)) => return Ok((Self(link), time)),
+            Some(Report::Failed(why)) => why,
+            Some(Report::Ran(outcome)) => outcome.ending.to_string(),
+            Some(report) => report.into_error(world).to_string(),
+            None => return Err(io::ErrorKind::Interrupted.into()),
+        };
+        Err(io::Error::other(format!("cannot take a snapshot: {why}")))
+    }
+
+    pub(crate) fn resume(
+        &self,
+        world: &World,
+        after: Duration,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Option<Outcome>, Error> {
+        let (link, ends) = Link::new().map_err(lost)?;
+        system::send_files(&self.0.socket, &ends.each_ref().map(AsFd::as_fd)).map_err(lost)?;
+        drop(ends);
+
+        let mut changes = world.changes();
+        changes.retain(|change| change.after >= after);
+        let request: Request = (changes, world.limit, world.patience, sched_getcpu().ok());
+        let line = serde_json::to_string(&request).unwrap_or_default() + "\n";
+        (&link.socket).write_all(line.as_bytes()).map_err(lost)?;
+        link.finish(world, stop)
+    }
+}
+
+impl Drop for Holder {
+    /// Lets the holder collect its children, so that their processor time counts as the caller's.
+    fn drop(&mut self) {
+        let _ = self.0.socket.shutdown(Shutdown::Write);
+        let _ = self.0.socket.read_to_end(&mut Vec::new());
+    }
+}
+
+/// Returns the number of descriptors that the supervisor has open.
+pub(super) fn own_descriptors() -> usize {
+    fs::read_dir("/proc/self/fd").map_or(0, Iterator::count)
+}
+
+fn unsupported<T>(what: impl Into<String>) -> io::Result<T> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, what.into()))
+}
+
+/// Everything that Linux keeps for a world.
+struct Image {
+    /// The changes below `/tmp`, the world's folder, and the shared memory.
+    trees: [Tree; 3],
+    /// Files that the supervisor may know by their device and inode, which change.
+    landmarks: Vec<(PathBuf, FileId)>,
+    files: Files,
+    processes: Vec<ProcessImage>,
+    last_id: String,
+}
+
+fn roots(layers: &File) -> [PathBuf; 3] {
+    [path_of(layers), FOLDER.into(), SHARED_MEMORY.into()]
+}
+
+fn file_id(path: &Path) -> Option<FileId> {
+    fs::symlink_metadata(path)
+        .ok()
+        .map(|found| (found.dev(), found.ino()))
+}
+
+impl Supervisor {
+    /// Saves the world, and then starts a continuation for each request. Returns only if the world cannot be saved.
+    ///
+    /// `machine` is a mount namespace without the world's mounts, and `layers` has the changes below `/tmp`.
+    /// `descriptors` is the number of those that the supervisor had at the start.
+    pub(super) fn serve_snapshot(
+        &mut self,
+        world: &World,
+        reporter: &Reporter,
+        [machine, layers]: [&File; 2],
+        descriptors: usize,
+    ) -> Report {
+        let _ = system::interrupt_every(Duration::ZERO);
+        let image = match self.save(layers, descriptors) {
+            Ok(image) => image,
+            Err(error) => return Report::failed(error),
+        };
+        linux::kill_all();
+        reporter.send(&Report::Held(Duration::from_nanos(self.kernel.now)));
+
+        while let Ok(Ok([socket, lifeline])) =
+            system::receive_files(&reporter.socket).map(<[OwnedFd; 2]>::try_from)
+        {
+            while waitpid(None, Some(WaitPidFlag::WNOHANG))
+                .is_ok_and(|it| it != WaitStatus::StillAlive)
+            {}
+            if !matches!(system::fork_alone(), Ok(ForkResult::Child)) {
+                continue;
+            }
+
+            let reporter = Reporter::new(socket);
+            let mut line = String::new();
+            let read = BufReader::new(&reporter.socket).read_line(&mut line);
+            let entered = read.and_then(|_| Ok(setns(machine, CloneFlags::CLONE_NEWNS)?));
+            let (changes, limit, patience, processor) =
+                match entered.and_then(|()| Ok(serde_json::from_str::<Request>(&line)?)) {
+                    Ok(request) => request,
+                    Err(error) => reporter.end(&Report::failed(error)),
+                };
+            (self.branches.pending, self.branches.hold) = (changes, None);
+            self.limit = u64::try_from(limit.as_nanos()).unwrap_or(NEVER);
+            self.patience_s = patience.as_secs().max(1);
+            let image = &image;
+            let work = move |reporter: &mut Reporter| {
+                let restored = self.restore(world, image);
+                restored.map_err(|error| {
+                    Report::Failed(format!("cannot restore the snapshot: {error}"))
+                })?;
+                reporter.send_folder();
+                self.run_to_end(world).ok_or(Report::Held(Duration::ZERO))
+            };
+            help(reporter, lifeline, processor, Box::new(work));
+        }
+        while waitpid(None, None).is_ok() {}
+        system::exit()
+    }
+
+    fn save(&mut self, layers: &File, descriptors: usize) -> io::Result<Image> {
+        if !self.is_settled() {
+            return unsupported("a thread stays inside the kernel");
+        }
+        // All continuations would share these.
+        if own_descriptors() != descriptors {
+            return unsupported("a program uses inotify, or is sending a descriptor to another");
+        }
+
+        let [layers, folder, shared] = roots(layers).map(|root| Tree::save(&root));
+        let trees = [layers?, folder?, shared?];
+        let mut landmarks = ["/tmp", "/proc", "/sys", FOLDER, SHARED_MEMORY]
+            .map(PathBuf::from)
+            .to_vec();
+        landmarks.extend(
+            self.files
+                .iter()
+                .filter(|path| path.starts_with("/tmp"))
+                .cloned(),
+        );
+        landmarks.extend(
+            trees[0].special_files().filter_map(|path| {
+                Some(Path::new("/tmp").join(path.strip_prefix("tmp/upper").ok()?))
+            }),
+        );
+        for (tree, root) in [(&trees[1], FOLDER), (&trees[2], SHARED_MEMORY)] {
+            landmarks.extend(tree.special_files().map(|path| Path::new(root).join(path)));
+        }
+        let landmarks = landmarks
+            .into_iter()
+            .filter_map(|path| file_id(&path).map(|id| (path, id)));
+
+        let mut files = Files::default();
+        let mut processes = Vec::new();
+        for (id, process) in &self.processes {
+            if process.root.is_some() && !process.has_ended {
+                return unsupported("a program has called chroot");
+            }
+            let threads = self
+                .threads
+                .iter()
+                .filter(|(_, thread)| thread.process == *id);
+            processes.extend(ProcessImage::save(
+                *id,
+                &threads.map(|(id, _)| *id).collect::<Vec<_>>(),
+                &mut files,
+            )?);
+        }
+        self.stops_for_nothing.clear();
+        let last_id = fs::read_to_string(LAST_ID)?;
+        Ok(Image {
+            trees,
+            landmarks: landmarks.collect(),
+            files,
+            processes,
+            last_id,
+        })
+    }
+
+    fn restore(&mut self, world: &World, image: &Image) -> io::Result<()> {
+        let layers = mounts::mount_all(world)?;
+        self.clock = ClockPage::new()?;
+        for (tree, root) in image.trees.iter().zip(roots(&layers)) {
+            tree.restore(&root)?;
+        }
+        for (by, file) in &self.replaced {
+            mounts::bind(by, file)?;
+        }
+        for (path, old) in &image.landmarks {
+            if let Some(new) = file_id(path) {
+                self.kernel.move_file(*old, new);
+                self.file_status.move_device(old.0, new.0);
+            }
+        }
+
+        let opened = image.files.open()?;
+        image::create_children(1, &image.processes, &opened)?;
+        for process in &image.processes {
+            process.restore(&opened)?;
+        }
+        self.find_shared_words();
+        fs::write(LAST_ID, &image.last_id)
+    }
+}

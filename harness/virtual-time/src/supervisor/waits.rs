@@ -1,0 +1,141 @@
+//! Which threads wait for what. The scheduler looks only at the threads that something happens to, so idle ones cost
+//! nothing.
+
+use super::{Awaited, Supervisor, Thread, Wait};
+use crate::kernel::{NEVER, Time};
+
+/// Threads by a number, in the order of the numbers.
+#[derive(Debug, Default)]
+struct Index(Vec<(u64, i32)>);
+
+impl Index {
+    fn set(&mut self, entry: (u64, i32), is_there: bool) {
+        match self.0.binary_search(&entry) {
+            Err(at) if is_there => self.0.insert(at, entry),
+            Ok(at) if !is_there => drop(self.0.remove(at)),
+            _ => {}
+        }
+    }
+
+    /// Returns the first entry whose number is at least `least`.
+    fn first_from(&self, least: u64) -> Option<(u64, i32)> {
+        self.0
+            .get(self.0.partition_point(|(number, _)| *number < least))
+            .copied()
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Waits {
+    /// The threads that do not wait, all under the number 0.
+    awake: Index,
+    by_deadline: Index,
+    by_object: Index,
+}
+
+impl Waits {
+    /// Adds or removes the entries for a thread's wait.
+    fn set(&mut self, id: i32, wait: Option<&Wait>, is_there: bool) {
+        let Some(wait) = wait else {
+            return self.awake.set((0, id), is_there);
+        };
+        if wait.until != NEVER {
+            self.by_deadline.set((wait.until, id), is_there);
+        }
+        if let Awaited::Objects(objects) = &wait.what {
+            for object in objects {
+                self.by_object.set((u64::from(*object), id), is_there);
+            }
+        }
+    }
+
+    pub(super) fn remove(&mut self, id: i32, thread: &Thread) {
+        self.set(id, thread.wait(), false);
+    }
+
+    pub(super) fn awake(&self) -> impl Iterator<Item = i32> {
+        self.awake.0.iter().map(|(_, id)| *id)
+    }
+
+    pub(super) fn next_deadline(&self) -> Time {
+        self.by_deadline
+            .first_from(0)
+            .map_or(NEVER, |(until, _)| until)
+    }
+}
+
+/// What a thread waits for, if anything. Only this module changes it.
+#[derive(Debug, Default)]
+pub(super) struct Waiting(Option<Wait>);
+
+impl Thread {
+    pub(crate) fn wait(&self) -> Option<&Wait> {
+        self.waiting.0.as_ref()
+    }
+}
+
+impl Supervisor {
+    pub(super) fn add_thread(&mut self, id: i32, thread: Thread) {
+        self.waits.set(id, thread.wait(), true);
+        self.threads.insert(id, thread);
+    }
+
+    pub(super) fn remove_thread(&mut self, id: i32) -> Option<Thread> {
+        let thread = self.threads.remove(&id)?;
+        self.waits.remove(id, &thread);
+        Some(thread)
+    }
+
+    pub(super) fn set_wait(&mut self, id: i32, wait: Option<Wait>) {
+        if let Some(thread) = self.threads.get_mut(&id) {
+            self.waits.set(id, thread.wait(), false);
+            self.waits.set(id, wait.as_ref(), true);
+            thread.waiting.0 = wait;
+        }
+    }
+
+    /// Keeps a thread from running until its wait is over.
+    pub(crate) fn begin_wait(&mut self, id: i32, wait: Wait) {
+        self.set_wait(id, Some(wait));
+        self.alert_monitor(id);
+    }
+
+    pub(crate) fn end_wait(&mut self, id: i32) {
+        self.set_wait(id, None);
+    }
+
+    /// Ends the waits of the threads for which a condition holds.
+    pub(super) fn end_waits(&mut self, is_meant: &dyn Fn(&Thread, &Awaited) -> bool) {
+        let meant = self.threads.iter().filter(|(_, thread)| {
+            thread
+                .wait()
+                .is_some_and(|wait| is_meant(thread, &wait.what))
+        });
+        for id in meant.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.end_wait(id);
+        }
+    }
+
+    /// Wakes the threads whose objects have changed, or whose waiting time is over.
+    pub(super) fn wake_due(&mut self) {
+        loop {
+            let changed = self.kernel.take_changed();
+            if changed.is_empty() {
+                break;
+            }
+            for object in changed {
+                self.notify_owner(object);
+                while let Some((found, id)) = self.waits.by_object.first_from(object.into())
+                    && found == u64::from(object)
+                {
+                    self.end_wait(id);
+                }
+            }
+        }
+        while let Some((until, id)) = self.waits.by_deadline.first_from(0)
+            && until <= self.kernel.now
+        {
+            self.end_wait(id);
+        }
+    }
+}
