@@ -5,10 +5,10 @@
 set -euo pipefail
 others=$1
 shift
-here=$(dirname "$(realpath "$0")")
 if [ -e replaced ]; then
     set -- "$@" --initial-cluster-state existing
     if [ ! -e etcd/member/wal ]; then
+        here=$(dirname "$(realpath "$0")")
         members=$(PYTHONPATH=$here/.. python3 "$here/replace.py" "$others" "$@")
         set -- "$@" --initial-cluster "$members"
     fi

@@ -5,10 +5,12 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::net::TcpStream;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use tribunal_histories::Value;
 
 use super::reply::Reply;
 use super::request::{Placeholders, is_of_operation};
-use crate::server::config::client::{ClientTable, OperationTable};
+use crate::server::config::client::ClientTable;
+use crate::server::config::error::CommandLine;
 use crate::server::config::template::replace_placeholders;
 
 const HEADERS_MAX: usize = 100;
@@ -22,10 +24,10 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b
 pub(super) fn request(
     address: &str,
     client: &ClientTable,
-    operation: &OperationTable,
+    (request, body): (&CommandLine, &Value),
     placeholders: &Placeholders<'_>,
 ) -> Result<Vec<u8>, String> {
-    let words = operation.request.get_ref();
+    let words = request.get_ref();
     let method = placeholders.fill(words[0].get_ref())?;
     let path = replace_placeholders(words[1].get_ref(), &mut |name| {
         let text = placeholders.text(name)?;
@@ -35,7 +37,7 @@ pub(super) fn request(
             text
         })
     })?;
-    let body = match &operation.body {
+    let body = match body {
         body if body.is_nil() => String::new(),
         body => placeholders.fill_json(body)?.to_string(),
     };

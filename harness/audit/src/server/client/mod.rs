@@ -12,6 +12,7 @@
 //! placeholders. The audit enforces the timeout by killing it.
 
 mod http;
+pub(super) mod leader;
 mod redis;
 pub(super) mod reply;
 mod request;
@@ -19,15 +20,16 @@ mod request;
 mod tests;
 
 use std::io::{self, BufRead, Write};
-use std::net::TcpStream;
+use std::net::{TcpStream, ToSocketAddrs};
+use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
 
-use self::reply::{Reply, ReplyPath};
+use self::reply::{Reply, ReplyPath, is_set};
 use self::request::{Placeholders, is_of_operation};
-use super::config::client::OperationTable;
-use super::config::error::ConfigError;
+use super::config::client::{OperationTable, templates};
+use super::config::error::{CommandLine, ConfigError};
 use super::config::settings::Settings;
 use super::config::tables::Tables;
 use super::config::template::{TemplateVars, replace_placeholders};
@@ -49,13 +51,21 @@ pub(super) fn arguments(vars: &TemplateVars<'_>) -> Result<Vec<String>, ConfigEr
         texts.push((text.span().start, text.get_ref().as_str(), false));
     }
     for (name, operation) in &tables.operation {
-        for text in operation.templates() {
+        for text in templates(&operation.request, &operation.body) {
             texts.push((name.span().start, text, true));
+        }
+    }
+    if let Some(leader) = tables.leader.as_ref().map(|leader| leader.get_ref())
+        && let Some(request) = &leader.request
+    {
+        for text in templates(request, &leader.body) {
+            texts.push((request.span().start, text, false));
         }
     }
 
     for (place, text, is_request) in texts {
         let checked = replace_placeholders(text, &mut |name| {
+            let name = name.split_once(" is ").map_or(name, |(name, _)| name);
             if !(is_request && is_of_operation(name)?) {
                 arguments.extend([name.to_owned(), vars.value(name)?]);
             }
@@ -72,11 +82,15 @@ pub(super) fn arguments(vars: &TemplateVars<'_>) -> Result<Vec<String>, ConfigEr
 ///
 /// If standard input or output fails.
 pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> anyhow::Result<()> {
+    if workload == leader::WATCH {
+        return leader::watch(&settings.tables, variables);
+    }
     let mut client = Client {
         tables: &settings.tables,
         workload,
         variables,
         connection: None,
+        timeout: None,
     };
 
     for line in io::stdin().lock().lines() {
@@ -92,6 +106,8 @@ struct Client<'a> {
     /// Names of placeholders, each followed by its value.
     variables: &'a [String],
     connection: Option<TcpStream>,
+    /// How long to wait for the server. Operations need no limit, because the audit has its own.
+    timeout: Option<Duration>,
 }
 
 /// An operation that did not succeed, with the reason.
@@ -108,7 +124,7 @@ impl Client<'_> {
         let function = call["f"].as_str().unwrap_or_default();
         let result = match self.tables.operation.get(function) {
             Some(operation) => self
-                .send(operation, call)
+                .send((&operation.request, &operation.body), call)
                 .and_then(|reply| self.interpret(operation, reply)),
             None => Err(Error::Definite(format!(
                 "the subject file has no [operation.{function}]"
@@ -126,8 +142,8 @@ impl Client<'_> {
         }
     }
 
-    /// Sends the request of an operation, and waits for the reply.
-    fn send(&mut self, operation: &OperationTable, call: &Json) -> Result<Reply, Error> {
+    /// Sends a request with its body, and waits for the reply.
+    fn send(&mut self, request: (&CommandLine, &Value), call: &Json) -> Result<Reply, Error> {
         let client = self.tables.client.get_ref();
         let placeholders = Placeholders {
             call,
@@ -135,15 +151,27 @@ impl Client<'_> {
             variables: self.variables,
         };
         let address = client.address().map_or("", |address| address.get_ref());
-        let address = placeholders.fill(address).map_err(Error::Definite)?;
+        let mut address = placeholders.fill(address).map_err(Error::Definite)?;
+        // Only its own node can answer a question about the leader.
+        if self.workload == leader::WATCH {
+            address.truncate(address.find(',').unwrap_or(address.len()));
+        }
         let request = if client.http.is_some() {
-            http::request(&address, client, operation, &placeholders)
+            http::request(
+                address.split(',').next().unwrap_or_default(),
+                client,
+                request,
+                &placeholders,
+            )
         } else {
-            redis::request(operation, &placeholders)
+            redis::request(request.0, &placeholders)
         };
         let request = request.map_err(Error::Definite)?;
 
-        let connection = self.connection.take().map_or_else(|| connect(&address), Ok);
+        let connection = self
+            .connection
+            .take()
+            .map_or_else(|| connect(&address, self.timeout), Ok);
         let mut stream = connection
             .map_err(|error| Error::Definite(format!("cannot connect to {address}: {error}")))?;
 
@@ -195,7 +223,7 @@ impl Client<'_> {
         };
         if let Some(path) = &operation.ok_if {
             let flag = select(path.get_ref())?;
-            if flag.is_null() || flag == false || flag == 0 {
+            if !is_set(&flag) {
                 return Err(Error::Definite(format!("{path} is {flag}")));
             }
         }
@@ -208,8 +236,27 @@ impl Client<'_> {
     }
 }
 
-fn connect(address: &str) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(address)?;
-    stream.set_nodelay(true)?;
-    Ok(stream)
+/// Connects to the first of some addresses, separated by commas, that does not refuse. An unreachable one ends the search.
+fn connect(addresses: &str, timeout: Option<Duration>) -> io::Result<TcpStream> {
+    let mut connected = Err(io::ErrorKind::AddrNotAvailable.into());
+    for address in addresses.split(',').filter(|address| !address.is_empty()) {
+        for address in address.to_socket_addrs()? {
+            connected = match timeout {
+                Some(timeout) => TcpStream::connect_timeout(&address, timeout),
+                None => TcpStream::connect(address),
+            };
+            if let Ok(stream) = &connected {
+                stream.set_nodelay(true)?;
+                stream.set_read_timeout(timeout)?;
+                return connected;
+            }
+        }
+        if !connected
+            .as_ref()
+            .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+        {
+            break;
+        }
+    }
+    connected
 }

@@ -7,14 +7,14 @@ use serde_json::Value as Json;
 
 use super::reply::Reply;
 use super::request::Placeholders;
-use crate::server::config::client::OperationTable;
+use crate::server::config::error::CommandLine;
 
 pub(super) fn request(
-    operation: &OperationTable,
+    request: &CommandLine,
     placeholders: &Placeholders<'_>,
 ) -> Result<Vec<u8>, String> {
     let mut words = Vec::new();
-    for word in operation.request.get_ref() {
+    for word in request.get_ref() {
         words.push(resp::Value::Bulk(placeholders.fill(word.get_ref())?));
     }
     Ok(resp::Value::Array(words).encode())

@@ -23,6 +23,46 @@ pub(crate) struct ReplyPath<'a> {
     is_base64: bool,
 }
 
+/// A condition on a reply: `reply.is_leader`, `reply.0 == master`, or `reply.leader == reply.id`.
+pub(crate) struct Condition<'a> {
+    path: ReplyPath<'a>,
+    other: Option<&'a str>,
+}
+
+impl<'a> Condition<'a> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
+        let (path, other) = text
+            .split_once(" == ")
+            .map_or((text, None), |(path, other)| (path, Some(other)));
+        if let Some(other) = other.filter(|other| other.starts_with("reply")) {
+            ReplyPath::parse(other)?;
+        }
+        Ok(Self {
+            path: ReplyPath::parse(path)?,
+            other,
+        })
+    }
+
+    pub(super) fn holds(&self, reply: &Json) -> Result<bool, String> {
+        let value = self.path.select(reply)?;
+        Ok(match self.other {
+            None => is_set(&value),
+            Some(other) if other.starts_with("reply") => {
+                !value.is_null() && value == ReplyPath::parse(other)?.select(reply)?
+            }
+            Some(other) => {
+                value == other
+                    || serde_json::from_str::<Json>(other).is_ok_and(|other| other == value)
+            }
+        })
+    }
+}
+
+/// Returns whether a part of a reply means yes.
+pub(super) fn is_set(flag: &Json) -> bool {
+    !(flag.is_null() || flag == false || flag == 0)
+}
+
 impl<'a> ReplyPath<'a> {
     pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
         let encoded = text.strip_suffix(" as base64");

@@ -6,6 +6,7 @@
 //! | `{old}`, as a whole string of a JSON body | the number `3` |
 //! | `{new as text}` | the string `"4"` |
 //! | `{key as base64}` | `eA==` |
+//! | `{reads is stale}` | `true` if the parameter `reads` has that value |
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Json;
@@ -87,6 +88,9 @@ impl Placeholders<'_> {
     fn value(&self, placeholder: &str) -> Result<Json, String> {
         if let Some([_, value]) = self.variables.chunks(2).find(|pair| pair[0] == placeholder) {
             return Ok(value.as_str().into());
+        }
+        if let Some((name, wanted)) = placeholder.split_once(" is ") {
+            return Ok((self.text(name)? == wanted).into());
         }
         if let Some((name, encoding)) = placeholder.split_once(" as ") {
             let text = self.text(name)?;

@@ -58,6 +58,7 @@ fn exchange(file: &str, call: &str, reply: &str) -> (String, String) {
         workload: "register",
         variables: &["port".to_owned(), "n1:80".to_owned()],
         connection: Some(connection),
+        timeout: None,
     }
     .perform(&serde_json::from_str(call).unwrap());
 
@@ -160,6 +161,18 @@ fn mistakes_in_operations_are_rejected() {
         ),
         (HTTP, "as text", "as hex", "unknown encoding"),
         (
+            HTTP,
+            "[client]",
+            "[leader]\nwhen = \"reply\"\n[client]",
+            "[leader] needs either",
+        ),
+        (
+            HTTP,
+            "[client]",
+            "[client]\ncommand = [\"a\"]\nbuilt_in = [\"set\"]",
+            "`set` is not in client.workloads",
+        ),
+        (
             REDIS,
             "operation.read",
             "operation.get",
@@ -181,4 +194,38 @@ fn mistakes_in_operations_are_rejected() {
         let given = parse(&file.replace(part, replacement)).unwrap_err();
         assert!(given.contains(error), "{given}");
     }
+}
+
+#[test]
+fn conditions_compare_parts_of_a_reply() {
+    let reply = json!({"id": "7", "leader": 7, "role": "follower", "term": 2, "votes": false});
+    let holds = |text| {
+        reply::Condition::parse(text)
+            .unwrap()
+            .holds(&reply)
+            .unwrap()
+    };
+    assert!(
+        holds("reply.leader == reply.id")
+            && holds("reply.role == follower")
+            && holds("reply.term == 2")
+    );
+    assert!(
+        !holds("reply.votes") && !holds("reply.role == leader") && !holds("reply.a? == reply.b?")
+    );
+}
+
+#[test]
+fn the_next_address_is_tried_if_one_refuses() {
+    let [closed, open] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let addresses = format!(
+        "{},{},",
+        closed.local_addr().unwrap(),
+        open.local_addr().unwrap()
+    );
+    drop(closed);
+    assert_eq!(
+        connect(&addresses, None).unwrap().peer_addr().unwrap(),
+        open.local_addr().unwrap()
+    );
 }

@@ -26,7 +26,7 @@ use tribunal_virtual_time::hosts;
 
 use self::client::{ClientLine, ClientThread};
 use self::damages::Damages;
-use super::client::{CLIENT, arguments};
+use super::client::{CLIENT, arguments, leader};
 use super::config::claims::needs_disks;
 use super::config::error::Text;
 use super::config::template::TemplateVars;
@@ -271,19 +271,45 @@ impl Cluster {
         log: &str,
     ) -> Result<ProgramStart, String> {
         let table = self.plan.settings.tables.client.get_ref();
-        let command = table
-            .command
-            .as_ref()
-            .map_or(&[][..], |command| command.get_ref());
-        let mut start = self.program(owner, command, &table.environment, log)?;
-        if table.command.is_none() {
-            let program = std::env::current_exe().map_err(|error| error.to_string())?;
-            start.command = vec![program.display().to_string(), CLIENT.to_owned()];
-            start
-                .command
-                .extend(arguments(&self.vars(owner)).map_err(|(_, why)| why)?);
-        }
+        let Some(command) = table.program(self.plan.workload.name) else {
+            let arguments = arguments(&self.vars(owner)).map_err(|(_, why)| why)?;
+            return self.built_in_client(owner, arguments, log);
+        };
+        self.program(owner, command.get_ref(), &table.environment, log)
+    }
+
+    fn built_in_client(
+        &self,
+        owner: Option<ProcessOwner>,
+        arguments: Vec<String>,
+        log: &str,
+    ) -> Result<ProgramStart, String> {
+        let mut start = self.program(owner, &[], &SortedMap::new(), log)?;
+        let program = std::env::current_exe().map_err(|error| error.to_string())?;
+        start.command = [
+            vec![program.display().to_string(), CLIENT.to_owned()],
+            arguments,
+        ]
+        .concat();
         Ok(start)
+    }
+
+    /// Describes how to start the built-in client so that it names the leader.
+    fn built_in_leader(&self) -> Result<ProgramStart, String> {
+        let mut all = Vec::new();
+        for node in NodeId::all(self.nodes.len()) {
+            let own =
+                arguments(&self.vars(Some(ProcessOwner::Client(node)))).map_err(|(_, why)| why)?;
+            if all.is_empty() {
+                all = vec![
+                    own[0].clone(),
+                    leader::WATCH.to_owned(),
+                    self.nodes.len().to_string(),
+                ];
+            }
+            all.extend_from_slice(&own[2..]);
+        }
+        self.built_in_client(None, all, "leader")
     }
 
     /// Describes how to start a program for a node, for one of its clients, or for the cluster as a whole. `log` is
@@ -388,7 +414,10 @@ impl Cluster {
         let Some(leader) = &settings.tables.leader else {
             return;
         };
-        let start = self.program(None, leader.command.get_ref(), &SortedMap::new(), "leader");
+        let start = match &leader.get_ref().command {
+            Some(command) => self.program(None, command.get_ref(), &SortedMap::new(), "leader"),
+            None => self.built_in_leader(),
+        };
         let watch = start.and_then(|start| LeaderWatch::new(start, self.nodes.len()));
         self.leader = self.needed(watch);
     }

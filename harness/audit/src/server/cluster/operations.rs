@@ -248,7 +248,8 @@ impl SystemUnderTest for Cluster {
     fn give_up(&mut self, thread: usize) -> Completion {
         // The old client may still answer, and must be ignored.
         self.restart_client(thread, self.unanswered_kind(thread));
-        let has_program = self.plan.settings.tables.client.get_ref().command.is_some();
+        let client = self.plan.settings.tables.client.get_ref();
+        let has_program = client.program(self.plan.workload.name).is_some();
         let why = if has_program && self.silent_exits.is_some() {
             "no answer in time; check that the client flushes its output after each line"
         } else {

@@ -8,11 +8,12 @@ use tribunal_engine::system::{Kill, SystemUnderTest};
 use tribunal_histories::NodeId;
 
 use super::Cluster;
+use crate::Time;
 use crate::server::process::failure::{
     Crash, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
 };
 use crate::server::process::node::{NodeExit, ServerNode};
-use crate::server::process::program::TICK;
+use crate::server::process::program::{TICK, has_ended_child};
 
 /// The number of ticks between two scans of the nodes' logs and child processes.
 const TICKS_PER_SCAN: u64 = 10;
@@ -86,8 +87,10 @@ impl Cluster {
             self.refresh_clocks();
             self.log_lengths.note(self.now_us());
         }
+        // In a world, one question costs less than one for each program.
+        let may_have_ended = self.plan.time != Time::Virtual || has_ended_child();
         if let Some(leader) = &mut self.leader
-            && let Err(why) = leader.poll()
+            && let Err(why) = leader.poll(may_have_ended)
         {
             let failure = failed_with_log(why, &leader.start.log);
             self.failure.get_or_insert(failure);
@@ -97,7 +100,7 @@ impl Cluster {
         let nodes = &self.nodes;
         let recovering = &mut self.damages.recovering;
         recovering.retain(|node| !nodes[node.index()].is_healthy());
-        for index in 0..self.nodes.len() {
+        for index in (0..self.nodes.len()).filter(|_| may_have_ended) {
             let node = &mut self.nodes[index];
             let (id, served) = (node.id, node.is_healthy());
             if let Some(end) = node.poll_exit()

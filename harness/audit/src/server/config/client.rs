@@ -7,7 +7,7 @@ use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::{SortedMap, Value};
 
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
-use crate::server::client::reply::ReplyPath;
+use crate::server::client::reply::{Condition, ReplyPath};
 use crate::server::cluster::codec;
 
 #[derive(Debug, Deserialize)]
@@ -18,6 +18,8 @@ pub(crate) struct ClientTable {
     pub(crate) http: Option<Text>,
     /// The address of a server that speaks Redis's protocol.
     pub(crate) redis: Option<Text>,
+    /// The workloads that the built-in client performs, if `command` is there for the others.
+    built_in: Option<CommandLine>,
     /// HTTP headers for every request.
     #[serde(default)]
     pub(crate) headers: SortedMap<String, Text>,
@@ -54,12 +56,57 @@ pub(crate) struct OperationTable {
     pub(crate) definite: Vec<Value>,
 }
 
+/// The `[leader]` table: a program that names the leader, or a request that the built-in client sends to each node.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LeaderTable {
+    pub(crate) command: Option<CommandLine>,
+    pub(crate) request: Option<CommandLine>,
+    #[serde(default)]
+    pub(crate) body: Value,
+    /// The condition on the reply under which a node leads.
+    pub(crate) when: Option<Text>,
+}
+
+impl LeaderTable {
+    /// Finds mistakes in this table, which begins at `place`.
+    pub(super) fn check(&self, place: usize, client: &ClientTable) -> Result<(), ConfigError> {
+        match (&self.command, &self.request, &self.when) {
+            (Some(_), None, None) if self.body.is_nil() => Ok(()),
+            (None, Some(request), Some(when)) => {
+                ensure(
+                    client.address().is_some(),
+                    request,
+                    "leader.request needs client.http or client.redis",
+                )?;
+                client.check_request(request, &self.body)?;
+                Condition::parse(when.get_ref())
+                    .map(drop)
+                    .map_err(|why| wrong(when, why))
+            }
+            _ => Err((
+                place,
+                "[leader] needs either `command = [\"PROGRAM\", …]`, or `request` and `when`"
+                    .to_owned(),
+            )),
+        }
+    }
+}
+
 pub(crate) type Operations = SortedMap<Text, OperationTable>;
 
 impl ClientTable {
     /// Returns the server's address, if the built-in client is used.
     pub(crate) fn address(&self) -> Option<&Text> {
         self.http.as_ref().or(self.redis.as_ref())
+    }
+
+    /// Returns the program that performs a workload. Returns `None` if the built-in client does.
+    pub(crate) fn program(&self, workload: &str) -> Option<&CommandLine> {
+        let mut built_in = self.built_in.iter().flat_map(|names| names.get_ref());
+        self.command
+            .as_ref()
+            .filter(|_| !built_in.any(|name| name.get_ref() == workload))
     }
 
     /// Finds mistakes in this table, which begins at `place`, and in the operations. `has_own_workloads` is true if
@@ -72,15 +119,30 @@ impl ClientTable {
     ) -> Result<(), ConfigError> {
         let error = |why: &str| Err((place, why.to_owned()));
         let kinds = [
-            self.command.is_some(),
+            self.command.is_some() && self.built_in.is_none(),
             self.http.is_some(),
             self.redis.is_some(),
         ];
         if kinds.iter().filter(|is_set| **is_set).count() != 1 {
             return error(
                 "[client] needs exactly one of `command = [\"PROGRAM\", …]`, `http = \"{host}:{port}\"` and \
-                 `redis = \"{host}:{port}\"`",
+                 `redis = \"{host}:{port}\"`, or `command` and one of the others with `built_in = [\"WORKLOAD\", …]`",
             );
+        }
+        if let Some(names) = &self.built_in {
+            ensure(
+                self.command.is_some(),
+                names,
+                "client.built_in needs client.command for the other workloads",
+            )?;
+            for name in names.get_ref() {
+                let mut listed = self.workloads.iter().flat_map(|names| names.get_ref());
+                ensure(
+                    listed.any(|it| it == name),
+                    name,
+                    format!("`{name}` is not in client.workloads"),
+                )?;
+            }
         }
         if self.http.is_none() && !self.headers.is_empty() {
             return error("client.headers needs client.http");
@@ -97,7 +159,7 @@ impl ClientTable {
         };
         let why = "expected HOST:PORT without a scheme or path, such as \"{host}:{port}\"; TLS is not supported";
         ensure(!address.get_ref().contains('/'), address, why)?;
-        if !self.environment.is_empty() {
+        if !self.environment.is_empty() && self.command.is_none() {
             return error("client.environment needs client.command");
         }
         if operations.is_empty() {
@@ -119,8 +181,7 @@ impl ClientTable {
         Ok(())
     }
 
-    fn check_operation(&self, name: &Text, operation: &OperationTable) -> Result<(), ConfigError> {
-        let request = &operation.request;
+    fn check_request(&self, request: &CommandLine, body: &Value) -> Result<(), ConfigError> {
         let first = request.get_ref().first();
         let is_word = first.is_some_and(|word| !word.get_ref().contains(' '));
         if self.http.is_some() {
@@ -132,9 +193,13 @@ impl ClientTable {
             let why =
                 "expected a command and its arguments, as in `request = [\"GET\", \"{key}\"]`";
             ensure(is_word, request, why)?;
-            ensure(operation.body.is_nil(), name, "`body` needs client.http")?;
+            ensure(body.is_nil(), request, "`body` needs client.http")?;
         }
+        Ok(())
+    }
 
+    fn check_operation(&self, name: &Text, operation: &OperationTable) -> Result<(), ConfigError> {
+        self.check_request(&operation.request, &operation.body)?;
         for path in operation.result.iter().chain(&operation.ok_if) {
             ReplyPath::parse(path.get_ref()).map_err(|why| wrong(path, why))?;
         }
@@ -166,16 +231,14 @@ fn check_name(name: &Text) -> Result<(), ConfigError> {
     ensure(is_known, name, why)
 }
 
-impl OperationTable {
-    /// Returns every text of the request that may have placeholders.
-    pub(crate) fn templates(&self) -> Vec<&str> {
-        let mut texts = Vec::new();
-        for word in self.request.get_ref() {
-            texts.push(word.get_ref().as_str());
-        }
-        collect_texts(&self.body, &mut texts);
-        texts
+/// Returns every text of a request that may have placeholders.
+pub(crate) fn templates<'a>(request: &'a CommandLine, body: &'a Value) -> Vec<&'a str> {
+    let mut texts = Vec::new();
+    for word in request.get_ref() {
+        texts.push(word.get_ref().as_str());
     }
+    collect_texts(body, &mut texts);
+    texts
 }
 
 fn collect_texts<'a>(value: &'a Value, texts: &mut Vec<&'a str>) {

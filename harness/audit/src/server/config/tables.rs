@@ -8,7 +8,7 @@ use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::{NodeId, SortedMap};
 
 use super::claims::CLAIMED;
-use super::client::{ClientTable, Operations};
+use super::client::{ClientTable, LeaderTable, Operations};
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::fault_tables::FaultsTable;
 use super::hosts::HostsTable;
@@ -44,7 +44,7 @@ pub(crate) struct Tables {
     pub(crate) faults: FaultsTable,
     #[serde(default)]
     pub(crate) logs: SortedMap<LogFormat, Text>,
-    pub(crate) leader: Option<LeaderTable>,
+    pub(crate) leader: Option<Spanned<LeaderTable>>,
     /// Additional programs that judge the history, by name.
     #[serde(default)]
     pub(crate) checker: SortedMap<String, CheckerTable>,
@@ -98,12 +98,6 @@ pub(crate) struct SetupTable {
     pub(crate) command: CommandLine,
     #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct LeaderTable {
-    pub(crate) command: CommandLine,
 }
 
 #[derive(Debug, Deserialize)]
@@ -170,7 +164,10 @@ impl Tables {
         let of_nodes = [&self.node.command].into_iter().chain(health).chain(own);
 
         let setup = self.setup.as_ref().map(|setup| &setup.command);
-        let leader = self.leader.as_ref().map(|leader| &leader.command);
+        let leader = self
+            .leader
+            .as_ref()
+            .and_then(|leader| leader.get_ref().command.as_ref());
         let checkers = self.checker.values().map(|checker| &checker.command);
         let models = self.model.values().map(|model| &model.command);
         let workloads = self
@@ -209,6 +206,9 @@ impl Tables {
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
         let (client, has_own_workloads) = (self.client.get_ref(), !self.workload.is_empty());
         client.check(self.client.span().start, &self.operation, has_own_workloads)?;
+        if let Some(leader) = &self.leader {
+            leader.get_ref().check(leader.span().start, client)?;
+        }
 
         let is_attached = self.hosts.as_ref().is_some_and(|hosts| hosts.attach);
         for (_, command) in self.commands() {

@@ -76,13 +76,13 @@ impl LeaderWatch {
     /// # Errors
     ///
     /// If it ended before it had ever named a node. The two texts are the reason and what to do.
-    pub(crate) fn poll(&mut self) -> Result<(), [String; 2]> {
+    pub(crate) fn poll(&mut self, may_have_ended: bool) -> Result<(), [String; 2]> {
         if self.again.is_some_and(|again| again <= Instant::now()) {
             // It has been started before, so this should work.
             let is_started = self.spawn().is_ok();
             self.again = (!is_started).then(|| Instant::now() + PAUSE);
         }
-        let program = self.program.as_mut();
+        let program = self.program.as_mut().filter(|_| may_have_ended);
         let ended = program.and_then(|program| program.child.try_wait().ok().flatten());
         let Some(status) = ended else {
             return Ok(());

@@ -9,7 +9,7 @@ use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use tribunal_histories::{NodeId, SortedMap};
 
 use super::guard::Guard;
@@ -136,6 +136,12 @@ impl ProgramStart {
             None => Err(format!("`{words}` did not finish within {timeout_ms} ms")),
         }
     }
+}
+
+/// Returns whether a program that this process has started has ended, and was not waited for.
+pub(crate) fn has_ended_child() -> bool {
+    let peek = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    waitid(WaitId::All, peek).is_ok_and(|status| status.is_some())
 }
 
 fn listen(stdout: ChildStdout, mut listener: Listener) {
