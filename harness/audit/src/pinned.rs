@@ -38,18 +38,13 @@ impl Pinned {
         }
         Self { before, processor }
     }
-
-    /// Lets this thread run on any processor again. The programs that it has started stay where they are.
-    pub(super) fn unpin(&mut self) {
-        if let Some(before) = self.before.take() {
-            let _ = sched_setaffinity(None, &before);
-        }
-    }
 }
 
 impl Drop for Pinned {
     fn drop(&mut self) {
-        self.unpin();
+        if let Some(before) = &self.before {
+            let _ = sched_setaffinity(None, before);
+        }
         if let Some(processor) = self.processor {
             users()[processor] -= 1;
         }

@@ -367,7 +367,17 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
         )),
         Some(false) => Comparison::Different {
             headline: "the replay differs from the recorded run".to_owned(),
-            detail: format!("{calls} with another digest"),
+            detail: match &again.difference {
+                Some((first, node)) => format!(
+                    "the first difference is in `{}` by {} (process {}{}), after {:.6} virtual seconds",
+                    first.call,
+                    first.program,
+                    first.process,
+                    node.map(|node| format!(" of {node}")).unwrap_or_default(),
+                    first.time.as_secs_f64()
+                ),
+                None => format!("{calls} with another digest"),
+            },
         },
     };
     comparison.add_to(&mut report);

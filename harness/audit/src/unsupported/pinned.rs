@@ -6,6 +6,4 @@ impl Pinned {
     pub(super) fn to_one_processor() -> Self {
         Self
     }
-
-    pub(super) fn unpin(&mut self) {}
 }

@@ -2,14 +2,14 @@
 //!
 //! A run folder may be published, so it has the values only of variables that hold no secrets, such as `PATH` and
 //! `LANG`. Of the others it has the name and the length, because their size decides the addresses on a program's stack.
-//! For example, a run in CI had `BUILD_NUMBER=17`. A replay without that variable gets `BUILD_NUMBER=00`, and is
-//! identical unless a program uses the value.
+//! For example, a run in CI had `BUILD_NUMBER=17`. A replay that has no such variable of two bytes gets
+//! `BUILD_NUMBER=00`, and is identical unless a program uses the value.
 
 use tribunal_histories::SortedMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The variables whose values are recorded, besides those of the locale that begin with `LC_`. Runtimes read them, and
+/// The variables whose values are recorded, besides those that begin with `LC_` or `TRIBUNAL_`. Runtimes read them, and
 /// they hold no secrets.
 const PUBLIC: &[&str] = &[
     "GODEBUG",
@@ -44,6 +44,9 @@ const PUBLIC: &[&str] = &[
     "VIRTUAL_ENV",
 ];
 
+/// The beginning of the variables that stand for this program's flags.
+pub(super) const OWN: &str = "TRIBUNAL_";
+
 pub(super) type Variables = SortedMap<String, String>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -59,7 +62,8 @@ pub(super) struct Environment(SortedMap<String, Recorded>);
 impl Environment {
     pub(super) fn record(variables: Variables) -> Self {
         let record = |(name, value): (String, String)| {
-            let is_public = PUBLIC.contains(&name.as_str()) || name.starts_with("LC_");
+            let is_public =
+                PUBLIC.contains(&name.as_str()) || name.starts_with("LC_") || name.starts_with(OWN);
             (
                 name,
                 if is_public {
@@ -78,6 +82,7 @@ impl Environment {
             Recorded::Value(value) => value.clone(),
             Recorded::Length(length) => current
                 .get(name)
+                .filter(|value| value.len() == *length)
                 .cloned()
                 .unwrap_or_else(|| "0".repeat(*length)),
         };
@@ -123,6 +128,7 @@ mod tests {
         let recorded = Environment::record(with_token("1234"));
         assert_eq!(recorded.restore(&with_token("1234")), with_token("1234"));
         assert_eq!(recorded.restore(&Variables::new()), with_token("0000"));
+        assert_eq!(recorded.restore(&with_token("12345")), with_token("0000"));
         assert!(recorded.changed(&Variables::new()).eq(["TOKEN"]));
     }
 }

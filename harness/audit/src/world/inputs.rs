@@ -10,6 +10,8 @@ use std::time::SystemTime;
 use tribunal_histories::{Digest, SortedMap};
 use tribunal_virtual_time::file_digest;
 
+use super::moved::Moved;
+
 /// Files whose digests are known, by path, with their size and time. A hundred runs of a server open the same files.
 static KNOWN: Mutex<SortedMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(SortedMap::new());
 
@@ -35,13 +37,11 @@ pub(super) fn digests(files: &BTreeSet<PathBuf>) -> SortedMap<PathBuf, Digest> {
     digests.collect()
 }
 
-/// Returns the files that have changed.
-pub(super) fn changed(then: &SortedMap<PathBuf, Digest>) -> Vec<String> {
-    let is_other = |(path, then): &(&PathBuf, &Digest)| digest(path).ok() != Some(**then);
-    let changed = then.iter().filter(is_other);
-    changed
-        .map(|(path, _)| path.display().to_string())
-        .collect()
+/// Returns the recorded paths of the files that have changed.
+pub(super) fn changed<'a>(then: &'a SortedMap<PathBuf, Digest>, moved: &Moved) -> Vec<&'a PathBuf> {
+    let is_other =
+        |(path, then): &(&PathBuf, &Digest)| digest(&moved.now(path)).ok() != Some(**then);
+    then.iter().filter(is_other).map(|(path, _)| path).collect()
 }
 
 #[cfg(test)]
@@ -54,10 +54,9 @@ mod tests {
         let files = ["same", "other", "gone"].map(|name| folder.path().join(name));
         files.iter().for_each(|path| fs::write(path, "1").unwrap());
         let then = digests(&files.iter().cloned().collect());
-        assert!(changed(&then).is_empty());
+        assert!(changed(&then, &Moved::default()).is_empty());
         fs::write(&files[1], "12").unwrap();
         fs::remove_file(&files[2]).unwrap();
-        let named = [&files[2], &files[1]].map(|path| path.display().to_string());
-        assert_eq!(changed(&then), named);
+        assert_eq!(changed(&then, &Moved::default()), [&files[2], &files[1]]);
     }
 }

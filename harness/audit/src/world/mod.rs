@@ -10,12 +10,14 @@ mod describe;
 mod environment;
 mod inner;
 mod inputs;
+mod moved;
 mod outcomes;
 mod places;
 mod processes;
 mod recipe;
 mod replay;
 mod script;
+mod snapshots;
 mod story;
 mod trial;
 
@@ -35,12 +37,13 @@ pub(crate) use places::{host_of_clients, host_of_node, node_on};
 use processes::live;
 pub use processes::{can_run_worlds, worlds_have_disks};
 use recipe::Recipe;
-pub use recipe::{ARGUMENTS, probe_disks_here, probe_here, run_here};
+pub use recipe::{ARGUMENTS, probe_disks_here, probe_here, recorded_world};
 pub use replay::replay;
 use replay::{messages, replay_command};
 use script::take_script;
 pub(crate) use script::{as_scripted, keep_script};
 pub use trial::FirstRun;
+pub use tribunal_virtual_time::{Branch, Outcome};
 
 /// A plan whose runs each have their own world.
 #[derive(Clone, Debug)]
@@ -166,6 +169,7 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
     }
 
     fn keep(&self, seed: u64, attempt: Option<Attempt>) -> Option<String> {
+        snapshots::release();
         let (attempts, shrunk) = (self.attempts_folder(seed), self.shrunk_folder(seed));
         let recording = attempt.map(|attempt| attempts.join(format!("{}/{seed}", attempt.number)));
         let is_kept = recording.is_some_and(|recording| fs::rename(recording, &shrunk).is_ok());

@@ -1,7 +1,6 @@
 //! The processes of a run: one for its world, and one that judges its results.
 
 use std::fs::{self, File};
-use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::thread;
@@ -12,16 +11,19 @@ use tribunal_histories::Digest;
 use tribunal_virtual_time::{Ending, Outcome};
 
 use super::inner::INSIDE;
-use super::outcomes;
 use super::recipe::Recipe;
+use super::{outcomes, snapshots};
 use crate::embedded;
 use crate::pinned::Pinned;
+use crate::server::serve_disk;
 
 /// The ending of a world whose run was complete.
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
 
 /// The log with the standard error of all programs in a world, and of the process that judges it.
 const LOG: &str = "world.log";
+
+const STOPPED: &str = "the run was stopped early";
 
 /// The time between two checks whether a process has ended.
 pub(super) const TICK: Duration = Duration::from_millis(10);
@@ -56,40 +58,36 @@ pub(super) fn live(
     Ok(outcomes)
 }
 
-/// Runs a world in its own process.
+/// Runs a world, from a snapshot if it shares its beginning with others. If it is stopped, its logs are kept.
 pub(super) fn run_world(
     recipe: &Recipe,
     folder: &Path,
     stop: &dyn Fn() -> bool,
 ) -> Result<Outcome, String> {
     recipe.write(folder).map_err(|error| error.to_string())?;
-    let mut command = this_program()?;
-    command.arg("world").arg(folder);
-    let mut pinned = Pinned::to_one_processor();
-    let printed = wait_for_end(command, folder, stop, || pinned.unpin())?;
-    // A test harness prints its own lines first.
-    let last_line = printed
-        .trim_ascii_end()
-        .rsplit(|byte| *byte == b'\n')
-        .next();
-    serde_json::from_slice(last_line.unwrap_or_default()).map_err(|_| {
-        let stderr = fs::read_to_string(folder.join(LOG)).unwrap_or_default();
-        match stderr.trim() {
-            "" => "the run in virtual time ended without a result".to_owned(),
-            stderr => stderr.to_owned(),
-        }
-    })
+    let world = recipe.world(folder, serve_disk);
+    let pinned = Pinned::to_one_processor();
+    let ran = match (&recipe.script, recipe.branches.last()) {
+        // A replay shows that the run does not depend on a snapshot.
+        _ if recipe.is_replay => world.run_until(stop),
+        (Some(_), _) => snapshots::run(&world, Duration::ZERO, true, stop),
+        (None, Some(branch)) => snapshots::run(&world, branch.after, false, stop),
+        (None, None) => world.run_until(stop),
+    };
+    drop(pinned);
+
+    let outcome = ran.map_err(|error| error.to_string())?.ok_or(STOPPED)?;
+    fs::write(folder.join(LOG), &outcome.stderr).map_err(|error| error.to_string())?;
+    Ok(outcome)
 }
 
 /// Starts a process that judges the run whose results are in a folder.
 fn judge(recipe: &Recipe, folder: &Path, stop: &dyn Fn() -> bool) -> Result<(), String> {
     let folder = fs::canonicalize(folder).map_err(|error| error.to_string())?;
     let mut command = this_program()?;
-    command
-        .args(&recipe.arguments)
-        .current_dir(&recipe.directory)
-        .env(INSIDE, format!("{}:{}", recipe.run, folder.display()));
-    wait_for_end(command, &folder, stop, || {})?;
+    recipe.configure(&mut command);
+    command.env(INSIDE, format!("{}:{}", recipe.run, folder.display()));
+    wait_for_end(command, &folder, stop)?;
     if folder.join(outcomes::FILE).exists() {
         Ok(())
     } else {
@@ -110,46 +108,32 @@ fn last_log_line(folder: &Path) -> String {
     stderr.lines().last().unwrap_or_default().to_owned()
 }
 
-/// Waits until a process has ended, or until it should stop. Returns what it printed.
+/// Waits until a process has ended, or until it should stop.
 fn wait_for_end(
     mut command: Command,
     folder: &Path,
     stop: &dyn Fn() -> bool,
-    started: impl FnOnce(),
-) -> Result<Vec<u8>, String> {
-    let failed = |error: std::io::Error| format!("cannot start a run in virtual time: {error}");
+) -> Result<(), String> {
+    let failed = |error: std::io::Error| format!("cannot judge the run: {error}");
     let log = File::options()
         .create(true)
         .append(true)
         .open(folder.join(LOG));
-    let mut process = command
+    command
         .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(log.map_err(failed)?)
-        .spawn()
-        .map_err(failed)?;
-    started();
-    // If a process prints more than fits into a pipe, it waits until its output is read.
-    let mut stdout = process.stdout.take();
-    let printed = thread::spawn(move || {
-        let mut printed = Vec::new();
-        let read = stdout
-            .as_mut()
-            .map(|stdout| stdout.read_to_end(&mut printed));
-        read.transpose().map(|_| printed)
-    });
+        .stdout(Stdio::null())
+        .stderr(log.map_err(failed)?);
+    let mut process = command.spawn().map_err(failed)?;
 
     while process.try_wait().map_err(failed)?.is_none() {
         if stop() {
-            // This also ends everything in the process's world.
             let _ = process.kill();
             let _ = process.wait();
-            return Err("the run was stopped early".to_owned());
+            return Err(STOPPED.to_owned());
         }
         pause();
     }
-    let printed = printed.join().expect("reading does not panic");
-    printed.map_err(failed)
+    Ok(())
 }
 
 /// Checks that this machine supports worlds, by running a small one. The error says what the machine would have to

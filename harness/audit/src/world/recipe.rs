@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -10,11 +11,12 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::{Digest, SortedMap};
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::{Ending, Outcome, ServeDisk, World};
+use tribunal_virtual_time::{Branch, Ending, Outcome, ServeDisk, World};
 
-use super::environment::Environment;
+use super::environment::{Environment, OWN};
 use super::inner::INSIDE;
 use super::inputs;
+use super::moved::Moved;
 use super::script::GIVEN;
 use tribunal_engine::script::Script;
 
@@ -22,7 +24,10 @@ use tribunal_engine::script::Script;
 const FILE: &str = "world.json";
 
 /// The version of the simulation. It is raised when a change makes the same programs run differently.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
+
+/// The file beside the recipe with a checksum of each system call.
+const CHECKSUMS: &str = "checksums.bin";
 
 /// Variables that differ even between two shells in which the same command is typed.
 const SHELL_VARIABLES: [&str; 12] = [
@@ -44,8 +49,8 @@ const SHELL_VARIABLES: [&str; 12] = [
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Recipe {
     program: PathBuf,
-    pub(super) arguments: Vec<String>,
-    pub(super) directory: PathBuf,
+    arguments: Vec<String>,
+    directory: PathBuf,
     /// The run that the program makes: see [`INSIDE`].
     pub(super) run: String,
     /// The virtual time after which the run is aborted.
@@ -58,12 +63,18 @@ pub(crate) struct Recipe {
     /// What clients do and which faults occur, if that is less than the plan provides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) script: Option<Script>,
+    /// The moments from which the run continues differently.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) branches: Vec<Branch>,
     /// True if the world records the messages between nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) listens: bool,
     /// The [`VERSION`] that recorded the run.
     #[serde(default)]
     version: u32,
+    /// The model of the processor, which decides the code that programs choose.
+    #[serde(default)]
+    processor: String,
     #[serde(default)]
     variables: Environment,
     /// In version 0, the environment variables, each with a digest of its value.
@@ -74,6 +85,13 @@ pub(crate) struct Recipe {
     files: SortedMap<PathBuf, Digest>,
     /// The outcome of the world, once it has ended.
     pub(crate) outcome: Option<Outcome>,
+    #[serde(skip)]
+    pub(super) is_replay: bool,
+    /// For a replay, where the recorded files are now, and the checksums of the recorded run.
+    #[serde(skip)]
+    moved: Moved,
+    #[serde(skip)]
+    expected: Option<Vec<u8>>,
 }
 
 /// The arguments of this program. An earlier run that is called `latest` has its own name here. So this must be asked
@@ -107,6 +125,16 @@ fn a_day() -> Duration {
     Duration::from_secs(24 * 3600)
 }
 
+/// Returns what Linux says about the processor in a line of `/proc/cpuinfo`.
+fn processor(name: &str) -> String {
+    static TEXT: LazyLock<String> =
+        LazyLock::new(|| fs::read_to_string("/proc/cpuinfo").unwrap_or_default());
+    let value = TEXT
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.split_once(": "));
+    value.unwrap_or_default().1.to_owned()
+}
+
 fn digest(value: &str) -> Digest {
     Digest::default().then(value)
 }
@@ -123,12 +151,17 @@ impl Recipe {
             seed,
             patience: None,
             script: None,
+            branches: Vec::new(),
             listens: false,
             version: VERSION,
+            processor: processor("model name"),
             variables: Environment::record(environment()),
             environment: SortedMap::new(),
             files: SortedMap::new(),
             outcome: None,
+            is_replay: false,
+            moved: Moved::default(),
+            expected: None,
         })
     }
 
@@ -140,11 +173,59 @@ impl Recipe {
         self.patience = None;
     }
 
+    /// Reads a recipe, and finds the files of its run on this machine.
     pub(crate) fn read(folder: &Path) -> Result<Self, Failure> {
         let path = folder.join(FILE);
         let text = fs::read(&path).map_err(Failure::cannot("read", &path))?;
         let wrong = |error| Failure::usage(format!("{}: {error}", path.display()));
-        serde_json::from_slice(&text).map_err(wrong)
+        let mut recipe: Self = serde_json::from_slice(&text).map_err(wrong)?;
+        recipe.is_replay = true;
+        recipe.expected = fs::read(folder.join(CHECKSUMS)).ok();
+
+        let candidates =
+            [std::env::current_dir(), fs::canonicalize(folder)].map(Result::unwrap_or_default);
+        recipe.moved = Moved::find(&recipe.directory, &recipe.files, &candidates);
+        // This program stands in for the recorded one, unless that is still there, or was a test with its own name.
+        let recorded = recipe.moved.now(&recipe.program);
+        let is_changed = inputs::changed(&recipe.files, &recipe.moved).contains(&&recipe.program);
+        if let Ok(own) = std::env::current_exe()
+            && own != recorded
+            && (!recorded.exists() || is_changed && own.file_name() == recorded.file_name())
+        {
+            recipe.moved.0.push((recipe.program.clone(), own));
+        }
+        Ok(recipe)
+    }
+
+    /// Hides the recorded home folder behind an empty one, if it is another user's. Programs look for their settings
+    /// there, and would notice that they may not.
+    pub(super) fn hide_foreign_home(&mut self, empty: &Path) {
+        if let Some(home) = self.variables.restore(&SortedMap::new()).get("HOME")
+            && fs::read_dir(home)
+                .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
+            && fs::create_dir_all(empty).is_ok()
+        {
+            self.moved.0.insert(0, (home.into(), empty.to_owned()));
+        }
+    }
+
+    /// Gives a command outside the world the arguments, the working directory and the settings of the run.
+    pub(super) fn configure(&self, command: &mut Command) {
+        let arguments = self
+            .arguments
+            .iter()
+            .map(|argument| self.moved.now(Path::new(argument)));
+        command
+            .args(arguments)
+            .current_dir(self.moved.now(&self.directory));
+        for name in environment().keys().filter(|name| name.starts_with(OWN)) {
+            command.env_remove(name);
+        }
+        command.envs(
+            self.environment()
+                .into_iter()
+                .filter(|(name, _)| name.starts_with(OWN)),
+        );
     }
 
     pub(super) fn write(&self, folder: &Path) -> Result<(), Failure> {
@@ -166,16 +247,36 @@ impl Recipe {
             .map(|(name, _)| name)
             .chain(self.variables.changed(&now).filter(|_| !is_identical));
         let variables = names.map(|name| format!("environment variable {name}"));
-        let version = (self.version != VERSION)
-            .then(|| "Tribunal (the run was recorded by another version)".to_owned());
-        version
-            .into_iter()
-            .chain(variables)
-            .chain(inputs::changed(&self.files))
-            .collect()
+        let mut files = inputs::changed(&self.files, &self.moved);
+        let mut changes = Vec::new();
+        if self.version != VERSION || files.contains(&&self.program) {
+            files.retain(|path| **path != self.program);
+            changes.push("Tribunal (the run was recorded by another version)".to_owned());
+        }
+        if !is_identical && !self.processor.is_empty() && self.processor != processor("model name")
+        {
+            changes.push(format!(
+                "the processor (the run was recorded on {})",
+                self.processor
+            ));
+        }
+        if !is_identical && !processor("flags").contains("cpuid_fault") {
+            changes.push(
+                "perhaps random numbers (this processor cannot hide `rdrand` from programs)"
+                    .to_owned(),
+            );
+        }
+        changes.extend(variables);
+        changes.extend(
+            files
+                .iter()
+                .map(|path| self.moved.now(path).display().to_string()),
+        );
+        changes
     }
 
-    fn world(&self, results: &Path, serve_disk: ServeDisk) -> World {
+    /// Returns the environment of the run.
+    fn environment(&self) -> SortedMap<String, String> {
         let mut environment = environment();
         let restored = self.variables.restore(&environment);
         environment.retain(|name, _| self.environment.contains_key(name));
@@ -183,22 +284,35 @@ impl Recipe {
         environment.insert(INSIDE.to_owned(), self.run.clone());
         // The machine's own folder for temporary files may be read-only in a world.
         environment.insert("TMPDIR".to_owned(), "/tmp".to_owned());
+        environment
+    }
+
+    /// Returns the world of the run. Its results are put into `folder`, whose name is the seed.
+    pub(super) fn world(&self, folder: &Path, serve_disk: ServeDisk) -> World {
         let script = self
             .script
             .iter()
             .filter_map(|script| serde_json::to_vec(script).ok());
         let world = World::new(&self.program)
             .args(&self.arguments)
-            .environment(environment)
+            .environment(self.environment())
             .directory(&self.directory)
             .seed(self.seed)
             .limit(self.limit)
             .first_watches()
             .disks(serve_disk)
-            .results(results);
+            .checksums(format!("{}/{CHECKSUMS}", self.seed))
+            .results(folder.parent().unwrap_or(folder));
+        let world = self
+            .moved
+            .0
+            .iter()
+            .fold(world, |world, (then, now)| world.show(now, then));
+        let world = self.expected.iter().cloned().fold(world, World::expect);
+        let world = self.branches.iter().cloned().fold(world, World::branch);
         let world = self.patience.into_iter().fold(world, World::patience);
         let world = if self.listens { world.listens() } else { world };
-        script.fold(world, |world, script| world.file(GIVEN, script))
+        script.fold(world, |world, script| world.late_file(GIVEN, script))
     }
 }
 
@@ -224,17 +338,7 @@ fn probe(world: World) -> Result<Outcome, Failure> {
     }
 }
 
-/// Runs in this process the world whose recipe is in a folder. The world's results are put next to the recipe.
-pub fn run_here(
-    folder: &Path,
-    trace: Option<&Path>,
-    serve_disk: ServeDisk,
-) -> Result<Outcome, Failure> {
-    let recipe = Recipe::read(folder)?;
-    let results = folder.parent().unwrap_or(folder);
-    let world = recipe.world(results, serve_disk);
-    let world = trace
-        .into_iter()
-        .fold(world, |world, trace| world.trace(trace));
-    world.run().map_err(Failure::unavailable)
+/// Returns the world whose recipe is in a folder. The world's results are put next to the recipe.
+pub fn recorded_world(folder: &Path, serve_disk: ServeDisk) -> Result<World, Failure> {
+    Ok(Recipe::read(folder)?.world(folder, serve_disk))
 }

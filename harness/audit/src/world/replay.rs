@@ -5,10 +5,13 @@ use std::path::Path;
 
 use tribunal_engine::command;
 use tribunal_engine::judge::Outcomes;
+use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::hosts::Message;
+use tribunal_virtual_time::{Difference, FIRST_DIFFERENCE};
 
 use super::outcomes;
+use super::places::node_on;
 use super::processes::{live, run_world};
 use super::recipe::Recipe;
 
@@ -20,6 +23,8 @@ pub struct Replay {
     /// Whether every system call was the same, at the same time and with the same result. `None` if the run was
     /// stopped.
     pub is_identical: Option<bool>,
+    /// The first call that differs, with the node that made it, if the recording has checksums.
+    pub difference: Option<(Difference, Option<NodeId>)>,
     /// The variables and files that the run depends on and that have changed.
     pub changes: Vec<String>,
 }
@@ -30,7 +35,12 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
     let mut again = recipe.clone();
     // If this world has no outcome, that of the original run must not stand for it.
     again.outcome = None;
-    let lived = in_scratch(&recipe, |scratch| live(&mut again, scratch, stop));
+    let (lived, difference) = in_scratch(&recipe, |scratch| {
+        again.hide_foreign_home(&scratch.with_file_name("home"));
+        let lived = live(&mut again, scratch, stop);
+        let text = fs::read(scratch.with_file_name(FIRST_DIFFERENCE)).unwrap_or_default();
+        (lived, serde_json::from_slice::<Difference>(&text).ok())
+    });
     let (outcomes, outcome) = match (lived, &again.outcome) {
         (Ok(outcomes), Some(outcome)) => (outcomes, outcome),
         // The world did not reach its end, which may be just what the original run did.
@@ -44,6 +54,10 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
         outcomes,
         calls: outcome.calls,
         is_identical,
+        difference: difference.map(|difference| {
+            let node = node_on(difference.host);
+            (difference, node)
+        }),
         changes: recipe.changed(is_identical == Some(true)),
     })
 }

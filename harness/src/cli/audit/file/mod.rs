@@ -132,6 +132,9 @@ pub(super) struct Args {
     answer: AnswerArgs,
 }
 
+/// The folder beside the runs with the logs of the last first run that failed in virtual time.
+const FAILED_WORLD: &str = "virtual-time-logs";
+
 /// If the first run in virtual time takes this long, a note suggests real time.
 const SLOW_WORLD: Duration = Duration::from_secs(30);
 
@@ -241,7 +244,15 @@ impl Args {
         Ok(match worlds[0].try_out(seed, &stop) {
             Ok(run) => Ok(FirstWorld { directory, run }),
             Err(why) => {
-                // If the folder cannot be removed, that does no harm.
+                // The audit goes on even if the logs cannot be kept, or the folder cannot be removed.
+                let logs = directory.with_file_name(FAILED_WORLD);
+                let _ = std::fs::remove_dir_all(&logs);
+                if std::fs::rename(&folder, &logs).is_ok() {
+                    note(&format!(
+                        "note: switching to real time; the logs from virtual time are in {}",
+                        logs.display()
+                    ));
+                }
                 let _ = std::fs::remove_dir_all(directory);
                 Err(why)
             }

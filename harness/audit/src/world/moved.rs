@@ -1,0 +1,88 @@
+//! Finds the files of a recorded run on the machine that replays it.
+//!
+//! For example, a run was recorded in `/builds/app`, and its folder was downloaded to `/home/me/app/target/tribunal`.
+//! The files that the run had opened are found below `/home/me/app`, so the replay's world shows that folder at
+//! `/builds/app`. Its programs then see the same paths as before.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use tribunal_histories::{Digest, SortedMap};
+
+use super::inputs;
+
+/// How many folders above the working directory may have moved with it.
+const LEVELS: usize = 4;
+
+/// Recorded paths, each with its path now. A later one takes precedence.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Moved(pub(super) Vec<(PathBuf, PathBuf)>);
+
+impl Moved {
+    /// Finds the recorded working `directory` among the `candidates` and the folders above them. It is where most of the
+    /// recorded `files` are unchanged.
+    pub(super) fn find(
+        directory: &Path,
+        files: &SortedMap<PathBuf, Digest>,
+        candidates: &[PathBuf],
+    ) -> Self {
+        let score = |moved: &Self| {
+            let is_there = fs::read_dir(moved.now(directory)).is_ok();
+            is_there.then(|| files.len() - inputs::changed(files, moved).len())
+        };
+
+        let mut best = Self::default();
+        let mut most = score(&best);
+        for level in 0..LEVELS {
+            for place in candidates
+                .iter()
+                .flat_map(|candidate| candidate.ancestors())
+            {
+                let (Some(then), Some(now)) = (
+                    directory.ancestors().nth(level),
+                    place.ancestors().nth(level),
+                ) else {
+                    continue;
+                };
+                if most == Some(files.len()) || then == now || then.parent().is_none() {
+                    continue;
+                }
+                let moved = Self(vec![(then.to_owned(), now.to_owned())]);
+                let found = score(&moved);
+                if found > most {
+                    (best, most) = (moved, found);
+                }
+            }
+        }
+        best
+    }
+
+    /// Returns where a recorded path is now.
+    pub(super) fn now(&self, path: &Path) -> PathBuf {
+        let moved = self.0.iter().rev().find_map(|(then, now)| {
+            let rest = path.strip_prefix(then).ok()?;
+            Some(now.components().chain(rest.components()).collect())
+        });
+        moved.unwrap_or_else(|| path.to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkout_is_found_with_the_files_beside_the_working_directory() {
+        let folder = tempfile::tempdir().unwrap();
+        let [then, now] = ["ci", "laptop"].map(|name| folder.path().join(name));
+        fs::create_dir_all(then.join("tests/runs/0")).unwrap();
+        fs::write(then.join("server"), "1").unwrap();
+        let files = inputs::digests(&[then.join("server")].into());
+        let find =
+            |root: &Path| Moved::find(&then.join("tests"), &files, &[root.join("tests/runs/0")]);
+        assert!(find(&then).0.is_empty());
+
+        fs::rename(&then, &now).unwrap();
+        assert_eq!(find(&now).0, [(then.clone(), now.clone())]);
+    }
+}
