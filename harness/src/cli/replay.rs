@@ -369,7 +369,7 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
             headline: "the replay differs from the recorded run".to_owned(),
             detail: match &again.difference {
                 Some((first, node)) => format!(
-                    "the first difference is in `{}` by {} (process {}{}), after {:.6} virtual seconds",
+                    "first in `{}` by {} (process {}{}), after {:.6} virtual seconds",
                     first.call,
                     first.program,
                     first.process,
