@@ -1,4 +1,4 @@
-//! Control messages of `sendmsg` and `recvmsg`: passed descriptors, and the local address of a datagram.
+//! Control messages of `sendmsg` and `recvmsg`: passed descriptors, and the header of a datagram.
 //!
 //! Only Linux can put a descriptor into a process. For example, a program sends descriptor 5. The supervisor takes a
 //! copy of it, which waits with the message. When the receiver calls `recvmsg`, the supervisor sends the copy to the
@@ -52,52 +52,98 @@ fn controls(call: &Call, header: u64) -> Result<Vec<Control>, Errno> {
     Ok(controls)
 }
 
+/// Reads a hop limit or a traffic class, for which -1 means the usual one.
+fn header_field(data: &[u8]) -> Result<Option<i32>, Errno> {
+    let value = match *data {
+        [byte] => byte.into(),
+        _ => i32::from_ne_bytes(data.try_into().or(Err(Errno::EINVAL))?),
+    };
+    match value {
+        -1 => Ok(None),
+        0..=255 => Ok(Some(value)),
+        _ => Err(Errno::EINVAL),
+    }
+}
+
 fn descriptors(data: &[u8]) -> impl Iterator<Item = i32> {
     data.as_chunks().0.iter().copied().map(i32::from_ne_bytes)
 }
 
-/// Writes the control message that a socket has asked for, if any. Returns the flags for the `msghdr`.
-pub(super) fn tell_destination(
+/// Returns the control messages about a datagram's header for which a socket has asked.
+fn about_header(socket: &Socket, message: &Message) -> Vec<Control> {
+    use libc::{IPPROTO_IP, IPPROTO_IPV6};
+
+    let Some((ip, _)) = message.to.as_ref().and_then(Address::ip_and_port) else {
+        return Vec::new();
+    };
+    let device = if ip.is_loopback() { 1_u32 } else { 2 }.to_ne_bytes();
+    let (hops, class) = (
+        message.hops.unwrap_or(64).to_ne_bytes(),
+        message.class.unwrap_or(0).to_ne_bytes(),
+    );
+    let mut controls = Vec::new();
+    let mut add = |level, option, kind, data: &[u8]| {
+        if socket.is_on(level, option) {
+            controls.push((level, kind, data.to_vec()));
+        }
+    };
+
+    let place = [&octets(ip, libc::AF_INET6)[..], &device].concat();
+    add(
+        IPPROTO_IPV6,
+        libc::IPV6_RECVPKTINFO,
+        libc::IPV6_PKTINFO,
+        &place,
+    );
+    if let IpAddr::V4(ip) = ip {
+        add(
+            IPPROTO_IP,
+            libc::IP_PKTINFO,
+            libc::IP_PKTINFO,
+            &[device, ip.octets(), ip.octets()].concat(),
+        );
+        add(IPPROTO_IP, libc::IP_RECVTTL, libc::IP_TTL, &hops);
+        add(IPPROTO_IP, libc::IP_RECVTOS, libc::IP_TOS, &class[..1]);
+    } else {
+        add(
+            IPPROTO_IPV6,
+            libc::IPV6_RECVHOPLIMIT,
+            libc::IPV6_HOPLIMIT,
+            &hops,
+        );
+        add(
+            IPPROTO_IPV6,
+            libc::IPV6_RECVTCLASS,
+            libc::IPV6_TCLASS,
+            &class,
+        );
+    }
+    controls
+}
+
+/// Writes the control messages that a socket has asked for, as far as they fit. Returns the flags for the `msghdr`.
+pub(super) fn tell_header(
     call: &Call,
     header: u64,
     socket: &Socket,
     message: &Message,
 ) -> Result<i32, Errno> {
-    let mut bytes = Vec::new();
-    if let Some((ip, _)) = message.to.as_ref().and_then(Address::ip_and_port) {
-        let device = if ip.is_loopback() { 1_u32 } else { 2 }.to_ne_bytes();
-        let mut add = |level: i32, kind: i32, data: Vec<u8>| {
-            bytes.extend((HEADER + data.len()).to_ne_bytes());
+    let words = memory::read_words(call.thread, header + CONTROL, 2)?;
+    let room = if words[0] == 0 { 0 } else { words[1] as usize };
+    let (mut bytes, mut flags) = (Vec::new(), 0);
+    for (level, kind, data) in about_header(socket, message) {
+        let length = (HEADER + data.len()).min(room - bytes.len());
+        if length < HEADER + data.len() {
+            flags = libc::MSG_CTRUNC;
+        }
+        if length >= HEADER {
+            bytes.extend(length.to_ne_bytes());
             bytes.extend([level, kind].map(i32::to_ne_bytes).concat());
-            bytes.extend(data);
-            bytes.resize(bytes.len().next_multiple_of(8), 0);
-        };
-        if socket.is_on(libc::IPPROTO_IPV6, libc::IPV6_RECVPKTINFO) {
-            add(
-                libc::IPPROTO_IPV6,
-                libc::IPV6_PKTINFO,
-                [&octets(ip, libc::AF_INET6)[..], &device].concat(),
-            );
-        }
-        if let IpAddr::V4(ip) = ip
-            && socket.is_on(libc::IPPROTO_IP, libc::IP_PKTINFO)
-        {
-            add(
-                libc::IPPROTO_IP,
-                libc::IP_PKTINFO,
-                [device, ip.octets(), ip.octets()].concat(),
-            );
+            bytes.extend(&data[..length - HEADER]);
+            bytes.resize(bytes.len().next_multiple_of(8).min(room), 0);
         }
     }
-
-    let mut flags = 0;
-    if !bytes.is_empty() {
-        let words = memory::read_words(call.thread, header + CONTROL, 2)?;
-        if bytes.len() as u64 > words[1] {
-            (bytes, flags) = (Vec::new(), libc::MSG_CTRUNC);
-        }
-        memory::write(call.thread, words[0], &bytes)?;
-    }
+    memory::write(call.thread, words[0], &bytes)?;
     memory::write_words(call.thread, header + CONTROL_LENGTH, &[bytes.len() as u64])?;
     Ok(flags)
 }
@@ -129,6 +175,14 @@ impl Supervisor {
                 // Linux drops these too: they are for other domains, or for receivers with `SO_PASSCRED`.
                 (libc::SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => continue,
                 _ if is_unix && level != libc::SOL_SOCKET => continue,
+                (libc::IPPROTO_IP, libc::IP_TTL) | (libc::IPPROTO_IPV6, libc::IPV6_HOPLIMIT) => {
+                    message.hops = header_field(&data)?;
+                    continue;
+                }
+                (libc::IPPROTO_IP, libc::IP_TOS) | (libc::IPPROTO_IPV6, libc::IPV6_TCLASS) => {
+                    message.class = header_field(&data)?;
+                    continue;
+                }
                 (libc::IPPROTO_IP, libc::IP_PKTINFO) => IpAddr::from(field::<4>(&data, 4)?),
                 (libc::IPPROTO_IPV6, libc::IPV6_PKTINFO) => {
                     IpAddr::from(field::<16>(&data, 0)?).to_canonical()

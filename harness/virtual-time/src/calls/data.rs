@@ -8,7 +8,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::addresses::{destination, encode, tell};
-use super::control::{Arrival, tell_destination};
+use super::control::{Arrival, tell_header};
 use super::sockets::own;
 use super::{Call, Reply};
 use crate::kernel::{Kind, Message, NEVER, ObjectId, Socket, Time};
@@ -246,7 +246,7 @@ impl Supervisor {
                     }
                     flags |= libc::MSG_CTRUNC;
                 }
-                flags |= tell_destination(call, header, socket, &message)?;
+                flags |= tell_header(call, header, socket, &message)?;
                 memory::write(call.thread, header + FLAGS, &flags.to_ne_bytes())?;
                 tell(
                     call,

@@ -50,6 +50,10 @@ const INTEGERS: &[(i32, i32, Values, i32)] = &[
     (IPPROTO_IP, libc::IP_PKTINFO, Flag, 0),
     (IPPROTO_IPV6, libc::IPV6_RECVPKTINFO, Flag, 0),
     (IPPROTO_IPV6, libc::IPV6_V6ONLY, Flag, 0),
+    (IPPROTO_IP, libc::IP_RECVTTL, Flag, 0),
+    (IPPROTO_IP, libc::IP_RECVTOS, Flag, 0),
+    (IPPROTO_IPV6, libc::IPV6_RECVHOPLIMIT, Flag, 0),
+    (IPPROTO_IPV6, libc::IPV6_RECVTCLASS, Flag, 0),
     // Only the default is supported.
     (SOL_SOCKET, libc::SO_RCVLOWAT, Between(0, 1), 1),
     // These affect only what a world does not have: segments, routers, broadcasts and urgent data.

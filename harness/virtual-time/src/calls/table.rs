@@ -67,6 +67,8 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::timerfd_gettime, Answer(time::timerfd_gettime)),
     (Sysno::adjtimex, Answer(time::adjtimex)),
     (Sysno::clock_adjtime, Answer(time::adjtimex)),
+    (Sysno::clock_settime, Without(Errno::EPERM)),
+    (Sysno::settimeofday, Without(Errno::EPERM)),
     // Threads.
     (Sysno::futex, Answer(futex::futex)),
     (Sysno::sched_yield, Answer(time::sched_yield)),
@@ -332,6 +334,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::mount, Without(Errno::EPERM)),
     (Sysno::umount2, Without(Errno::EPERM)),
     (Sysno::perf_event_open, Without(Errno::EACCES)),
+    (Sysno::sethostname, Without(Errno::EPERM)),
     (Sysno::bpf, Without(Errno::EPERM)),
 ];
 

@@ -9,7 +9,7 @@ use nix::libc;
 use super::children::RUSAGE;
 use super::{Call, Reply};
 use crate::kernel::{Kind, NEVER, ObjectId, SECOND, Time, UPTIME};
-use crate::supervisor::{Awaited, Supervisor, memory};
+use crate::supervisor::{Awaited, CALL, Supervisor, memory};
 
 const ABSOLUTE: u64 = 1;
 
@@ -98,7 +98,16 @@ pub(super) fn adjtimex(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
 }
 
 pub(super) fn clock_gettime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let time = world.origin(call.process, call.int(0)) + world.kernel.now;
+    // Computing takes no time, so a process or thread has used as much processor time as its calls took.
+    let calls = match call.int(0) {
+        libc::CLOCK_PROCESS_CPUTIME_ID => world.processes.get(&call.process).map(|it| it.calls),
+        libc::CLOCK_THREAD_CPUTIME_ID | ..0 => world.threads.get(&call.thread).map(|it| it.calls),
+        _ => None,
+    };
+    let time = calls.map_or_else(
+        || world.origin(call.process, call.int(0)) + world.kernel.now,
+        |calls| calls * CALL,
+    );
     memory::write_words(call.thread, call.arguments[1], &split(time, 1))?;
     Ok(Reply::Result(0))
 }

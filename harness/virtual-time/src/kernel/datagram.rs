@@ -4,6 +4,7 @@
 //! arrives, or the receiver's buffer is full, it is dropped. A Unix datagram is never dropped: its sender waits.
 
 use std::collections::VecDeque;
+use std::net::IpAddr;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -40,6 +41,8 @@ pub(super) struct InTransit {
     host: Host,
     from: Address,
     to: Address,
+    hops: Option<i32>,
+    class: Option<i32>,
     bytes: Vec<u8>,
 }
 
@@ -154,7 +157,19 @@ impl Kernel {
         {
             *ip = *chosen;
         }
+        let (level, names) = match ip {
+            IpAddr::V4(_) => (libc::IPPROTO_IP, [libc::IP_TTL, libc::IP_TOS]),
+            IpAddr::V6(_) => (
+                libc::IPPROTO_IPV6,
+                [libc::IPV6_UNICAST_HOPS, libc::IPV6_TCLASS],
+            ),
+        };
+        let socket = self.socket(id)?;
+        let [hops, class] =
+            names.map(|name| socket.option(level, name).filter(|value| *value >= 0));
         let datagram = InTransit {
+            hops: message.hops.or(hops),
+            class: message.class.or(class),
             sender: id,
             host: self.host_of(id),
             from,
@@ -206,6 +221,8 @@ impl Kernel {
                 let message = Message {
                     from: Some(datagram.from),
                     to: Some(datagram.to),
+                    hops: datagram.hops,
+                    class: datagram.class,
                     ..datagram.bytes.into()
                 };
                 self.enqueue(receiver, message);

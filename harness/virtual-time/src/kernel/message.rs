@@ -20,6 +20,9 @@ pub(crate) struct Message {
     pub(crate) from: Option<Address>,
     pub(crate) to: Option<Address>,
     pub(crate) passed: Vec<Passed>,
+    /// The hop limit and the traffic class in the header of a UDP datagram, unless they are the sender's usual ones.
+    pub(crate) hops: Option<i32>,
+    pub(crate) class: Option<i32>,
 }
 
 impl From<Vec<u8>> for Message {

@@ -276,6 +276,8 @@ impl Supervisor {
             let _ = fs::write(Path::new(FOLDER).join(REFUSED_CALLS), lines);
         }
         let _ = self.checksums.write(world);
+        // A report is JSON, which has no other paths.
+        self.files.retain(|path| path.to_str().is_some());
         Some(Outcome {
             ending,
             digest: format!("{:016x}", self.digest.0),

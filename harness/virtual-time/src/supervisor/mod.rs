@@ -49,7 +49,7 @@ use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
 use crate::{Ending, World};
 
 /// How long each call takes. Computing takes no time.
-const CALL: Time = 1000;
+pub(crate) const CALL: Time = 1000;
 
 /// How much time passes if a thread yields and no other thread can run.
 const VAIN_YIELD: Time = 20_000;

@@ -229,7 +229,24 @@ def reserved_space() -> Seen:
             yield os.fstat(file.fileno()).st_size, file.read(3)
 
 
+def datagram_headers() -> Seen:
+    with socket.socket(AF_INET6, SOCK_DGRAM) as udp:
+        udp.bind(("::1", 0))
+        udp.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVHOPLIMIT, 1)
+        udp.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVTCLASS, 1)
+        for room in (99, 42, 30, 0):
+            udp.sendmsg([b"x"], [(socket.IPPROTO_IPV6, socket.IPV6_HOPLIMIT, struct.pack("i", 7))], 0, udp.getsockname())
+            yield udp.recvmsg(9, room)[1:3]
+
+
+def names_that_are_not_text() -> Seen:
+    with open(b"\xff", "w"):
+        yield b"\xff" in os.listdir(b".")
+
+
 CASES = [
+    datagram_headers,
+    names_that_are_not_text,
     signal_for_input,
     reserved_space,
     exec_from_a_second_thread,
