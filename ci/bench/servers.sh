@@ -58,8 +58,6 @@ for server in "${servers[@]}"; do
     own=$out/$server
     mkdir -p "$own/copy/1"
     { time "$tribunal" audit "${audit[@]}" --virtual-time --out "$own/virtual" >"$own/virtual.txt" 2>&1 || true; } 2>"$own/time"
-    [ -n "${ONLY_VIRTUAL:-}" ] || "$tribunal" audit "${audit[@]}" --real-time --out "$own/real" >"$own/real.txt" 2>&1 || true
-    touch "$own/real.txt"
 
     recorded=$own/virtual/latest/nodes/1
     identical=0
@@ -73,6 +71,9 @@ for server in "${servers[@]}"; do
     else
         snapshot=$(tail -1 "$own/snapshot.txt")
     fi
+    # This comes last, because it may leave files that a world would see. Consul creates /tmp/consul-test.
+    [ -n "${ONLY_VIRTUAL:-}" ] || "$tribunal" audit "${audit[@]}" --real-time --out "$own/real" >"$own/real.txt" 2>&1 || true
+    touch "$own/real.txt"
     echo "| $server | $(verdict "$own/virtual.txt") | $(verdict "$own/real.txt") | $identical of ${REPLAYS:-10} | $snapshot |" \
         "$(awk '{ printf "%.1f", $1 + $2 }' "$own/time") |"
 done
