@@ -369,8 +369,13 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
             headline: "the replay differs from the recorded run".to_owned(),
             detail: match &again.difference {
                 Some((first, node)) => format!(
-                    "first in `{}` by {} (process {}{}), after {:.6} virtual seconds",
+                    "first in `{}`{} by {} (process {}{}), after {:.6} virtual seconds",
                     first.call,
+                    first
+                        .path
+                        .as_ref()
+                        .map(|path| format!(" of {path:?}"))
+                        .unwrap_or_default(),
                     first.program,
                     first.process,
                     node.map(|node| format!(" of {node}")).unwrap_or_default(),

@@ -42,7 +42,9 @@ pub struct Outcome {
 pub struct Difference {
     /// The call's name.
     pub call: String,
-    /// The virtual time at which it ended.
+    /// The path that it has opened or asked about, if any.
+    pub path: Option<String>,
+    /// The virtual time at which it ended or began to wait.
     pub time: Duration,
     /// The number of the process that made it.
     pub process: i32,

@@ -343,3 +343,13 @@ while -time.monotonic_ns() + time.monotonic_ns() < 1000: pass";
     let output = run(1, &["python3", "-Sc", script]);
     assert_eq!(text(&output.stdout), "inside\n", "{}", text(&output.stderr));
 }
+
+#[needs(ptrace)]
+#[test]
+fn logging_takes_no_time() {
+    let time = |lines: u32| {
+        let script = format!("for _ in $(seq {lines}); do echo line; done");
+        World::new("sh").args(["-c", &script]).run().unwrap().time
+    };
+    assert_eq!(time(1), time(9));
+}

@@ -131,7 +131,7 @@ pub(super) fn timer_create(world: &mut Supervisor, call: &Call) -> Result<Reply,
         alarm.thread = (how == libc::SIGEV_THREAD_ID).then_some(words[2] as i32);
     }
     let alarms = &mut world.processes.entry(call.process).or_default().alarms;
-    let number = alarms.keys().last().map_or(0, |last| last + 1);
+    let number = alarms.keys().next_back().map_or(0, |last| last + 1);
     alarms.insert(number, alarm);
     memory::write(call.thread, number_at, &number.to_ne_bytes())?;
     Ok(Reply::Result(0))

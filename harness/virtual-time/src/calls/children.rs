@@ -58,9 +58,8 @@ fn wait(
         Which::One(one) => child == *one,
         Which::Group(group) => group_of(child) == *group,
     };
-    let mut children = world.processes.iter();
     let must_wait = options & libc::WNOHANG == 0
-        && children.any(|(child, process)| {
+        && world.processes.iter().any(|(child, process)| {
             process.parent == call.process && !process.has_ended && is_meant(*child)
         })
         && !world.has_ended_child(call.process, &is_meant);

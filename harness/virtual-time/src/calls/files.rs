@@ -98,8 +98,9 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         (Some(root), Ok(inside)) if !path.starts_with(root) => root.join(inside),
         _ => path,
     };
+    let found = fs::metadata(&path);
     if flags & libc::O_EXCL == 0
-        && let Ok(file) = fs::metadata(&path)
+        && let Ok(file) = &found
         && file.file_type().is_fifo()
     {
         let pipe = world.kernel.pipe_of(Some((file.dev(), file.ino())));
@@ -108,6 +109,10 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
     // The outcome lists the files that a run used, so that a replay can tell which of them has changed.
     if !path.starts_with("/dev") {
         world.files.insert(path);
+    }
+    let is_new = flags & libc::O_CREAT != 0 && found.is_err();
+    if is_new || flags & libc::O_TRUNC != 0 {
+        return Ok(Reply::KernelThen(After::Created { is_new }));
     }
     Ok(Reply::Kernel)
 }

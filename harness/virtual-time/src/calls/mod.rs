@@ -18,6 +18,7 @@ mod futex;
 mod hosts;
 mod inotify;
 pub(crate) mod instructions;
+mod modified;
 mod notify;
 mod options;
 mod poll;

@@ -1,17 +1,18 @@
 //! What `stat` and `statfs` report. The kernel answers, and the supervisor replaces what differs between runs.
 //!
 //! For example, a program writes `data` and asks when the file was changed. The real answer is today, which another run
-//! would not repeat. So the program gets the date at which its world began. Files that are older than the run keep
+//! would not repeat. So the program gets the [virtual time](super::modified) of its write. Files that are older than the run keep
 //! their times, and so do files whose times a program has set.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::libc;
 
 use super::{Call, Reply, field};
-use crate::kernel::{BEGINNING, Kind, ObjectId, SECOND};
+use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, SECOND, Time};
+use crate::map::Map;
 use crate::supervisor::{After, Supervisor, USER, memory};
 
 /// The offsets of fields in a `stat` or `statx`.
@@ -50,9 +51,11 @@ pub(crate) struct FileStatus {
     started: Duration,
     /// The times that programs have given to files, in seconds and nanoseconds.
     chosen: BTreeSet<(i64, u32)>,
+    /// The virtual dates at which programs have last modified files.
+    pub(super) modified: Map<FileId, Time>,
     /// Our numbers for devices and mounts, in the order in which programs first saw them.
-    devices: BTreeMap<u64, u32>,
-    mounts: BTreeMap<u64, u32>,
+    devices: Map<u64, u32>,
+    mounts: Map<u64, u32>,
 }
 
 impl FileStatus {
@@ -65,6 +68,9 @@ impl FileStatus {
 
     /// Records that a file system has been replaced by a copy, which has another device.
     pub(crate) fn move_device(&mut self, old: u64, new: u64) {
+        let moved: Vec<_> = self.modified.take_if(|file, _| file.0 == old);
+        self.modified
+            .extend(moved.into_iter().map(|(file, date)| ((new, file.1), date)));
         if libc::major(old) == 0
             && let Some(number) = self.devices.remove(&libc::minor(old).into())
         {
@@ -83,7 +89,7 @@ impl FileStatus {
     }
 }
 
-fn renumber(numbers: &mut BTreeMap<u64, u32>, real: u64) -> u32 {
+fn renumber(numbers: &mut Map<u64, u32>, real: u64) -> u32 {
     let next = numbers.len() as u32 + 1;
     *numbers.entry(real).or_insert(next)
 }
@@ -123,6 +129,12 @@ pub(super) fn set_times(world: &mut Supervisor, call: &Call) -> Result<Reply, Er
         libc::SYS_futimesat => (call.arguments[2], 1000),
         _ => (call.arguments[2], 1),
     };
+    match call.number as i64 {
+        libc::SYS_utime | libc::SYS_utimes => {
+            world.note_touched(call, libc::AT_FDCWD, call.arguments[0])
+        }
+        _ => world.note_touched(call, call.int(0), call.arguments[1]),
+    }
     if address != 0 {
         let size = if unit == 0 { 1 } else { 2 };
         for time in memory::read_words(call.thread, address, 2 * size)?.chunks(size) {
@@ -208,12 +220,20 @@ impl Supervisor {
         }
 
         let status = &mut self.file_status;
+        let device = if is_statx {
+            let device = word(STATX_DEVICE)?;
+            libc::makedev(device as u32, (device >> 32) as u32)
+        } else {
+            word(STAT_DEVICE)?
+        };
+        let modified = status.modified.get(&(device, word(layout.inode)?)).copied();
         for (index, at) in layout.times.iter().enumerate() {
             let time = (word(*at)? as i64, word(at + 8)? as u32);
             let varies = index == 0 || object.is_some() || status.is_from_this_run(time);
             if varies && !status.chosen.contains(&time) {
-                set(*at, &(BEGINNING / SECOND).to_ne_bytes());
-                set(at + 8, &[0; 4]);
+                let date = modified.filter(|_| object.is_none()).unwrap_or(BEGINNING);
+                set(*at, &(date / SECOND).to_ne_bytes());
+                set(at + 8, &((date % SECOND) as u32).to_ne_bytes());
             }
         }
 

@@ -51,6 +51,10 @@ pub(crate) use timeouts::KEEPALIVE;
 use crate::draw::{self, Draws};
 use crate::hosts::Host;
 pub(crate) use crate::hosts::NOWHERE;
+use crate::map::Map;
+
+/// The largest value of an `eventfd`.
+const COUNTER_MAX: u64 = u64::MAX - 1;
 
 /// An object that descriptors stand for.
 #[derive(Debug)]
@@ -144,14 +148,14 @@ pub(crate) struct Kernel {
     last_event: u64,
     changed: Vec<ObjectId>,
     ports: ports::Ports,
-    pipes: BTreeMap<PipeId, pipe::Pipe>,
+    pipes: Map<PipeId, pipe::Pipe>,
     latencies: Draws,
     pub(crate) network: Network,
     pub(crate) message_log: MessageLog,
     /// The clocks of hosts whose clocks were set.
-    pub(crate) clocks: BTreeMap<Host, HostClock>,
+    pub(crate) clocks: Map<Host, HostClock>,
     /// For each host, how much longer each sync of a file takes.
-    pub(crate) sync_delays: BTreeMap<Host, Time>,
+    pub(crate) sync_delays: Map<Host, Time>,
 }
 
 impl Kernel {
@@ -164,12 +168,12 @@ impl Kernel {
             last_event: 0,
             changed: Vec::new(),
             ports: ports::Ports::default(),
-            pipes: BTreeMap::new(),
+            pipes: Map::new(),
             latencies: Draws::new(seed, draw::Domain::Latency),
             network: Network::default(),
             message_log: MessageLog::default(),
-            clocks: BTreeMap::new(),
-            sync_delays: BTreeMap::new(),
+            clocks: Map::new(),
+            sync_delays: Map::new(),
         }
     }
 
@@ -305,7 +309,9 @@ impl Kernel {
         let states = match &object.kind {
             Kind::Unconnected => ready::WRITE | ready::HANG_UP,
             Kind::Listener { arrived, .. } => readable(!arrived.is_empty()),
-            Kind::Counter { value, .. } => ready::WRITE | readable(*value > 0),
+            Kind::Counter { value, .. } => {
+                ready::when(*value < COUNTER_MAX, ready::WRITE) | readable(*value > 0)
+            }
             Kind::Timer { expired, .. } => readable(*expired > 0),
             Kind::Epoll(epoll) => readable(epoll.is_ready(self)),
             Kind::Signals { is_there, .. } => readable(*is_there),
@@ -354,7 +360,11 @@ impl Kernel {
             } => {
                 // An `eventfd` returns its whole count at once, or 1 if it is a semaphore.
                 let taken = if *is_semaphore { 1 } else { *value };
+                let was_full = *value == COUNTER_MAX;
                 *value -= taken;
+                if was_full {
+                    self.change(id);
+                }
                 Ok(taken.to_ne_bytes().to_vec())
             }
             Kind::Timer { expired, .. } => Ok(take(expired).to_ne_bytes().to_vec()),
@@ -393,7 +403,11 @@ impl Kernel {
             &mut Kind::Pipe(end) => return self.write_pipe(end, bytes),
             Kind::Counter { value, .. } => {
                 let more = bytes.try_into().map_err(|_| Errno::EINVAL)?;
-                *value = value.saturating_add(u64::from_ne_bytes(more));
+                *value = match u64::from_ne_bytes(more) {
+                    u64::MAX => return Err(Errno::EINVAL),
+                    more if more > COUNTER_MAX - *value => return Err(Errno::EAGAIN),
+                    more => *value + more,
+                };
                 self.change(id);
             }
             Kind::Random => {}

@@ -21,6 +21,9 @@ use crate::calls::{Call, Reply, status};
 const RESTARTS: i64 = -512;
 const RESTARTS_WITHOUT_HANDLER: i64 = -514;
 
+/// After this many lines in a row, logging counts as a call, so that a loop which only logs lets others run.
+const FREE_LINES: u32 = 100;
+
 impl Supervisor {
     /// Lets a thread run until it next stops, unless its call makes it wait.
     pub(super) fn give_turn(&mut self, id: i32) -> Turn {
@@ -42,11 +45,15 @@ impl Supervisor {
     }
 
     fn answer(&mut self, call: Call, mut registers: Box<user_regs_struct>) -> Turn {
+        let mut turn = Turn::Ran;
         // A call that has waited is looked at again. It was already counted when it was made.
         if call.again.is_none() {
             self.calls += 1;
             self.expect_calls_after(&call);
-            if !self.watches(call.thread) {
+            self.note_writing(&call);
+            if self.is_free(&call) {
+                turn = Turn::Logged;
+            } else if !self.watches(call.thread) {
                 self.kernel.now += CALL;
             }
         }
@@ -80,7 +87,22 @@ impl Supervisor {
                 self.let_kernel(then, call, registers);
             }
         }
-        Turn::Ran
+        turn
+    }
+
+    /// Returns whether a call only writes to a log, and then takes it back from the thread's count. Such a call takes no
+    /// time and decides nothing, so a server that logs more does otherwise the same.
+    fn is_free(&mut self, call: &Call) -> bool {
+        let logs = [libc::SYS_write, libc::SYS_writev].contains(&(call.number as i64))
+            && [1, 2].contains(&call.int(0))
+            && self.object_of(call, call.arguments[0]).is_none();
+        let Some(thread) = self.threads.get_mut(&call.thread) else {
+            return false;
+        };
+        let is_free = logs && thread.logged < FREE_LINES;
+        thread.logged = if is_free { thread.logged + 1 } else { 0 };
+        thread.calls -= u64::from(is_free);
+        is_free
     }
 
     /// Answers a call. Returns `None` if its thread is gone.
@@ -132,6 +154,11 @@ impl Supervisor {
     }
 
     fn wait(&mut self, mut call: Call, registers: Box<user_regs_struct>, mut wait: Wait) {
+        // If a replay differs, the call that begins to wait is the cause, and not the next that ends.
+        if call.again.is_none() {
+            self.digest.add(call.number << 32 | call.thread as u64);
+            self.add_checksum(&call);
+        }
         // A signal that arrived before the thread began to wait would be lost, so it ends the call at once.
         let is_interrupted = wait.what != Awaited::Child && self.has_signal(call.thread);
         let Some(thread) = self.threads.get_mut(&call.thread) else {
@@ -273,6 +300,7 @@ impl Supervisor {
             // These cannot fail, because the kernel has just written there.
             After::FileStatus => self.settle_status(call).unwrap_or(()),
             After::DiskSpace => status::settle_space(call).unwrap_or(()),
+            After::Created { is_new } => self.note_created(call, result, is_new),
             After::RootChanged => self.follow_root(call),
             After::Signals => self.follow_signal(call),
             After::SignalsRead => self.look_for_signals(call.process),

@@ -6,7 +6,9 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{Supervisor, start};
+use nix::libc;
+
+use super::{Supervisor, memory, start};
 use crate::calls::Call;
 use crate::{Difference, FIRST_DIFFERENCE, FOLDER, World};
 
@@ -43,6 +45,16 @@ impl Checksums {
     }
 }
 
+fn path_in(call: &Call) -> Option<String> {
+    let argument = match call.number as i64 {
+        libc::SYS_open | libc::SYS_stat | libc::SYS_lstat | libc::SYS_readlink => 0,
+        libc::SYS_openat | libc::SYS_newfstatat | libc::SYS_statx | libc::SYS_readlinkat => 1,
+        _ => return None,
+    };
+    let path = memory::read_text(call.thread, call.arguments[argument]).ok()?;
+    String::from_utf8(path).ok().filter(|path| !path.is_empty())
+}
+
 impl Supervisor {
     /// Stores the checksum after a call that is in the digest, and compares it.
     pub(super) fn add_checksum(&mut self, call: &Call) {
@@ -56,6 +68,7 @@ impl Supervisor {
         {
             checksums.difference = Some(Difference {
                 call: call.name(),
+                path: path_in(call),
                 time: Duration::from_nanos(self.kernel.now),
                 process: call.process,
                 program: start::program(call.process),

@@ -27,7 +27,7 @@ pub(crate) mod system;
 mod waits;
 mod watchdog;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -46,6 +46,7 @@ use crate::calls::instructions::Processor;
 use crate::calls::status::FileStatus;
 use crate::draw::{Digest, Domain, Draws};
 use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
+use crate::map::Map;
 use crate::{Ending, World};
 
 /// How long each call takes. Computing takes no time.
@@ -64,12 +65,12 @@ const CALLS_FOR_A_SWITCH: u64 = 20;
 pub(crate) struct Supervisor {
     pub(crate) kernel: Kernel,
     pub(crate) futexes: Futexes,
-    pub(crate) threads: BTreeMap<i32, Thread>,
-    pub(crate) processes: BTreeMap<i32, Process>,
+    pub(crate) threads: Map<i32, Thread>,
+    pub(crate) processes: Map<i32, Process>,
     pub(crate) digest: Digest,
     pub(crate) randomness: Draws,
     pub(crate) file_status: FileStatus,
-    pub(crate) inotify: BTreeMap<ObjectId, Inotify>,
+    pub(crate) inotify: Map<ObjectId, Inotify>,
     /// A line for each kind of call that was refused.
     pub(crate) refused: BTreeSet<String>,
     processor: Processor,
@@ -104,6 +105,8 @@ pub(crate) struct Supervisor {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Turn {
     Ran,
+    /// It has only logged, and goes on.
+    Logged,
     /// It wants other threads to run.
     Yielded,
 }
@@ -123,12 +126,12 @@ impl Supervisor {
         Self {
             kernel,
             futexes: Futexes::default(),
-            threads: BTreeMap::new(),
-            processes: BTreeMap::new(),
+            threads: Map::new(),
+            processes: Map::new(),
             digest: Digest::default(),
             randomness: Draws::new(world.seed, Domain::Random),
             file_status: FileStatus::new(started),
-            inotify: BTreeMap::new(),
+            inotify: Map::new(),
             refused: BTreeSet::new(),
             processor: Processor::default(),
             files: BTreeSet::new(),
@@ -230,6 +233,9 @@ impl Supervisor {
 
     /// Returns the thread that runs next. Usually it is the same as before, and sometimes another.
     fn next_thread(&self, current: i32, turn: Turn) -> Option<i32> {
+        if turn == Turn::Logged && self.can_run(current) {
+            return Some(current);
+        }
         if let Some(watcher) = self.next_watcher(current, turn) {
             return Some(watcher);
         }

@@ -55,7 +55,7 @@ impl Supervisor {
         else {
             return SHORT_SLEEP;
         };
-        let mut threads = self.threads.range(call.process..).map(|(_, thread)| thread);
+        let mut threads = self.threads.values();
         if threads.any(|thread| thread.process == call.process && monitor.is_needed_by(thread)) {
             SHORT_SLEEP
         } else {

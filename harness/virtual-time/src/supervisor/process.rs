@@ -1,12 +1,11 @@
 //! What the supervisor knows of processes and their threads.
 
-use std::collections::BTreeMap;
-
 use nix::libc::user_regs_struct;
 
 use crate::calls::{Arrival, Call, Refusal, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
+use crate::map::Map;
 
 #[derive(Debug)]
 pub(crate) struct Thread {
@@ -24,6 +23,8 @@ pub(crate) struct Thread {
     pub(crate) clears: u64,
     /// How many times in a row it polled without waiting and found nothing.
     pub(crate) empty_polls: u32,
+    /// How many lines in a row it has logged without another call.
+    pub(super) logged: u32,
     /// The call that a signal interrupted, and until when it waited. If no handler ran, it keeps waiting until then.
     pub(crate) resumes: Option<(u64, u64, Time)>,
     /// How many bytes its current call has moved before it had to wait.
@@ -77,6 +78,10 @@ pub(crate) enum After {
     DiskSpace,
     /// The file with a simulated text is open, and its name is removed.
     TextOpened,
+    /// A file was created or emptied.
+    Created {
+        is_new: bool,
+    },
     /// The process has another root folder.
     RootChanged,
     /// Descriptors have arrived with a message.
@@ -131,6 +136,7 @@ impl Thread {
             calls: 0,
             clears,
             empty_polls: 0,
+            logged: 0,
             resumes: None,
             progress: 0,
             temporary_mask: None,
@@ -153,14 +159,14 @@ pub(crate) struct Process {
     pub(crate) parent: i32,
     /// The host on which its sockets are opened.
     pub(crate) host: Host,
-    pub(crate) descriptors: BTreeMap<i32, Descriptor>,
+    pub(crate) descriptors: Map<i32, Descriptor>,
     /// True after SIGSTOP, until SIGCONT.
     pub(crate) is_paused: bool,
     /// True if a signal was sent to it that it may not have taken yet.
     pub(crate) has_signals: bool,
-    pub(crate) alarms: BTreeMap<i32, Alarm>,
+    pub(crate) alarms: Map<i32, Alarm>,
     /// Its contexts for asynchronous I/O.
-    pub(crate) contexts: BTreeMap<u64, aio::Context>,
+    pub(crate) contexts: Map<u64, aio::Context>,
     /// The signal that it gets when its parent ends, or 0.
     pub(crate) parent_death_signal: i32,
     /// The number of calls of all its threads.

@@ -185,8 +185,7 @@ impl Supervisor {
         (known.shortcuts, known.monitor) = Default::default();
         let closed: Vec<_> = known
             .descriptors
-            .extract_if(.., |_, descriptor| descriptor.closes_on_exec)
-            .collect();
+            .take_if(|_, descriptor| descriptor.closes_on_exec);
         for (_, descriptor) in closed {
             self.kernel.release(descriptor.object);
         }
@@ -276,10 +275,7 @@ impl Supervisor {
 
     /// Ends a process with all its threads. Its descriptors are closed, and its parent is told.
     pub(super) fn end_process(&mut self, process: i32, code: i32, signal: i32) {
-        let threads = self
-            .threads
-            .extract_if(.., |_, thread| thread.process == process);
-        let threads: Vec<_> = threads.collect();
+        let threads = self.threads.take_if(|_, thread| thread.process == process);
         for (id, thread) in &threads {
             self.forget_thread(*id, thread);
         }

@@ -244,7 +244,27 @@ def names_that_are_not_text() -> Seen:
         yield b"\xff" in os.listdir(b".")
 
 
+def modification_times() -> Seen:
+    with open("modified", "wb", buffering=0) as file:
+        created = os.stat("modified").st_mtime
+        time.sleep(0.05)
+        file.write(b"x")
+        written = os.stat("modified").st_mtime
+        time.sleep(0.05)
+        os.utime("modified")
+        yield created < written < os.stat("modified").st_mtime, abs(time.time() - written) < 60
+
+
+def full_counter() -> Seen:
+    counter = os.eventfd(0, os.EFD_NONBLOCK)
+    os.eventfd_write(counter, 2**64 - 2)
+    yield [len(ready) for ready in select.select([counter], [counter], [], 0)]
+    os.close(counter)
+
+
 CASES = [
+    modification_times,
+    full_counter,
     datagram_headers,
     names_that_are_not_text,
     signal_for_input,

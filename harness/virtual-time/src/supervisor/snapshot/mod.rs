@@ -214,7 +214,7 @@ impl Supervisor {
 
         let mut files = Files::default();
         let mut processes = Vec::new();
-        for (id, process) in &self.processes {
+        for (id, process) in self.processes.iter() {
             if process.root.is_some() && !process.has_ended {
                 return unsupported("a program has called chroot");
             }

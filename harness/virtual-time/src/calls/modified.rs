@@ -1,0 +1,68 @@
+//! When files were last modified, in virtual time.
+//!
+//! Linux stamps a file with the real time, which no run would repeat. So the supervisor notes the virtual time whenever a
+//! program creates a file or writes to it, and [`stat`](super::status) reports that.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use nix::libc;
+
+use super::Call;
+use super::files::seen_by;
+use crate::supervisor::{Supervisor, memory};
+
+impl Supervisor {
+    /// Notes that a call is about to modify an open file, if it is such a call.
+    pub(crate) fn note_writing(&mut self, call: &Call) {
+        let descriptor = match call.number as i64 {
+            libc::SYS_write
+            | libc::SYS_writev
+            | libc::SYS_pwrite64
+            | libc::SYS_pwritev
+            | libc::SYS_pwritev2 => call.int(0),
+            libc::SYS_ftruncate | libc::SYS_fallocate | libc::SYS_sendfile => call.int(0),
+            libc::SYS_copy_file_range => call.int(2),
+            _ => return,
+        };
+        if self.object_of(call, descriptor as u64).is_none() {
+            self.touch_descriptor(call, descriptor);
+        }
+    }
+
+    /// Notes that a call has opened a file that it may have created or emptied. A new file also changes its folder.
+    pub(crate) fn note_created(&mut self, call: &Call, descriptor: i32, is_new: bool) {
+        self.touch_descriptor(call, descriptor);
+        if is_new
+            && let Ok(path) = fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread))
+            && let Some(folder) = path.parent()
+        {
+            self.touch(call, folder);
+        }
+    }
+
+    /// Notes that a call sets the times of a file. If it has no `path`, the file is `folder` itself.
+    pub(super) fn note_touched(&mut self, call: &Call, folder: i32, path: u64) {
+        match memory::read_text(call.thread, path) {
+            Ok(path) => self.touch(call, &seen_by(call, folder, &path)),
+            Err(_) => self.touch_descriptor(call, folder),
+        }
+    }
+
+    fn touch_descriptor(&mut self, call: &Call, descriptor: i32) {
+        self.touch(
+            call,
+            Path::new(&format!("/proc/{}/fd/{descriptor}", call.thread)),
+        );
+    }
+
+    fn touch(&mut self, call: &Call, path: &Path) {
+        if let Ok(file) = fs::metadata(path) {
+            let date = self.beginning(call.process) + self.kernel.now;
+            self.file_status
+                .modified
+                .insert((file.dev(), file.ino()), date);
+        }
+    }
+}
