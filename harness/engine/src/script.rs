@@ -74,6 +74,24 @@ pub struct Script {
     pub operations: Vec<ScriptedOperation>,
     /// The faults and the events that end them, with their times in microseconds.
     pub faults: Vec<(u64, Fault)>,
+    /// The threads and connections that are held at a call.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holds: Vec<Hold>,
+}
+
+/// Holds a thread or a connection when a node first makes a certain call within a period. An aimed fault strikes while
+/// the thread is held, so it hits the same call even if a shrunk run makes that call a little earlier or later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hold {
+    pub node: NodeId,
+    /// The digest of the call's context.
+    pub point: u64,
+    /// The period, in microseconds.
+    pub within_us: (u64, u64),
+    /// True if the thread is held after the call, and not before it.
+    pub is_after: bool,
+    pub thread_us: u64,
+    pub connection_us: u64,
 }
 
 /// An operation of a script.
@@ -104,6 +122,7 @@ impl ScriptedOperation {
 enum Part {
     Operation(usize),
     Fault(usize),
+    Hold(usize),
 }
 
 impl Script {
@@ -135,6 +154,7 @@ impl Script {
         let operations = (0..self.operations.len()).map(Part::Operation);
         operations
             .chain(self.fault_starts().map(Part::Fault))
+            .chain((0..self.holds.len()).map(Part::Hold))
             .collect()
     }
 
@@ -163,11 +183,12 @@ impl Script {
 
     /// Returns the script that has only these parts.
     fn with(&self, parts: &[Part]) -> Self {
-        let (mut operations, mut faults) = (Vec::new(), BTreeSet::new());
+        let (mut operations, mut faults, mut holds) = (Vec::new(), BTreeSet::new(), Vec::new());
         for part in parts {
             match *part {
                 Part::Operation(index) => operations.push(self.operations[index].clone()),
                 Part::Fault(start) => faults.extend(self.ends_of(start).into_iter().chain([start])),
+                Part::Hold(index) => holds.push(self.holds[index]),
             }
         }
 
@@ -175,6 +196,7 @@ impl Script {
         Self {
             operations,
             faults: faults.collect(),
+            holds,
         }
     }
 }
@@ -199,6 +221,7 @@ mod tests {
         let nodes = |indexes: &[usize]| indexes.iter().copied().map(NodeId::from_index).collect();
         let script = Script {
             operations: Vec::new(),
+            holds: Vec::new(),
             faults: vec![
                 (
                     1,

@@ -16,7 +16,7 @@ use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_histories::NodeId;
 
 use crate::coverage::Demands;
-use crate::guide::Situations;
+use crate::guide::{Corpus, Situations};
 use crate::judge::Outcomes;
 use crate::script::Scripted;
 use crate::steps::Steps;
@@ -39,6 +39,22 @@ pub trait Subject: Send + Sync {
     /// Runs a seed, and also returns the situations that it reached, as feedback for the [guide](crate::guide).
     fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
         (self.run(seed, false, stop), Situations::default())
+    }
+
+    /// Like [`run_guided`](Self::run_guided), in a [search](Sampling::Search). The feedback may leave out the basic
+    /// blocks that are known, which are sorted.
+    fn run_searched(
+        &self,
+        seed: u64,
+        _known_blocks: &[u64],
+        stop: &dyn Fn() -> bool,
+    ) -> (Outcomes, Situations) {
+        self.run_guided(seed, stop)
+    }
+
+    /// Returns what earlier searches have learned.
+    fn corpus(&self) -> Corpus {
+        Corpus::default()
     }
 
     /// Returns the same subject on a second runtime, which must produce the same runs.
@@ -146,7 +162,7 @@ impl Description {
 
     /// Returns whether only some seeds run the subject.
     pub fn is_sampled(&self) -> bool {
-        self.sampling != Sampling::Always
+        matches!(self.sampling, Sampling::Random | Sampling::Guided)
     }
 }
 
@@ -159,6 +175,8 @@ pub enum Sampling {
     Random,
     /// The guide chooses among these subjects, and chooses their seeds.
     Guided,
+    /// The subjects take turns at the seeds, and the guide adds [branches](crate::guide::Lineage) of their runs.
+    Search,
 }
 
 /// A deliberate bug in a built-in protocol.

@@ -23,7 +23,7 @@ use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use crate::divergence::Divergence;
-use crate::guide::{Guide, Situations, Turn};
+use crate::guide::{Guide, Searched, Situations, Turn};
 use crate::judge::Outcomes;
 use crate::subject::{Description, Sampling, Subject};
 pub use crate::totals::{Ended, Run};
@@ -96,6 +96,8 @@ pub struct Sweep {
     pub finish: Finish,
     /// How long it took.
     pub elapsed: Duration,
+    /// What the guide has learned, if the sweep was a [search](Sampling::Search).
+    pub searched: Option<Searched>,
 }
 
 impl Sweep {
@@ -110,7 +112,8 @@ impl Sweep {
 enum Message {
     /// A run has begun. Setting the flag stops it.
     Began(Arc<AtomicBool>),
-    Ended(Ended),
+    /// A run has ended. In a search, it has a number, and counts after all runs with lower numbers.
+    Ended(Option<u64>, Ended),
 }
 
 /// What the workers and the caller's thread share.
@@ -123,6 +126,7 @@ struct SweepState<'a> {
     options: &'a Options,
     interrupted: &'a AtomicBool,
     guide: Guide,
+    is_search: bool,
     /// How many runs have begun.
     begun: AtomicU64,
     /// True once no further run may begin.
@@ -146,7 +150,7 @@ pub fn runs_per_seed(subjects: &[&dyn Subject]) -> usize {
     for subject in subjects {
         match subject.describe().sampling {
             Sampling::Always => runs += 1,
-            Sampling::Random => return runs + 1,
+            Sampling::Random | Sampling::Search => return runs + 1,
             Sampling::Guided => return runs + GUIDED_RUNS,
         }
     }
@@ -169,6 +173,14 @@ pub fn sweep(
     let jobs = options.jobs.max(1);
     let descriptions: Vec<_> = subjects.iter().map(|subject| subject.describe()).collect();
     let fixed = descriptions.partition_point(|subject| !subject.is_sampled());
+    let is_search = descriptions
+        .iter()
+        .any(|subject| subject.sampling == Sampling::Search);
+    let guide = if is_search {
+        Guide::branching(subjects[0].corpus(), options.seeds.clone(), subjects.len())
+    } else {
+        Guide::new(options.seeds.start, subjects.len() - fixed)
+    };
     let shared = &SweepState {
         subjects,
         descriptions,
@@ -176,7 +188,8 @@ pub fn sweep(
         runs_per_seed: runs_per_seed(subjects) as u64,
         options,
         interrupted,
-        guide: Guide::new(options.seeds.start, subjects.len() - fixed),
+        guide,
+        is_search,
         begun: AtomicU64::new(0),
         closed: AtomicBool::new(false),
     };
@@ -209,6 +222,12 @@ impl SweepState<'_> {
         if self.closed.load(Ordering::Relaxed) || self.interrupted.load(Ordering::Relaxed) {
             return None;
         }
+        if self.is_search {
+            let turn = self.guide.begin()?;
+            let (plan, seed) = (turn.choice.0, turn.choice.1.0);
+            return Some((Run { seed, plan }, Some(turn)));
+        }
+
         let begun = self.begun.fetch_add(1, Ordering::Relaxed);
         let runs = self.runs_per_seed;
         let seed = self.options.seeds.start.saturating_add(begun / runs);
@@ -222,7 +241,7 @@ impl SweepState<'_> {
         let (plan, seed) = if plan < fixed.len() {
             (plan, seed)
         } else if drawn[0].sampling == Sampling::Guided {
-            let (plan, recipe) = turn.insert(self.guide.begin()).choice;
+            let (plan, recipe) = turn.insert(self.guide.begin()?).choice;
             (fixed.len() + plan, recipe.0)
         } else {
             let mut draw = Draw::keyed(seed, Domain::Swarm, 0, 4);
@@ -242,7 +261,13 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
         }
         let stop = || shared.interrupted.load(Ordering::Relaxed) || overdue.load(Ordering::Relaxed);
         let subject = shared.subjects[run.plan];
-        let (ended, reached) = attempt(subject, run, shared.options.twice_every, &stop);
+        let searching = turn.as_ref().filter(|_| shared.is_search);
+        let number = searching.map(|turn| turn.number);
+        let once = |subject: &dyn Subject| match searching {
+            Some(turn) => subject.run_searched(run.seed, &turn.known_blocks, &stop),
+            None => subject.run_guided(run.seed, &stop),
+        };
+        let (ended, reached) = attempt(subject, run, shared.options.twice_every, &once, &stop);
         if let Some(turn) = turn {
             let events = ended.outcomes.as_ref().map_or(0, |ran| ran.tally.events);
             shared.guide.finish(turn, reached, events);
@@ -253,7 +278,7 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
         if shared.options.ends_with(&ended) {
             shared.closed.store(true, Ordering::Relaxed);
         }
-        if sender.send(Message::Ended(ended)).is_err() {
+        if sender.send(Message::Ended(number, ended)).is_err() {
             return;
         }
     }
@@ -264,11 +289,11 @@ fn attempt(
     subject: &dyn Subject,
     run: Run,
     twice_every: u64,
+    once: &dyn Fn(&dyn Subject) -> (Outcomes, Situations),
     stop: &dyn Fn() -> bool,
 ) -> (Ended, Situations) {
     let once = |subject: &dyn Subject| {
-        catch_unwind(AssertUnwindSafe(|| subject.run_guided(run.seed, stop)))
-            .map_err(|payload| panic_message(&*payload))
+        catch_unwind(AssertUnwindSafe(|| once(subject))).map_err(|payload| panic_message(&*payload))
     };
 
     let (outcomes, reached) = match once(subject) {
@@ -348,32 +373,44 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
     let mut finish = Finish::Complete;
     let mut running: Vec<(Instant, Arc<AtomicBool>)> = Vec::new();
 
+    let mut order = RunOrder::default();
     loop {
         match receiver.recv_timeout(TICK) {
             Ok(Message::Began(overdue)) => running.push((now(), overdue)),
-            Ok(Message::Ended(ended)) => {
-                if is_cut_short(shared, &ended) {
-                    continue;
-                }
-                totals.record(&shared.descriptions[ended.run.plan], &ended);
-                if watch(&ended, &totals).is_break() || shared.options.ends_with(&ended) {
-                    finish = Finish::Found;
-                    shared.closed.store(true, Ordering::Relaxed);
-                }
-                if let Ok(outcomes) = ended.outcomes
-                    && totals.representative(&outcomes.violated) == Some(ended.run)
-                {
-                    failures.insert(outcomes.violated.clone(), (ended.run, *outcomes));
-                }
-            }
+            Ok(Message::Ended(number, ended)) => order.add(number, ended),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
+        }
+
+        // A search ends at the same run on any number of threads, so the runs after that one do not count.
+        let is_over = |finish| shared.is_search && finish == Finish::Found;
+        while !is_over(finish)
+            && let Some(ended) = order.next()
+        {
+            if is_cut_short(shared, &ended) {
+                continue;
+            }
+
+            totals.record(&shared.descriptions[ended.run.plan], &ended);
+            if watch(&ended, &totals).is_break() || shared.options.ends_with(&ended) {
+                finish = Finish::Found;
+                shared.closed.store(true, Ordering::Relaxed);
+            }
+
+            if let Ok(outcomes) = ended.outcomes
+                && totals.representative(&outcomes.violated) == Some(ended.run)
+            {
+                failures.insert(outcomes.violated.clone(), (ended.run, *outcomes));
+            }
         }
 
         // The worker drops the flag of a finished run.
         running.retain(|(_, overdue)| Arc::strong_count(overdue) > 1);
         for (began, overdue) in &running {
-            overdue.store(began.elapsed() > run_limit, Ordering::Relaxed);
+            overdue.store(
+                is_over(finish) || began.elapsed() > run_limit,
+                Ordering::Relaxed,
+            );
         }
         if finish == Finish::Complete && budget.is_some_and(|budget| start.elapsed() > budget) {
             finish = Finish::Budget;
@@ -389,6 +426,26 @@ fn collect(shared: &SweepState<'_>, receiver: &Receiver<Message>, watch: &mut Wa
         failures,
         finish,
         elapsed: start.elapsed(),
+        searched: shared.guide.searched(order.taken),
+    }
+}
+
+/// Puts the finished runs of a search into the order in which they began. Other runs keep the order in which they end.
+#[derive(Default)]
+struct RunOrder {
+    waiting: Vec<(u64, Ended)>,
+    taken: u64,
+}
+
+impl RunOrder {
+    fn add(&mut self, number: Option<u64>, ended: Ended) {
+        self.waiting.push((number.unwrap_or(self.taken), ended));
+    }
+
+    fn next(&mut self) -> Option<Ended> {
+        let index = self.waiting.iter().position(|it| it.0 == self.taken)?;
+        self.taken += 1;
+        Some(self.waiting.swap_remove(index).1)
     }
 }
 

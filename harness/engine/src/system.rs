@@ -77,6 +77,13 @@ pub trait SystemUnderTest {
         SortedMap::new()
     }
 
+    /// Returns the rounds of faults that the system has planned since it was last asked, because it can aim them. Times
+    /// are in microseconds since the start. They are injected like those of the nemesis.
+    #[doc(hidden)]
+    fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
+        Vec::new()
+    }
+
     /// Returns the interface for killing nodes, if the system supports it.
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {
         None

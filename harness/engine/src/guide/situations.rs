@@ -29,6 +29,29 @@ pub struct Situations {
     /// What the current step has done so far: two bits for each thing, as in a Bloom filter.
     step: u64,
     nodes: Vec<NodeSummary>,
+    pub(super) timeline: Timeline,
+}
+
+/// What a run of real programs has reached, and when. Times are in microseconds.
+#[derive(Debug, Default)]
+pub struct Timeline {
+    /// Digests of log lines, messages and their orders, each with the time at which it first appeared.
+    pub situations: Vec<(u64, u64)>,
+    /// The same for basic blocks. Those that earlier runs have executed may be left out.
+    pub blocks: Vec<(u64, u64)>,
+    /// The places at which faults were aimed.
+    pub aimed: Vec<u64>,
+    /// A branch before this time gives another run.
+    pub branches_until_us: u64,
+}
+
+impl From<Timeline> for Situations {
+    fn from(timeline: Timeline) -> Self {
+        Self {
+            timeline,
+            ..Self::default()
+        }
+    }
 }
 
 /// What a node's last step has left.

@@ -77,6 +77,21 @@ impl Variant {
         }
     }
 
+    /// Plans a round that lasts this long. Times are in microseconds since it began.
+    #[doc(hidden)]
+    pub fn round(
+        &self,
+        context: &NemesisContext,
+        draw: Draw,
+        duration_us: u64,
+    ) -> Vec<(u64, Fault)> {
+        self.plan(&mut RoundContext {
+            context,
+            draw,
+            duration_us,
+        })
+    }
+
     /// Makes a variant that hits certain nodes, which `name` and `about` describe.
     pub(super) const fn on(
         (name, about): (&'static str, &'static str),

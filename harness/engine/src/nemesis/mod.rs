@@ -43,6 +43,8 @@ pub use grudge::Grudge;
 pub use leases::LeftOut;
 #[doc(hidden)]
 pub use node_names::NodeNames;
+#[doc(hidden)]
+pub use own::add_disk_family;
 pub use own::add_family;
 pub use own_fault::OwnFault;
 pub use pace::Pace;

@@ -27,6 +27,17 @@ pub fn add_family(name: &str, targets: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
+/// Adds a family whose fault the runtime injects into the disk of one node.
+#[doc(hidden)]
+pub fn add_disk_family(name: &str) -> &'static Family {
+    let family = &*Box::leak(Box::new(Family {
+        needs: &[Capability::Disk, Capability::Own],
+        ..family(name, &["one"]).expect("this target exists")
+    }));
+    FAMILIES.add([family]);
+    family
+}
+
 fn family(name: &str, targets: &[&str]) -> Result<Family, String> {
     let fault = OwnFault::named(name);
     let variants = targets.iter().map(|wanted| {

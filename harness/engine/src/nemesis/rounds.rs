@@ -109,6 +109,17 @@ impl Nemesis {
         }
     }
 
+    /// Adds faults with their times, which may overlap with those that were added before. A partition replaces the
+    /// current one, so the end of that one is dropped.
+    pub(crate) fn add_round(&mut self, round: Vec<(u64, Fault)>) {
+        let plan = &mut self.strike.plan;
+        if let Some((from_us, Fault::Partition(_))) = round.first() {
+            plan.retain(|(at_us, fault)| *fault != Fault::Heal || at_us <= from_us);
+        }
+        plan.extend(round);
+        plan.make_contiguous().order_by_key(|(at_us, _)| *at_us);
+    }
+
     /// Returns whether faults are prolonged until the other nodes have continued.
     pub(crate) fn is_patient(&self) -> bool {
         self.lanes.iter().any(|lane| lane.turns.is_some())

@@ -310,7 +310,11 @@ impl Selection {
     }
 
     /// Returns the families for a seed, each with its variants.
-    fn chosen(
+    ///
+    /// # Errors
+    /// If the runtime does not support these faults.
+    #[doc(hidden)]
+    pub fn chosen(
         &self,
         capabilities: &BTreeSet<Capability>,
         seed: u64,

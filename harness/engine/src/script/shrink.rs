@@ -246,7 +246,8 @@ fn count(parts: &[Part]) -> (usize, usize) {
         .iter()
         .filter(|part| matches!(part, Part::Operation(_)))
         .count();
-    (operations, parts.len() - operations)
+    let faults = parts.iter().filter(|part| matches!(part, Part::Fault(_)));
+    (operations, faults.count())
 }
 
 /// Returns whether a run fails for the same reason as the original one.
@@ -288,8 +289,15 @@ fn guesses(script: &Script, culprits: &[usize]) -> Vec<Vec<Part>> {
         .collect();
     let guess = |operations: BTreeSet<usize>, faults: &[usize]| {
         let operations = operations.into_iter().map(Part::Operation);
+        let since_us = faults.first().map_or(0, |first| script.faults[*first].0);
+        let holds = (0..script.holds.len()).filter(|index| {
+            let hold = &script.holds[*index];
+            let end_us = hold.within_us.1 + hold.thread_us.max(hold.connection_us);
+            hold.within_us.0 <= until_us && since_us <= end_us
+        });
         operations
             .chain(faults.iter().copied().map(Part::Fault))
+            .chain(holds.map(Part::Hold))
             .collect()
     };
 
@@ -358,6 +366,7 @@ mod tests {
             };
             Some(Script {
                 operations: (0..40).map(write).collect(),
+                holds: Vec::new(),
                 faults: [1_000, 11_000, 21_000]
                     .into_iter()
                     .flat_map(partition)

@@ -4,6 +4,7 @@ use tribunal_histories::{Digest, EventRecord, Kind, Process, TraceLine, Value};
 
 use crate::generator::Call;
 use crate::nemesis::{Fault, NodeNames};
+use crate::script::Hold;
 
 /// Everything that happened, in order.
 #[derive(Debug, Default)]
@@ -19,6 +20,7 @@ pub struct RunLog {
     events: Vec<EventRecord>,
     /// The faults, each with its time in microseconds.
     faults: Vec<(u64, Fault)>,
+    holds: Vec<Hold>,
     /// The steps and events, if they are recorded.
     lines: Option<Vec<TraceLine>>,
     digest: Digest,
@@ -75,6 +77,22 @@ impl RunLog {
         self.events.push(event);
         let now_us = self.now_ns.unwrap_or_default() / 1_000;
         self.faults.push((now_us, fault.clone()));
+    }
+
+    /// Adds that a thread or a connection is held, with a description for people.
+    #[doc(hidden)]
+    pub fn hold(&mut self, hold: Hold, text: &str) {
+        let (nemesis, what) = (Process::Nemesis, Value::text(text));
+        let mut event = EventRecord::new(nemesis, Kind::Info, "hold", Value::Nil, what);
+        event.time_ns = self.now_ns;
+        self.events.push(event);
+        self.holds.push(hold);
+    }
+
+    /// Returns the holds so far.
+    #[doc(hidden)]
+    pub fn holds(&self) -> &[Hold] {
+        &self.holds
     }
 
     /// Adds an event of a client.

@@ -1,0 +1,247 @@
+//! Chooses the runs of a search whose runs can branch.
+//!
+//! For example, only seed 5 has logged `installs a snapshot`, at 2.1 s, whereas 40 runs have logged `starts`. So the
+//! next run is likely to be a [branch](super::Lineage) of seed 5 at that moment. The more runs reach a situation, the
+//! less often it is chosen (after Go-Explore: Ecoffet and others, Nature 2021).
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use tribunal_histories::{Digest, SortedMap, SortedSet};
+use tribunal_protocols::draw::{Domain, Draw};
+
+use super::learner::Choice;
+use super::lineage::{Lineage, MOMENT_US, ROOTS, VARIATIONS};
+use super::{Recipe, Situations};
+
+/// The highest share of branches among all runs, per million. It is reached after [`EARLY_RUNS`]. Before that, nearly
+/// every situation is rare, and new seeds find more.
+const BRANCHES_PPM: u64 = 500_000;
+const EARLY_RUNS: u64 = 200;
+
+/// What a search has learned. It can be stored, and a later search can continue from it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Corpus {
+    /// The seed after the last new one that was run.
+    pub next_seed: u64,
+    runs: u64,
+    situations: SortedMap<u64, Known>,
+    /// The basic blocks that were executed, sorted.
+    blocks: Vec<u64>,
+    /// The branches that were run.
+    tried: SortedSet<u64>,
+}
+
+/// A situation that some run has reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Known {
+    /// The number of runs that have reached it, or have branched off at it.
+    visits: u64,
+    /// The plan, the seed and the moment of the first run that has reached it and can branch there.
+    place: Option<(usize, u64, u8)>,
+}
+
+impl Corpus {
+    /// Adds what another search has learned.
+    pub fn merge(&mut self, other: &Self) {
+        self.next_seed = self.next_seed.max(other.next_seed);
+        self.runs = self.runs.max(other.runs);
+        for (situation, theirs) in &other.situations {
+            // Both may count the visits of a common ancestor.
+            let known = self.situations.entry(*situation).or_insert(*theirs);
+            known.visits = known.visits.max(theirs.visits);
+            known.place = known.place.or(theirs.place);
+        }
+        add_sorted(&mut self.blocks, other.blocks.iter().copied());
+        self.tried.extend(other.tried.iter().copied());
+    }
+
+    pub(super) fn blocks(&self) -> &[u64] {
+        &self.blocks
+    }
+}
+
+/// Adds numbers to a sorted list, and keeps each once.
+pub(super) fn add_sorted(list: &mut Vec<u64>, more: impl Iterator<Item = u64>) {
+    list.extend(more);
+    list.sort_unstable();
+    list.dedup();
+}
+
+/// What a search has done.
+#[derive(Clone, Debug, Default)]
+pub struct Searched {
+    pub corpus: Corpus,
+    /// The number of runs that branched off others.
+    pub branches: u64,
+    /// The places in the programs at which faults were aimed.
+    pub aimed: SortedSet<u64>,
+    /// For each run, the number of situations that it was the first to reach.
+    pub news: Vec<u64>,
+}
+
+impl Searched {
+    /// Returns the number of different situations, and that of the basic blocks.
+    pub fn reached(&self) -> (u64, u64) {
+        (
+            self.corpus.situations.len() as u64,
+            self.corpus.blocks.len() as u64,
+        )
+    }
+}
+
+/// Chooses between new seeds and branches.
+pub(super) struct Brancher {
+    pub(super) searched: Searched,
+    seeds: Range<u64>,
+    plans: usize,
+    /// The number of new seeds so far.
+    fresh: u64,
+    draw: Draw,
+}
+
+impl Brancher {
+    pub(super) fn new(corpus: Corpus, seeds: Range<u64>, plans: usize) -> Self {
+        Self {
+            draw: Draw::keyed(seeds.start, Domain::Swarm, 0, 10),
+            searched: Searched {
+                corpus,
+                ..Searched::default()
+            },
+            seeds,
+            plans,
+            fresh: 0,
+        }
+    }
+
+    /// Chooses the next run. Returns `None` once all seeds were chosen.
+    pub(super) fn choose(&mut self) -> Option<Choice> {
+        let (start, number) = (self.seeds.start, self.fresh);
+        if number >= self.seeds.end.saturating_sub(start) {
+            return None;
+        }
+
+        let share = BRANCHES_PPM * self.searched.corpus.runs.min(EARLY_RUNS) / EARLY_RUNS;
+        if number > 0
+            && self.draw.chance(share as u32)
+            && let Some(branch) = self.branch()
+        {
+            return Some(branch);
+        }
+
+        self.fresh += 1;
+        let next_seed = &mut self.searched.corpus.next_seed;
+        *next_seed = (*next_seed).max(start + self.fresh);
+        // Large seeds leave no room for branches, so they stand for small ones.
+        let seed = if number == 0 || start + number < ROOTS {
+            start + number
+        } else {
+            Digest(start).then(&0).0.wrapping_add(number) % ROOTS
+        };
+        // Subjects may treat every eighth seed differently. Each plan gets its share of these.
+        let plan = (number + number / (8 * self.plans as u64)) as usize % self.plans;
+        Some((plan, Recipe(seed)))
+    }
+
+    /// Picks a rare situation, and returns a branch just before or after it.
+    fn branch(&mut self) -> Option<Choice> {
+        let Corpus {
+            situations, tried, ..
+        } = &mut self.searched.corpus;
+        let weight = |known: &Known| match known.place {
+            Some((plan, ..)) if plan < self.plans => (1 << 30) / known.visits.max(1).pow(2),
+            _ => 0,
+        };
+        let mut left = self.draw.below(situations.values().map(weight).sum());
+        let known = situations.values_mut().find(|known| {
+            let is_drawn = left < weight(known);
+            left = left.saturating_sub(weight(known));
+            is_drawn
+        })?;
+
+        known.visits += 1;
+        let (plan, seed, moment) = known.place?;
+        let moment = moment.saturating_add(self.draw.below(2) as u8);
+        let seed = Lineage::of(seed).branch(moment, self.draw.between(1, VARIATIONS))?;
+        tried.insert(seed).then_some((plan, Recipe(seed)))
+    }
+
+    /// Learns what a run has reached.
+    pub(super) fn learn(&mut self, (plan, Recipe(seed)): Choice, reached: Situations) {
+        let Searched {
+            corpus,
+            branches,
+            aimed,
+            news,
+        } = &mut self.searched;
+        let timeline = reached.timeline;
+        corpus.runs += 1;
+        *branches += u64::from(Lineage::of(seed).root != seed);
+        aimed.extend(timeline.aimed);
+
+        // All new blocks of a moment are one situation. Otherwise, the first run would outweigh all others.
+        let (mut situations, mut blocks) = (timeline.situations, timeline.blocks);
+        blocks.retain(|(block, _)| corpus.blocks.binary_search(block).is_err());
+        let moment_of =
+            |(_, at_us): &(u64, u64)| (Digest(seed).then(&(at_us / MOMENT_US)).0, *at_us);
+        situations.extend(blocks.iter().map(moment_of));
+        add_sorted(&mut corpus.blocks, blocks.iter().map(|(block, _)| *block));
+
+        let (before, mut seen) = (corpus.situations.len(), SortedSet::new());
+        for (situation, at_us) in situations {
+            if !seen.insert(situation) {
+                continue;
+            }
+            let known = corpus.situations.entry(situation).or_insert(Known {
+                visits: 0,
+                place: None,
+            });
+            let moment = u8::try_from(at_us / MOMENT_US).ok();
+            let moment = moment.filter(|_| at_us < timeline.branches_until_us);
+            known.visits += 1;
+            known.place = known.place.or(moment.map(|moment| (plan, seed, moment)));
+        }
+        news.push((corpus.situations.len() - before) as u64);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Timeline;
+    use super::*;
+
+    /// Returns a corpus in which seed 42 alone has reached something, at 2.1 s.
+    fn corpus() -> Corpus {
+        let mut brancher = Brancher::new(Corpus::default(), 0..0, 1);
+        for seed in 0..EARLY_RUNS {
+            let rare = (0..20)
+                .filter(|_| seed == 42)
+                .map(|it| (100 + it, 2_100_000));
+            let timeline = Timeline {
+                situations: [(1, 0), (2, 500_000)].into_iter().chain(rare).collect(),
+                branches_until_us: u64::MAX,
+                ..Timeline::default()
+            };
+            brancher.learn((0, Recipe(seed)), timeline.into());
+        }
+        brancher.searched.corpus
+    }
+
+    #[test]
+    fn a_stored_corpus_branches_where_something_rare_happened() {
+        let stored = serde_json::to_string(&corpus()).unwrap();
+        let mut merged = Corpus::default();
+        merged.merge(&serde_json::from_str(&stored).unwrap());
+        assert_eq!(merged, corpus());
+
+        let mut brancher = Brancher::new(merged, 500..520, 1);
+        let seeds = std::iter::from_fn(|| brancher.choose()).map(|(_, seed)| Lineage::of(seed.0));
+        let (branches, fresh): (Vec<_>, Vec<_>) = seeds.partition(|it| it.root < 500);
+        assert!(fresh.iter().map(|it| it.root).eq(500..520));
+        assert!(branches.len() > 5);
+        for branch in branches {
+            assert_eq!(branch.root, 42);
+            assert!([2_000_000, 2_125_000].contains(&branch.branches()[0].0));
+        }
+    }
+}
