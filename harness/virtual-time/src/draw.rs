@@ -9,6 +9,7 @@ pub(crate) enum Domain {
     Latency = 1,
     Schedule,
     Random,
+    Nodes,
 }
 
 /// All decisions of one kind, under one seed.

@@ -100,6 +100,7 @@ pub(crate) enum Order {
         rate_ppm: u32,
     },
     Begin,
+    Nodes(crate::nodes::NodeOrder),
     Carried {
         from: Host,
         to: Host,
@@ -113,7 +114,7 @@ pub(crate) enum Order {
     },
 }
 
-fn order(order: &Order) -> io::Result<()> {
+pub(crate) fn order(order: &Order) -> io::Result<()> {
     // Outside a world, there is no such file, and none must be created.
     let mut file = fs::File::options().write(true).open(FILE)?;
     file.write_all(&serde_json::to_vec(order)?)
@@ -256,5 +257,11 @@ pub fn slow_disk(host: Host, delay: Duration) -> io::Result<()> {
 ///
 /// If this program is not in a world.
 pub fn traffic() -> io::Result<Vec<LinkTraffic>> {
-    Ok(serde_json::from_slice(&fs::read(FILE)?)?)
+    // The file has no length, and each read stops the program.
+    let mut text = Vec::with_capacity(1 << 13);
+    io::Read::read_to_end(
+        &mut io::Read::take(fs::File::open(FILE)?, u64::MAX),
+        &mut text,
+    )?;
+    Ok(serde_json::from_slice(&text)?)
 }

@@ -23,9 +23,10 @@
 //! [`FOLDER`] is empty at the beginning.
 //!
 //! # Limits
-//! Threads switch at system calls, so races between two instructions are not found. The world ends if a thread computes
-//! forever while another should continue ([`Ending::Computes`]), or if a program fails after an unsupported system
-//! call has returned an error ([`Ending::UnknownCall`]).
+//! Threads switch at system calls. Every fourth seed also pre-empts them at a few instructions, so a race between two
+//! instructions is found only with luck. The world ends if a thread computes forever while another should continue
+//! ([`Ending::Computes`]), or if a program fails after an unsupported system call has returned an error
+//! ([`Ending::UnknownCall`]).
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod calls;
@@ -43,6 +44,8 @@ mod supervisor;
 
 #[doc(hidden)]
 pub mod hosts;
+#[doc(hidden)]
+pub mod nodes;
 mod outcome;
 mod snapshot;
 mod world;

@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::nodes::OpenDisk;
+
 /// The folder of a world, as its programs see it. At the beginning, it contains only the world's [files](World::file).
 pub const FOLDER: &str = "/tmp/world";
 
@@ -72,6 +74,8 @@ pub struct World {
     pub(crate) checksums: Option<String>,
     pub(crate) expected: Option<Vec<u8>>,
     pub(crate) disks: Option<ServeDisk>,
+    pub(crate) open_disk: Option<OpenDisk>,
+    pub(crate) blocks: Option<Vec<u64>>,
 }
 
 impl World {
@@ -99,6 +103,8 @@ impl World {
             checksums: None,
             expected: None,
             disks: None,
+            open_disk: None,
+            blocks: None,
         }
     }
 
@@ -236,6 +242,22 @@ impl World {
     #[must_use]
     pub fn disks(mut self, serve: ServeDisk) -> Self {
         self.disks = Some(serve);
+        self
+    }
+
+    /// Gives [nodes](crate::nodes) their disks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn node_disks(mut self, open: OpenDisk) -> Self {
+        self.open_disk = Some(open);
+        self
+    }
+
+    /// Notes which of these basic blocks the nodes execute. The ids are sorted. All blocks of other programs are watched.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn blocks(mut self, ids: Vec<u64>) -> Self {
+        self.blocks = Some(ids);
         self
     }
 

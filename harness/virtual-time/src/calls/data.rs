@@ -28,15 +28,15 @@ const MULTIPLE: u64 = 64;
 const CHUNK: usize = 4 << 20;
 
 /// Parts of a program's memory, each with its address and length.
-pub(super) struct Buffers(Vec<(u64, usize)>);
+pub(crate) struct Buffers(Vec<(u64, usize)>);
 
 impl Buffers {
-    pub(super) fn one(address: u64, length: u64) -> Self {
+    pub(crate) fn one(address: u64, length: u64) -> Self {
         Self(vec![(address, (length as usize).min(i32::MAX as usize))])
     }
 
     /// Reads the buffers from an array of `iovec`.
-    pub(super) fn listed(call: &Call, address: u64, count: u64) -> Result<Self, Errno> {
+    pub(crate) fn listed(call: &Call, address: u64, count: u64) -> Result<Self, Errno> {
         if count > libc::UIO_MAXIOV as u64 {
             return Err(Errno::EINVAL);
         }
@@ -50,12 +50,12 @@ impl Buffers {
     }
 
     /// Reads the buffers from a `msghdr`.
-    fn of_message(call: &Call, header: u64) -> Result<Self, Errno> {
+    pub(crate) fn of_message(call: &Call, header: u64) -> Result<Self, Errno> {
         let words = memory::read_words(call.thread, header + BUFFERS, 2)?;
         Self::listed(call, words[0], words[1])
     }
 
-    pub(super) fn length(&self) -> usize {
+    pub(crate) fn length(&self) -> usize {
         self.0.iter().map(|(_, length)| length).sum()
     }
 
@@ -69,7 +69,7 @@ impl Buffers {
         })
     }
 
-    pub(super) fn gather(
+    pub(crate) fn gather(
         &self,
         thread: i32,
         skipped: usize,

@@ -27,7 +27,7 @@ fn folder_link(call: &Call, folder: i32) -> PathBuf {
 }
 
 /// Returns a path by which the supervisor reaches the file that a program means.
-pub(super) fn seen_by(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
+pub(crate) fn seen_by(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
     let path = Path::new(OsStr::from_bytes(path));
     if let Ok(own) = path.strip_prefix("/proc/self") {
         return Path::new(&format!("/proc/{}", call.process)).join(own);
@@ -261,17 +261,13 @@ pub(super) fn readlink(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
     Ok(Reply::Result(length as i64))
 }
 
-/// Makes a file durable, which takes a while on a slow disk.
-pub(super) fn sync(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let process = world.processes.get(&call.process);
-    let delay = process.and_then(|process| world.kernel.sync_delays.get(&process.host));
-    match delay {
-        Some(delay @ 1..) if call.again.is_none() => {
-            let until = world.kernel.now.saturating_add(*delay);
-            world.wait_until(call, Awaited::Time, |_| Ok(until))
-        }
-        _ => Ok(Reply::Kernel),
-    }
+/// Lets the kernel change a disk. The thread stops only so that the disks of [nodes](crate::nodes) learn of it.
+pub(super) fn change(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+    Ok(Reply::Kernel)
+}
+
+pub(super) fn sync_all(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+    Ok(Reply::Result(0))
 }
 
 pub(super) fn flock(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {

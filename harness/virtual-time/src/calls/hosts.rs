@@ -54,6 +54,7 @@ impl Supervisor {
                     .message_log
                     .note(self.kernel.now, (from, to), false, &bytes);
             }
+            Order::Nodes(order) => self.obey_nodes(order)?,
             Order::Mount(folder) => self.disks()?.mount(&folder)?,
             Order::Unmount(folder) => umount2(&folder, MntFlags::MNT_DETACH)?,
             Order::SlowDisk { host, delay } => {

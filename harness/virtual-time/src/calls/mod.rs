@@ -33,6 +33,8 @@ mod time;
 
 pub(crate) use call::Call;
 pub(crate) use control::Arrival;
+pub(crate) use data::Buffers;
+pub(crate) use files::seen_by;
 pub(crate) use inotify::Inotify;
 pub(crate) use refusals::Refusal;
 

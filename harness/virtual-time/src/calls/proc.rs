@@ -19,7 +19,10 @@ impl Supervisor {
         if let Some("online" | "possible" | "present") =
             path.strip_prefix("/sys/devices/system/cpu/")
         {
-            return Some("0\n".to_owned());
+            return Some(match self.processors_of(call) {
+                1 => "0\n".to_owned(),
+                count => format!("0-{}\n", count - 1),
+            });
         }
         // This is a link to /proc/self/mounts.
         if path == "/etc/mtab" {

@@ -176,12 +176,16 @@ pub(super) fn sched_yield(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> 
     Ok(Reply::Yield)
 }
 
-/// Reports a single processor. Runtimes then start fewer threads, and only one can run at a time anyway.
-pub(super) fn sched_getaffinity(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+/// Reports a single processor, unless a node was given more. Runtimes then start fewer threads.
+pub(super) fn sched_getaffinity(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     if call.arguments[1] < 8 {
         return Err(Errno::EINVAL);
     }
-    memory::write_words(call.thread, call.arguments[2], &[1])?;
+    memory::write_words(
+        call.thread,
+        call.arguments[2],
+        &[(1 << world.processors_of(call)) - 1],
+    )?;
     Ok(Reply::Result(8))
 }
 

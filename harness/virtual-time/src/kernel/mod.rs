@@ -12,6 +12,7 @@ mod connection;
 mod datagram;
 mod epoll;
 mod futex;
+mod hold;
 mod message;
 mod message_log;
 mod network;

@@ -8,6 +8,7 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use super::clock_page::READING;
+use super::nodes::Intercept;
 use super::registers::{NO_CALL, make_anew, set_call};
 use super::signals::SignalSets;
 use super::system::{self, Until};
@@ -47,7 +48,19 @@ impl Supervisor {
     fn answer(&mut self, call: Call, mut registers: Box<user_regs_struct>) -> Turn {
         let mut turn = Turn::Ran;
         // A call that has waited is looked at again. It was already counted when it was made.
+        let mut failure = None;
         if call.again.is_none() {
+            match self.intercept(&call) {
+                Intercept::Answer => {}
+                Intercept::Fail(error) => failure = Some(Reply::Result(-(error as i64))),
+                Intercept::Hold(until) => {
+                    if let Some(thread) = self.threads.get_mut(&call.thread) {
+                        thread.stopped = Stopped::AtCall(call, registers);
+                    }
+                    self.hold_thread(call.thread, until);
+                    return Turn::Ran;
+                }
+            }
             self.calls += 1;
             self.expect_calls_after(&call);
             self.note_writing(&call);
@@ -58,7 +71,7 @@ impl Supervisor {
             }
         }
 
-        let Some(reply) = self.reply(&call) else {
+        let Some(reply) = failure.or_else(|| self.reply(&call)) else {
             return Turn::Ran;
         };
         match reply {

@@ -39,6 +39,7 @@ impl Supervisor {
         self.schedule = Draws::new(seed, Domain::Schedule);
         self.randomness = Draws::new(seed, Domain::Random);
         self.kernel.reseed(seed);
+        self.nodes.reseed(seed);
     }
 
     /// Records that a thread has begun the test. Returns what the thread has to wait for.

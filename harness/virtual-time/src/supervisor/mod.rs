@@ -15,6 +15,7 @@ mod link;
 pub(crate) mod memory;
 mod monitor;
 pub(crate) mod mounts;
+mod nodes;
 mod process;
 mod registers;
 mod shortcuts;
@@ -99,6 +100,7 @@ pub(crate) struct Supervisor {
     /// Threads that had already stopped when the watchdog stopped them. They will stop once more, without a reason.
     stops_for_nothing: BTreeSet<i32>,
     waits: waits::Waits,
+    nodes: nodes::Nodes,
 }
 
 /// What a thread did in its turn.
@@ -152,6 +154,7 @@ impl Supervisor {
             patience_s: world.patience.as_secs().max(1),
             stops_for_nothing: BTreeSet::new(),
             waits: waits::Waits::default(),
+            nodes: nodes::Nodes::new(world),
         }
     }
 

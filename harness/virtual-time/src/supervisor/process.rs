@@ -117,6 +117,8 @@ pub(crate) enum Awaited {
     Child,
     /// The child that uses its memory, until the child starts a program or ends.
     Borrower(i32),
+    /// The end of a delay that it does not notice: a slow disk, or a pre-emption.
+    Held,
 }
 
 impl Wait {

@@ -80,7 +80,7 @@ impl Supervisor {
         self.processes.entry(process).or_default().has_signals = true;
         match thread.wait().map(|wait| &wait.what) {
             // `vfork` is not interrupted: the parent waits until its child no longer uses the memory.
-            None | Some(Awaited::Borrower(_)) => {}
+            None | Some(Awaited::Borrower(_) | Awaited::Held) => {}
             Some(Awaited::Signal | Awaited::Memory) => self.end_wait(id),
             // 1. A thread waits in `read`, and gets SIGTERM.
             // 2. It continues, and its call ends as interrupted.

@@ -87,6 +87,7 @@ fn next_instruction(id: i32, registers: &user_regs_struct) -> Option<Instruction
     let is_special = matches!(
         instruction.code(),
         Code::Syscall
+            | Code::Int3
             | Code::Cpuid
             | Code::Rdtsc
             | Code::Rdtscp
@@ -203,7 +204,8 @@ fn go_to(id: i32, wanted: State, steps: usize) -> io::Result<Found> {
 fn take_step(id: i32) -> io::Result<Option<Status>> {
     ptrace::step(Pid::from_raw(id), None)?;
     let status = system::wait_for(id)?;
-    Ok((status != Status::Signal(libc::SIGTRAP)).then_some(status))
+    let is_step = status == Status::Signal(libc::SIGTRAP) && !system::is_at_breakpoint(id);
+    Ok((!is_step).then_some(status))
 }
 
 impl Supervisor {

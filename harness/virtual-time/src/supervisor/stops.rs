@@ -37,6 +37,7 @@ impl Supervisor {
             Status::Event(libc::PTRACE_EVENT_SECCOMP) => self.called(id),
             Status::EndOfCall => self.call_ended(id),
             Status::Signal(libc::SIGSEGV) if self.reads_time_stamp(id) => {}
+            Status::Signal(libc::SIGTRAP) if self.is_preempted(id) => {}
             Status::Signal(signal) => self.signalled(id, signal),
             Status::Event(libc::PTRACE_EVENT_EXEC) => {
                 // The `execve` has to end before the program can make another call.
@@ -189,6 +190,7 @@ impl Supervisor {
         for (_, descriptor) in closed {
             self.kernel.release(descriptor.object);
         }
+        self.cover(process);
         self.give_back_memory(process);
     }
 

@@ -131,6 +131,12 @@ pub(super) fn resume(thread: i32, until: Until, signal: i32) -> io::Result<()> {
     checked(result).map(drop)
 }
 
+/// Returns whether a thread has stopped at an address in one of its debug registers.
+pub(super) fn is_at_breakpoint(thread: i32) -> bool {
+    let information = nix::sys::ptrace::getsiginfo(nix::unistd::Pid::from_raw(thread));
+    information.is_ok_and(|it| it.si_code == libc::TRAP_HWBKPT)
+}
+
 /// Returns the signals that a stopped thread blocks.
 pub(super) fn signal_mask(thread: i32) -> io::Result<u64> {
     let mut mask = 0_u64;

@@ -43,8 +43,7 @@ impl Supervisor {
                     self.resume_watched(id)?;
                     continue;
                 }
-                // How often a program asks depends on the processor, so this does not end its turn.
-                Ok(Status::Signal(libc::SIGSEGV)) if self.identifies_processor(id) => {
+                Ok(status) if self.is_unnoticed(id, status) => {
                     self.resume_watched(id)?;
                     continue;
                 }
@@ -64,9 +63,7 @@ impl Supervisor {
             if computed >= next_look && self.is_in_code(id) {
                 match self.examine(id)? {
                     Found::Works => self.resume_watched(id)?,
-                    Found::Stopped(Status::Signal(libc::SIGSEGV))
-                        if self.identifies_processor(id) =>
-                    {
+                    Found::Stopped(status) if self.is_unnoticed(id, status) => {
                         self.resume_watched(id)?
                     }
                     Found::Stopped(status) => return Ok(Some(status)),
@@ -95,6 +92,16 @@ impl Supervisor {
                 });
                 return Ok(None);
             }
+        }
+    }
+
+    /// Handles a stop that must not end a thread's turn, and returns whether it was one. How often a program asks for
+    /// the processor depends on the machine, and which blocks have breakpoints depends on earlier runs.
+    fn is_unnoticed(&mut self, id: i32, status: Status) -> bool {
+        match status {
+            Status::Signal(libc::SIGSEGV) => self.identifies_processor(id),
+            Status::Signal(libc::SIGTRAP) => self.enters_block(id),
+            _ => false,
         }
     }
 

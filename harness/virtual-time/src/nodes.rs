@@ -1,0 +1,254 @@
+//! Hosts that run the servers under test. The watching program can give them disks, and aim faults at their calls.
+//!
+//! For example, a [`Trap`] waits for a disk call that a node has not made for a second. Host 3 calls `rename`. Its
+//! thread is held for 2 ms, and the watching program gets a [`Hit`]. If it now kills the node, the crash is exactly
+//! before that `rename`.
+//!
+//! Times are in microseconds since the test [began](crate::hosts::begin).
+
+use std::fmt::Debug;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::hosts::{self, Host, Order};
+
+/// The file with the supervisor's reply to the last order that has one.
+pub(crate) const REPLY: &str = "/dev/shm/world-reply";
+
+/// Writes, syncs, renames and other calls that change a node's folder. This and the next three are bits of a set.
+pub const DISK: u8 = 1;
+/// Messages to other nodes.
+pub const PEER: u8 = 2;
+/// Messages to clients.
+pub const CLIENT: u8 = 4;
+/// Syncs of a write that crosses the boundary of a sector. They belong to [`DISK`] too.
+pub const TEAR: u8 = 8;
+
+/// A call that is about to change a disk. A `file` is any path that leads to it at the moment.
+#[derive(Clone, Copy, Debug)]
+pub enum DiskCall<'a> {
+    Write {
+        file: &'a Path,
+        offset: u64,
+        count: u64,
+    },
+    Resize {
+        file: &'a Path,
+        length: u64,
+    },
+    /// Space is allocated up to `end`, and the length stays the same.
+    Reserve {
+        file: &'a Path,
+        end: u64,
+    },
+    /// These names may change. If the call `removes`, the file with the last name may lose it.
+    Names {
+        paths: &'a [PathBuf],
+        removes: bool,
+    },
+    /// The file is mapped so that changes of memory change it.
+    Map {
+        file: &'a Path,
+    },
+}
+
+/// Follows the changes of a node's folder, so that it can undo those that were not synced.
+pub trait Disk: Debug {
+    /// Prepares for a call. After an error, the call fails with it.
+    fn before(&mut self, call: DiskCall<'_>) -> io::Result<()>;
+
+    /// Begins to sync a file or folder, or else everything. Returns the number of the last change that this covers.
+    fn begin_sync(&mut self, file: Option<&Path>) -> u64;
+
+    fn end_sync(&mut self, file: Option<&Path>, last: u64) -> io::Result<()>;
+
+    /// Carries out an [order](order_disk) of the watching program, and returns the reply.
+    fn obey(&mut self, order: &str) -> io::Result<String>;
+}
+
+/// A function that returns the disk of a folder. It is called in the supervisor.
+pub type OpenDisk = fn(&Path) -> io::Result<Box<dyn Disk>>;
+
+/// A host that runs a server.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Node {
+    pub host: Host,
+    /// The folder with its data, without links in its path.
+    pub folder: PathBuf,
+    /// True if the folder gets a [`Disk`].
+    pub has_disk: bool,
+    /// The number of processors that its programs see.
+    pub processors: u32,
+}
+
+/// How the threads of nodes are delayed during the test.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Timing {
+    /// The mean duration of a write to a node's folder.
+    pub write_us: u64,
+    pub sync_us: u64,
+    /// After one in this many calls, a thread gets breakpoints at which it is pre-empted. 0 means never.
+    pub preemption_every: u64,
+    /// The longest pre-emption.
+    pub preemption_us: u64,
+}
+
+/// Waits for a call of a node, once. Calls are told apart by their *point*: the kind of call, and the name of the file
+/// or the shape of the message, both without numbers.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Trap {
+    /// A later trap with the same number replaces this one.
+    pub number: usize,
+    pub rule: Rule,
+    /// True if the trap springs after the call, and not before it.
+    pub is_after: bool,
+    /// How long the thread is held.
+    pub thread_us: u64,
+    /// How long a message is held, with everything after it on its connection.
+    pub connection_us: u64,
+}
+
+/// The calls that a trap waits for. `sites` is a set of [`DISK`], [`PEER`], [`CLIENT`] and [`TEAR`].
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub enum Rule {
+    /// One in `odds` of the points that a node has not reached for some time. A point that was hit gets longer odds.
+    Rare {
+        sites: u8,
+        silence_us: u64,
+        odds: u64,
+    },
+    /// Any point after about `mean_us`. All have the same chance, however often they are reached.
+    Any { sites: u8, mean_us: u64 },
+    /// One point of one host, within a period.
+    Exact {
+        host: Host,
+        point: u64,
+        within_us: (u64, u64),
+    },
+}
+
+/// A trap that has sprung.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Hit {
+    pub trap: Trap,
+    pub host: Host,
+    /// The receiver of the message, or [`NOWHERE`](hosts::NOWHERE).
+    pub peer: Host,
+    pub point: u64,
+    /// The point in words: `syncing wal/#.wal`.
+    pub name: String,
+    /// When the call was made, and when the host had last reached its point before.
+    pub at_us: u64,
+    pub previous_us: u64,
+}
+
+/// What the watching program wants to change about nodes.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum NodeOrder {
+    Add(Node),
+    Begin(Timing, i32),
+    Arm(Trap),
+    Calm,
+    Signal(Host, i32),
+    Disk(Host, String),
+    Report(PathBuf),
+}
+
+fn order(order: NodeOrder) -> io::Result<()> {
+    hosts::order(&Order::Nodes(order))
+}
+
+/// Makes a host a node, before it has processes.
+pub fn add(node: Node) -> io::Result<()> {
+    order(NodeOrder::Add(node))
+}
+
+/// Begins to delay threads. Each [`Hit`] is written as a line of JSON to `hits`, which is the descriptor of a pipe.
+pub fn begin(timing: Timing, hits: i32) -> io::Result<()> {
+    order(NodeOrder::Begin(timing, hits))
+}
+
+pub fn arm(trap: Trap) -> io::Result<()> {
+    order(NodeOrder::Arm(trap))
+}
+
+/// Removes all traps, and pre-empts no more threads.
+pub fn calm() -> io::Result<()> {
+    order(NodeOrder::Calm)
+}
+
+/// Sends `SIGKILL`, `SIGSTOP` or `SIGCONT` to all processes of a host at once.
+pub fn signal(host: Host, signal: i32) -> io::Result<()> {
+    order(NodeOrder::Signal(host, signal))
+}
+
+/// Passes an order to the [`Disk`] of a node, and returns its reply.
+pub fn order_disk(host: Host, text: String) -> io::Result<String> {
+    order(NodeOrder::Disk(host, text))?;
+    fs::read_to_string(REPLY)
+}
+
+/// Writes what the nodes have [`Reached`] to a file. The watching program must not read it, because the basic blocks in
+/// it are not part of the run.
+pub fn report(file: &Path) -> io::Result<()> {
+    order(NodeOrder::Report(file.to_owned()))
+}
+
+/// What nodes have done during a test.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reached {
+    /// Digests of points and of their orders, each with the time at which it first appeared.
+    pub situations: Vec<(u64, u64)>,
+    /// The same for the basic blocks that were [watched](crate::World::blocks).
+    pub blocks: Vec<(u64, u64)>,
+    /// All blocks of the programs that were not known before.
+    pub decoded: Vec<u64>,
+}
+
+/// Returns numbers as bytes. A server has too many basic blocks for JSON.
+pub fn encode(numbers: &[u64]) -> Vec<u8> {
+    numbers
+        .iter()
+        .flat_map(|number| number.to_le_bytes())
+        .collect()
+}
+
+/// Returns the numbers that [`encode`] was given.
+pub fn decode(bytes: &[u8]) -> Vec<u64> {
+    bytes
+        .as_chunks()
+        .0
+        .iter()
+        .copied()
+        .map(u64::from_le_bytes)
+        .collect()
+}
+
+impl Reached {
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        let mut numbers = vec![self.situations.len() as u64, self.blocks.len() as u64];
+        for (id, at_us) in self.situations.iter().chain(&self.blocks) {
+            numbers.extend([id, at_us]);
+        }
+        numbers.extend(&self.decoded);
+        encode(&numbers)
+    }
+
+    /// Reads a [`report`].
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let numbers = decode(bytes);
+        let (counts, mut rest) = numbers.split_first_chunk::<2>()?;
+        let mut pairs = |count: u64| {
+            let pairs = rest.split_off(..2 * count as usize)?;
+            Some(pairs.chunks(2).map(|pair| (pair[0], pair[1])).collect())
+        };
+        Some(Self {
+            situations: pairs(counts[0])?,
+            blocks: pairs(counts[1])?,
+            decoded: rest.to_vec(),
+        })
+    }
+}

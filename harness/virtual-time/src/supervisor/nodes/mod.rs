@@ -1,0 +1,306 @@
+//! Looks at the calls of [nodes](crate::nodes) before they are answered.
+//!
+//! For example, a node calls `fsync`. At the first look, no trap springs, and the thread is held for the 3 ms that the
+//! sync takes. At the second look, the disk learns that the sync is complete, and the call is answered as usual.
+//!
+//! | module | job |
+//! |---|---|
+//! | `files` | finds out what a call does to a node's folder |
+//! | `points` | names the context of a call |
+//! | `traps` | decides at which calls threads are held, and remembers what was reached |
+//! | `preemption` | holds threads between two instructions |
+//! | `coverage` | notes which basic blocks are executed |
+
+mod coverage;
+mod files;
+mod points;
+mod preemption;
+mod traps;
+
+use std::fs;
+use std::io;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use self::coverage::Coverage;
+use self::files::FileCall;
+use self::points::{Point, Shapes};
+use self::preemption::Preemption;
+use self::traps::Traps;
+use super::{Awaited, Supervisor, Wait};
+use crate::World;
+use crate::calls::Call;
+use crate::draw::{Domain, Draws};
+use crate::hosts::{Host, NOWHERE};
+use crate::kernel::{ObjectId, Time};
+use crate::nodes::{Disk, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing};
+
+const MICROSECOND: Time = 1000;
+
+/// What is to happen to a call.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Intercept {
+    Answer,
+    /// The thread is held until this time. Then the call is looked at again.
+    Hold(Time),
+    Fail(Errno),
+}
+
+#[derive(Debug)]
+pub(crate) struct Nodes {
+    nodes: Vec<NodeState>,
+    open_disk: Option<OpenDisk>,
+    /// When the test began, and the pipe for hits.
+    begun: Option<(Time, ObjectId)>,
+    timing: Timing,
+    draws: Draws,
+    held: Vec<HeldCall>,
+    /// The traps that spring at the next call of a thread.
+    springing: Vec<(i32, Hit)>,
+    shapes: Shapes,
+    traps: Traps,
+    preemption: Preemption,
+    coverage: Coverage,
+}
+
+#[derive(Debug)]
+struct NodeState {
+    node: Node,
+    disk: Option<Box<dyn Disk>>,
+    /// The number of calls that have changed its folder, and that number when its last complete sync began.
+    changes: u64,
+    synced: u64,
+    /// True if its last write crossed the boundary of a sector.
+    can_tear: bool,
+}
+
+/// A call that was looked at once.
+#[derive(Clone, Copy, Debug)]
+struct HeldCall {
+    thread: i32,
+    /// Its number among the calls of the thread.
+    number: u64,
+    /// If it is a sync: the last change that it covers, as counted by the disk and by the node.
+    covers: (u64, u64),
+}
+
+impl Nodes {
+    pub(super) fn new(world: &World) -> Self {
+        Self {
+            nodes: Vec::new(),
+            open_disk: world.open_disk,
+            begun: None,
+            timing: preemption::timing_without_nodes(world),
+            draws: Draws::new(world.seed, Domain::Nodes),
+            held: Vec::new(),
+            springing: Vec::new(),
+            shapes: Shapes::default(),
+            traps: Traps::default(),
+            preemption: Preemption::default(),
+            coverage: Coverage::new(world.blocks.clone()),
+        }
+    }
+
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.draws = Draws::new(seed, Domain::Nodes);
+    }
+
+    fn index_of(&self, host: Host) -> Option<usize> {
+        self.nodes.iter().position(|state| state.node.host == host)
+    }
+}
+
+fn errno(error: io::Error) -> Errno {
+    Errno::try_from(error).unwrap_or(Errno::EIO)
+}
+
+impl Supervisor {
+    /// Carries out an order that a process has given.
+    pub(crate) fn obey_nodes(&mut self, order: NodeOrder) -> Result<(), Errno> {
+        match order {
+            NodeOrder::Add(node) => {
+                let open =
+                    || self.nodes.open_disk.ok_or(Errno::ENODEV)?(&node.folder).map_err(errno);
+                let disk = node.has_disk.then(open).transpose()?;
+                self.nodes.nodes.push(NodeState {
+                    node,
+                    disk,
+                    changes: 0,
+                    synced: 0,
+                    can_tear: false,
+                });
+            }
+            NodeOrder::Begin(timing, hits) => {
+                let watcher = self.processes.get(&self.first).ok_or(Errno::ESRCH)?;
+                let pipe = watcher.descriptors.get(&hits).ok_or(Errno::EBADF)?.object;
+                self.kernel.hold(pipe);
+                (self.nodes.begun, self.nodes.timing) = (Some((self.kernel.now, pipe)), timing);
+                self.begin_coverage();
+            }
+            NodeOrder::Arm(trap) => self.nodes.traps.arm(trap, self.kernel.now),
+            NodeOrder::Calm => {
+                self.nodes.traps.disarm();
+                self.nodes.springing.clear();
+                self.nodes.timing.preemption_every = 0;
+            }
+            NodeOrder::Signal(host, signal) => {
+                for process in self.processes_on(host) {
+                    // A process may have been killed together with its parent.
+                    if self.processes.get(&process).is_some_and(|it| !it.has_ended) {
+                        self.force(process, signal);
+                    }
+                }
+            }
+            NodeOrder::Disk(host, order) => {
+                let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
+                let disk = self.nodes.nodes[index].disk.as_mut().ok_or(Errno::ENODEV)?;
+                let reply = disk.obey(&order).map_err(errno)?;
+                fs::write(REPLY, reply).map_err(errno)?;
+            }
+            NodeOrder::Report(file) => {
+                let (blocks, decoded) = self.nodes.coverage.take();
+                let reached = Reached {
+                    situations: self.nodes.traps.reached(),
+                    blocks,
+                    decoded,
+                };
+                fs::write(file, reached.to_bytes()).map_err(errno)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the number of processors that a program sees.
+    pub(crate) fn processors_of(&self, call: &Call) -> u32 {
+        let process = self.processes.get(&call.process);
+        let index = process.and_then(|it| self.nodes.index_of(it.host));
+        index.map_or(1, |index| {
+            self.nodes.nodes[index].node.processors.clamp(1, 32)
+        })
+    }
+
+    /// Returns the living processes of a host, youngest first.
+    fn processes_on(&self, host: Host) -> Vec<i32> {
+        let processes = self.processes.iter().rev();
+        let living = processes.filter(|(_, it)| it.host == host && !it.has_ended);
+        living.map(|(id, _)| *id).collect()
+    }
+
+    /// Returns the microseconds since the test began, if it has.
+    fn test_time_us(&self) -> Option<u64> {
+        let (began, _) = self.nodes.begun?;
+        Some((self.kernel.now - began) / MICROSECOND)
+    }
+
+    /// Keeps a thread from running. No signal ends that, as with a thread that waits for a disk.
+    pub(super) fn hold_thread(&mut self, id: i32, until: Time) {
+        let what = Awaited::Held;
+        self.begin_wait(id, Wait { what, until });
+    }
+
+    /// Looks at a call that has not waited yet.
+    pub(super) fn intercept(&mut self, call: &Call) -> Intercept {
+        let number = self
+            .threads
+            .get(&call.thread)
+            .map_or(0, |thread| thread.calls);
+        if self.is_watcher(call.process) {
+            return Intercept::Answer;
+        }
+
+        let held = self
+            .nodes
+            .held
+            .iter()
+            .position(|it| it.thread == call.thread);
+        let held = held.map(|index| self.nodes.held.swap_remove(index));
+        let file_call = self.file_call(call);
+        let covers = match held.filter(|held| held.number == number) {
+            Some(held) => held.covers,
+            None => {
+                let delay = self.first_look(call, number, file_call.as_ref());
+                let covers = file_call.as_ref().map_or((0, 0), |it| self.begin_sync(it));
+                if delay > 0 {
+                    let thread = call.thread;
+                    self.nodes.held.push(HeldCall {
+                        thread,
+                        number,
+                        covers,
+                    });
+                    return Intercept::Hold(self.kernel.now.saturating_add(delay));
+                }
+                covers
+            }
+        };
+
+        match file_call.map_or(Ok(()), |it| self.tell_disk(call, &it, covers)) {
+            Ok(()) => Intercept::Answer,
+            Err(error) => Intercept::Fail(error),
+        }
+    }
+
+    /// Lets traps spring and sets breakpoints. Returns how long the thread is held.
+    fn first_look(&mut self, call: &Call, number: u64, file_call: Option<&FileCall>) -> Time {
+        let host = self
+            .processes
+            .get(&call.process)
+            .map_or(NOWHERE, |it| it.host);
+        let is_sync = [libc::SYS_fsync, libc::SYS_fdatasync].contains(&(call.number as i64));
+        let slow = self.kernel.sync_delays.get(&host).filter(|_| is_sync);
+        let mut delay = slow.copied().unwrap_or(0);
+        let index = self.nodes.index_of(host);
+        if index.is_some() || !self.first_watches {
+            self.set_breakpoints(call, number, host);
+        }
+        let (Some(index), Some(now_us)) = (index, self.test_time_us()) else {
+            return delay;
+        };
+
+        let springing = &mut self.nodes.springing;
+        let mut hits: Vec<_> = springing.extract_if(.., |it| it.0 == call.thread).collect();
+        let point = match file_call.filter(|file_call| file_call.node == index) {
+            Some(file_call) => {
+                delay = delay.saturating_add(self.duration_of(file_call));
+                file_call.point(&self.nodes.nodes[index])
+            }
+            None => self.message_point(call, host),
+        };
+        if let Some(point) = point
+            && let Some(hit) = self.reach(host, &point, now_us)
+        {
+            let list = if hit.trap.is_after {
+                &mut self.nodes.springing
+            } else {
+                &mut hits
+            };
+            list.push((call.thread, hit));
+        }
+
+        for (_, hit) in hits {
+            delay = delay.saturating_add(hit.trap.thread_us * MICROSECOND);
+            self.tell_hit(&hit);
+        }
+        delay
+    }
+
+    /// Records that a host has reached a point. If a trap springs, holds the message's connection.
+    fn reach(&mut self, host: Host, point: &Point, now_us: u64) -> Option<Hit> {
+        let (now, nodes) = (self.kernel.now, &mut self.nodes);
+        let hit = nodes.traps.reach(host, point, (now, now_us), nodes.draws)?;
+        if let Some(socket) = point.socket {
+            self.kernel
+                .hold_connection(socket, hit.trap.connection_us * MICROSECOND);
+        }
+        Some(hit)
+    }
+
+    fn tell_hit(&mut self, hit: &Hit) {
+        let mut line = serde_json::to_vec(hit).unwrap_or_default();
+        line.push(b'\n');
+        if let Some((_, pipe)) = self.nodes.begun {
+            // The watching program runs first, so the pipe is never full. If it is closed, nobody needs the hit.
+            let _ = self.kernel.write(pipe, &line);
+        }
+    }
+}

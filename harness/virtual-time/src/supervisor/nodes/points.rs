@@ -1,0 +1,201 @@
+//! Names the context of a call, without knowing the program.
+//!
+//! | call | point |
+//! |---|---|
+//! | `fsync` of `wal/0000-002a.wal` | syncing `wal/#-#.wal` |
+//! | `send` of `Ack term=3 ok=1` to a node | sending `Ack`, with the shape `Ack term # ok #` |
+//! | `send` of `Ack term=4 ok=0` | the same, with the shape `Ack term # ok 0` |
+//! | `send` of 40 binary bytes | sending up to 64 bytes, with the small values among the first bytes as its shape |
+
+use std::path::Path;
+
+use nix::libc;
+
+use crate::calls::{Buffers, Call};
+use crate::draw::Digest;
+use crate::hosts::{Host, NOWHERE};
+use crate::kernel::ObjectId;
+use crate::nodes::{CLIENT, DISK, PEER, TEAR};
+use crate::supervisor::Supervisor;
+
+/// The parts of a message that make its shape: the first bytes and words of a text, or the first bytes of anything else.
+const TEXT_BYTES: usize = 160;
+const WORDS: usize = 16;
+const BINARY_BYTES: usize = 24;
+
+/// The most names of messages, and the most shapes of each. Without limits, random bytes would make every message rare.
+const NAMES_MAX: usize = 64;
+const SHAPES_MAX: usize = 16;
+
+/// The context of a call.
+#[derive(Debug)]
+pub(super) struct Point {
+    pub(super) id: u64,
+    pub(super) site: u8,
+    pub(super) name: String,
+    /// For a message: its socket, and the host that receives it if that is known.
+    pub(super) socket: Option<ObjectId>,
+    pub(super) peer: Host,
+}
+
+fn has_digit(word: &[u8]) -> bool {
+    word.iter().any(u8::is_ascii_digit)
+}
+
+impl Point {
+    fn new(site: u8, name: String, detail: u64) -> Self {
+        let mut digest = Digest(detail);
+        digest.add_bytes(name.as_bytes());
+        Self {
+            id: digest.0,
+            site,
+            name,
+            socket: None,
+            peer: NOWHERE,
+        }
+    }
+
+    /// Returns the point of a call about a file. The sync of a write that can be torn is a point of its own.
+    pub(super) fn of_file(verb: &str, file: &Path, can_tear: bool) -> Self {
+        let file = file.to_string_lossy();
+        let mut name = format!("{verb} {}", if file.is_empty() { "its folder" } else { "" });
+        let is_alphanumeric =
+            |one: &u8, next: &u8| one.is_ascii_alphanumeric() == next.is_ascii_alphanumeric();
+        for word in file.as_bytes().chunk_by(is_alphanumeric) {
+            name += &String::from_utf8_lossy(if has_digit(word) { b"#" } else { word });
+        }
+        Self::new(
+            if can_tear { DISK | TEAR } else { DISK },
+            name,
+            can_tear.into(),
+        )
+    }
+}
+
+/// The shapes of messages so far, by name.
+#[derive(Debug, Default)]
+pub(super) struct Shapes(Vec<(String, Vec<u64>)>);
+
+impl Shapes {
+    /// Returns the name and the shape of a message that begins with these bytes.
+    fn of(&mut self, bytes: &[u8], length: usize) -> (String, u64) {
+        let is_known = |name: &str| self.0.iter().any(|known| known.0 == name);
+        let text = text_shape(bytes).filter(|(name, _)| self.0.len() < NAMES_MAX || is_known(name));
+        let (name, shape) = text.unwrap_or_else(|| {
+            let mut digest = Digest::default();
+            for byte in bytes.iter().take(BINARY_BYTES) {
+                digest.add(u64::from(*byte).min(32));
+            }
+            (
+                format!("up to {} bytes", length.next_power_of_two()),
+                digest.0,
+            )
+        });
+
+        let index = self
+            .0
+            .iter()
+            .position(|known| known.0 == name)
+            .unwrap_or_else(|| {
+                self.0.push((name.clone(), Vec::new()));
+                self.0.len() - 1
+            });
+        let shapes = &mut self.0[index].1;
+        if !shapes.contains(&shape) {
+            if shapes.len() == SHAPES_MAX {
+                return (name, 0);
+            }
+            shapes.push(shape);
+        }
+        (name, shape)
+    }
+}
+
+/// Returns the first word of a text, and a digest of its first words without their numbers.
+fn text_shape(bytes: &[u8]) -> Option<(String, u64)> {
+    if !bytes
+        .iter()
+        .all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace())
+    {
+        return None;
+    }
+
+    let words = bytes.split(|byte| !byte.is_ascii_alphanumeric());
+    let words = words.filter(|word| !word.is_empty()).take(WORDS);
+    let words = words.map(|word| match word {
+        b"0" => word,
+        // A single letter is probably a key.
+        _ if word.len() == 1 || has_digit(word) => b"#",
+        _ => word,
+    });
+    let mut words: Vec<&[u8]> = words.collect();
+    words.dedup();
+
+    let mut digest = Digest::default();
+    words.iter().for_each(|word| digest.add_bytes(word));
+    let first = words.iter().find(|word| word.len() > 1);
+    let name = first.map_or("text".into(), |word| {
+        format!("`{}`", String::from_utf8_lossy(word))
+    });
+    Some((name, digest.0))
+}
+
+impl Supervisor {
+    /// Returns the point of a call that sends a message to another node or to a client.
+    pub(super) fn message_point(&mut self, call: &Call, host: Host) -> Option<Point> {
+        let [descriptor, address, length, ..] = call.arguments;
+        let buffers = || match call.number as i64 {
+            libc::SYS_write | libc::SYS_sendto => Some(Buffers::one(address, length)),
+            libc::SYS_writev => Buffers::listed(call, address, length).ok(),
+            libc::SYS_sendmsg | libc::SYS_sendmmsg => Buffers::of_message(call, address).ok(),
+            _ => None,
+        };
+        let socket = self.object_of(call, descriptor)?;
+        let (site, peer) = match self.kernel.other_host(socket) {
+            Some(peer) if peer == host || peer == NOWHERE => return None,
+            Some(peer) if self.nodes.index_of(peer).is_some() => (PEER, peer),
+            Some(peer) => (CLIENT, peer),
+            None if self.kernel.datagrams(socket).is_some() => (PEER, NOWHERE),
+            None => return None,
+        };
+
+        let buffers = buffers()?;
+        let bytes = buffers.gather(call.thread, 0, TEXT_BYTES).ok()?;
+        let (what, shape) = self.nodes.shapes.of(&bytes, buffers.length());
+        let verb = if site == PEER { "sending" } else { "replying" };
+        Some(Point {
+            socket: Some(socket),
+            peer,
+            ..Point::new(site, format!("{verb} {what}"), shape)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_make_no_difference_except_for_zero() {
+        let mut shapes = Shapes::default();
+        let mut shape = |text: &str| shapes.of(text.as_bytes(), text.len());
+        let accepted = shape("Ack from=n1 term=3 ok=1");
+        assert_eq!(accepted.0, "`Ack`");
+        assert_eq!(shape("Ack from=n2 term=41 ok=1"), accepted);
+        assert_ne!(shape("Ack from=n2 term=41 ok=0"), accepted);
+
+        let file = Point::of_file("syncing", Path::new("wal/0000-002a.wal"), false);
+        assert_eq!(file.name, "syncing wal/#-#.wal");
+    }
+
+    #[test]
+    fn random_bytes_have_few_shapes() {
+        let mut shapes = Shapes::default();
+        let mut seen: Vec<u64> = (0..1000_u64)
+            .map(|it| shapes.of(&it.to_le_bytes(), 8).1)
+            .collect();
+        seen.sort_unstable();
+        seen.dedup();
+        assert_eq!(seen.len(), SHAPES_MAX + 1);
+    }
+}

@@ -1,0 +1,222 @@
+//! Decides at which calls [traps](Trap) spring, and remembers which points were reached.
+//!
+//! For example, a node sends a heartbeat every 50 ms and renames a file every 2 s. Under [`Rule::Any`], the chance of a
+//! call is in proportion to the time since the last one at its point. So each rename is 40 times as likely to be hit as
+//! each heartbeat, and both points get the same share of faults.
+
+use std::collections::BTreeMap;
+
+use super::MICROSECOND;
+use super::points::Point;
+use crate::draw::{Digest, Draws};
+use crate::hosts::Host;
+use crate::kernel::{SECOND, Time};
+use crate::nodes::{Hit, PEER, Rule, Trap};
+
+/// The order of calls is only recorded at points that a node has not reached for this long. In a steady stream of
+/// requests, all orders occur and mean nothing.
+const NOTABLE_US: u64 = 200_000;
+
+/// A point that was not reached for this long does not compete for traps.
+const ACTIVE: Time = 4 * SECOND;
+
+#[derive(Debug, Default)]
+pub(super) struct Traps {
+    /// The traps, each with the number of points that competed for it when it was armed.
+    armed: Vec<(Trap, u64)>,
+    /// The points of each host, sorted by point and host.
+    seen: Vec<Seen>,
+    /// For each host, its last point, and that of the last message to it.
+    last: Vec<(u64, u64)>,
+    /// For each situation, when it first appeared.
+    reached: BTreeMap<u64, u64>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Seen {
+    point: u64,
+    host: Host,
+    site: u8,
+    count: u64,
+    last: Time,
+    hits: u64,
+}
+
+impl Traps {
+    pub(super) fn arm(&mut self, trap: Trap, now: Time) {
+        let competing = match trap.rule {
+            Rule::Any { sites, .. } => {
+                let competes = |seen: &&Seen| seen.site & sites != 0 && seen.last + ACTIVE > now;
+                self.seen.iter().filter(competes).count() as u64
+            }
+            _ => 0,
+        };
+        self.armed.retain(|(other, _)| other.number != trap.number);
+        self.armed.push((trap, competing.max(1)));
+    }
+
+    pub(super) fn disarm(&mut self) {
+        self.armed.clear();
+    }
+
+    pub(super) fn reached(&self) -> Vec<(u64, u64)> {
+        self.reached
+            .iter()
+            .map(|(id, at_us)| (*id, *at_us))
+            .collect()
+    }
+
+    /// Records that a host has reached a point, at this time of the world and of the test. Returns the trap that springs.
+    pub(super) fn reach(
+        &mut self,
+        host: Host,
+        point: &Point,
+        (now, now_us): (Time, u64),
+        draws: Draws,
+    ) -> Option<Hit> {
+        let found = self
+            .seen
+            .binary_search_by_key(&(point.id, host), |it| (it.point, it.host));
+        let index = found.unwrap_or_else(|index| {
+            let (point, site) = (point.id, point.site);
+            let seen = Seen {
+                point,
+                host,
+                site,
+                count: 0,
+                last: 0,
+                hits: 0,
+            };
+            self.seen.insert(index, seen);
+            index
+        });
+        let before = self.seen[index];
+        (self.seen[index].count, self.seen[index].last) = (before.count + 1, now);
+        let gap_us = if before.count == 0 {
+            u64::MAX
+        } else {
+            (now - before.last) / MICROSECOND
+        };
+        self.note_order(host, point, gap_us, now_us);
+
+        let springs = |(trap, competing): &(Trap, u64)| {
+            let key = draws.of(point.id, u64::from(host) << 32 | trap.number as u64);
+            match trap.rule {
+                Rule::Rare {
+                    sites,
+                    silence_us,
+                    odds,
+                } => {
+                    point.site & sites != 0
+                        && gap_us >= silence_us
+                        && draws.below(odds * (1 + before.hits), key, before.count) == 0
+                }
+                Rule::Any { sites, mean_us } => {
+                    let weight = gap_us.min(now_us).min(ACTIVE / MICROSECOND);
+                    point.site & sites != 0
+                        && draws.below(mean_us * competing, key, before.count) < weight
+                }
+                Rule::Exact {
+                    host: wanted,
+                    point: id,
+                    within_us,
+                } => {
+                    (wanted, id) == (host, point.id)
+                        && (within_us.0..=within_us.1).contains(&now_us)
+                }
+            }
+        };
+        let (trap, _) = self.armed.remove(self.armed.iter().position(springs)?);
+        self.seen[index].hits += 1;
+        Some(Hit {
+            trap,
+            host,
+            peer: point.peer,
+            point: point.id,
+            name: point.name.clone(),
+            at_us: now_us,
+            previous_us: now_us.saturating_sub(gap_us),
+        })
+    }
+
+    /// Records a point, with the point before it and with the last message to its host.
+    fn note_order(&mut self, host: Host, point: &Point, gap_us: u64, now_us: u64) {
+        let hosts = host.max(point.peer) as usize + 1;
+        self.last.resize(self.last.len().max(hosts), (0, 0));
+        let (own, received) = self.last[host as usize];
+        if gap_us >= NOTABLE_US {
+            for cause in [0, own, !received] {
+                let mut situation = Digest(point.id);
+                situation.add(cause.rotate_left(1));
+                self.reached.entry(situation.0).or_insert(now_us);
+            }
+        }
+
+        self.last[host as usize].0 = point.id;
+        if point.site == PEER {
+            self.last[point.peer as usize].1 = point.id;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::draw::Domain;
+    use crate::nodes::DISK;
+
+    /// Returns how often a trap hits a frequent and a rare point, if it is armed again after each hit.
+    fn hits(rule: Rule) -> [u32; 2] {
+        let points =
+            ["often", "seldom"].map(|name| Point::of_file("writing", Path::new(name), false));
+        let trap = Trap {
+            number: 0,
+            rule,
+            is_after: false,
+            thread_us: 0,
+            connection_us: 0,
+        };
+        let (mut traps, mut hits) = (Traps::default(), [0; 2]);
+        traps.arm(trap, 0);
+        for step in 1..40_000 {
+            let (index, now_us) = (usize::from(step % 40 == 0), step * 10_000);
+            let times = (now_us * MICROSECOND, now_us);
+            if traps
+                .reach(1, &points[index], times, Draws::new(0, Domain::Nodes))
+                .is_some()
+            {
+                hits[index] += 1;
+                traps.arm(trap, times.0);
+            }
+        }
+        hits
+    }
+
+    #[test]
+    fn rare_points_get_their_turn() {
+        let [often, seldom] = hits(Rule::Any {
+            sites: DISK,
+            mean_us: 1_000_000,
+        });
+        assert!(
+            (150..250).contains(&often) && (150..250).contains(&seldom),
+            "{often} {seldom}"
+        );
+
+        let [often, seldom] = hits(Rule::Rare {
+            sites: DISK,
+            silence_us: 300_000,
+            odds: 1,
+        });
+        assert!(often == 1 && seldom > 20, "{often} {seldom}");
+        assert_eq!(
+            hits(Rule::Any {
+                sites: PEER,
+                mean_us: 1
+            }),
+            [0, 0]
+        );
+    }
+}
