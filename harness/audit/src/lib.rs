@@ -21,6 +21,8 @@ mod compat;
 #[doc(hidden)]
 pub mod embedded;
 mod ending;
+#[cfg_attr(not(target_os = "linux"), path = "unsupported/folder.rs")]
+mod folder;
 pub mod live;
 #[doc(hidden)]
 pub mod maelstrom;

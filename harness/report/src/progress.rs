@@ -23,7 +23,10 @@ impl Progress {
     /// Returns the progress display for `total` runs, or for an unknown number if `total` is 0. Shows nothing if
     /// `quiet`.
     pub fn towards(total: u64, quiet: bool) -> Self {
-        let template = "{bar:30} {pos}/{len} runs  {per_sec}  {eta}  {msg}";
+        let template = match total {
+            0 => "{spinner} {pos} runs in {elapsed}  {msg}",
+            _ => "{bar:30} {pos}/{len} runs  {per_sec}  {eta}  {msg}",
+        };
         Self::new(template, total, quiet)
     }
 

@@ -9,6 +9,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::{Conclusion, Doubt};
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::divergence::Divergence;
+use tribunal_engine::guide::Searched;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Finish;
 use tribunal_histories::SortByIndex;
@@ -64,6 +65,42 @@ impl<'a> Report<'a> {
         report.elapsed = conclusion.elapsed;
         report.failures = failures;
         report
+    }
+}
+
+impl Report<'_> {
+    /// Adds what a search rests on, and whether it was still reaching new behaviour.
+    pub fn add_search(&mut self, searched: &Searched) {
+        let (runs, (situations, blocks)) = (searched.news.len(), searched.reached());
+        let mut text = format!(
+            "{} ({} branched), faults aimed at {}, {}",
+            counted(runs as u64, "run"),
+            grouped(searched.branches),
+            counted(searched.aimed.len() as u64, "place"),
+            counted(situations, "situation"),
+        );
+        if blocks > 0 {
+            text += &format!(" and {} reached", counted(blocks, "basic block"));
+        } else {
+            text += " reached";
+        }
+
+        let last = &searched.news[runs - runs.div_ceil(4)..];
+        let when = format!("the last {}", counted(last.len() as u64, "run"));
+        let trend = match last.iter().sum() {
+            0 => format!("nothing new in {when}"),
+            new => format!(
+                "still finding new behaviour: {} in {when}",
+                counted(new, "situation")
+            ),
+        };
+
+        let facts = if self.failures.is_empty() {
+            &mut self.facts
+        } else {
+            &mut self.statistics
+        };
+        facts.extend([Fact::new("searched", text), Fact::new("progress", trend)]);
     }
 }
 

@@ -9,11 +9,12 @@ use tribunal_engine::command::{program, quoted};
 use super::aliases::names;
 
 /// The flags that select the runs or say how they are reported, by their current names.
-const LEFT_OUT: [&str; 18] = [
+const LEFT_OUT: [&str; 19] = [
     "accept-untested",
     "budget",
     "check-determinism",
     "color",
+    "corpus",
     "expect",
     "fail-on",
     "guided-seed",

@@ -12,7 +12,7 @@ use std::thread;
 use anstyle::AnsiColor;
 use anyhow::{Context, bail, ensure};
 use tribunal_audit::server::{NetworkKind, has_clocks, has_disks, has_namespaces};
-use tribunal_audit::world::{can_run_worlds, worlds_have_disks};
+use tribunal_audit::world::can_run_worlds;
 use tribunal_checkers::{
     Answer, CheckRequest, Counterexample, Evidence, Judgement, Limits, check_history,
 };
@@ -246,7 +246,7 @@ fn namespaces() -> String {
     }
 }
 
-/// Says which faults of disks and clocks audits can inject on this machine. Audits also work without them.
+/// Says which faults of disks and clocks audits can inject in real time. Virtual time needs nothing for them.
 fn faults() -> String {
     let text = |what, has: Result<(), String>| match has {
         Ok(()) => format!("{what}: yes"),
@@ -258,10 +258,8 @@ fn faults() -> String {
 
 /// Says whether runs of real programs can be replayed, or what this machine would have to allow for that.
 fn virtual_time() -> String {
-    let can = "available: audits of real programs can be replayed";
-    match can_run_worlds().map(|()| worlds_have_disks()) {
-        Ok(Ok(())) => can.to_owned(),
-        Ok(Err(why)) => format!("{can}, but without disk faults: {why}"),
+    match can_run_worlds() {
+        Ok(()) => "available: audits of real programs can be replayed".to_owned(),
         Err(why) => {
             format!("unavailable, so audits run in real time and cannot be replayed: {why}")
         }

@@ -13,6 +13,7 @@ mod check;
 mod clean;
 mod completions;
 mod convert;
+mod corpus;
 mod doctor;
 mod explore;
 mod generate;

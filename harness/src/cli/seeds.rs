@@ -22,8 +22,9 @@ pub(crate) struct SeedArgs {
 
     /// Run a range of seeds: 0..100 (end excluded), 100..+50, or 0.. with --budget
     ///
-    /// By default, a simulation makes about 200 runs. Real programs run seeds 0..20 for at most 30 seconds in virtual
-    /// time, and seed 0 in real time.
+    /// By default, a simulation makes about 200 runs. An audit of a server in virtual time searches for a minute, or
+    /// runs seed 0 if --time-limit is given. A Maelstrom program runs seeds 0..20 for at most 30 seconds in virtual time.
+    /// In real time, only seed 0 runs.
     #[arg(long, value_name = "A..B", env = "TRIBUNAL_SEEDS", value_parser = seeds, conflicts_with = "seed")]
     seeds: Option<Range<u64>>,
 

@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 use tribunal_engine::conclusion::{Conclusion, Expectations};
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::finding::Finding;
+use tribunal_engine::guide::Searched;
 use tribunal_engine::investigate::Investigator;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::script::ShrinkProgress;
-use tribunal_engine::subject::{Subject, erased};
+use tribunal_engine::subject::{Sampling, Subject, erased};
 use tribunal_engine::sweep::{self, Finish, Options, Sweep};
 use tribunal_report::directory::{kept, run_directory, write_json};
 use tribunal_report::event::{Event, EventLog, SCHEMA};
@@ -25,7 +26,8 @@ use tribunal_report::{Fact, Report, json, summary};
 use super::interrupt::INTERRUPTED;
 use super::plan::ANY;
 use super::{
-    AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, again, interrupt, interrupted,
+    AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, again, corpus, interrupt,
+    interrupted,
 };
 use observer::Observer;
 
@@ -40,6 +42,8 @@ pub(crate) struct SweepCommand<'a> {
     events: EventLog,
     /// The duration of a run that was made before the sweep.
     earlier: Duration,
+    /// The file for what a search has learned.
+    corpus: Option<PathBuf>,
 }
 
 /// A finding, and the flags that select its subject.
@@ -87,12 +91,18 @@ impl<'a> SweepCommand<'a> {
             folder,
             events,
             earlier: Duration::ZERO,
+            corpus: None,
         })
     }
 
     /// Adds the duration of a run that was made before the sweep.
     pub(crate) fn add_time(&mut self, time: Duration) {
         self.earlier += time;
+    }
+
+    /// Sets the file in which a search saves what it has learned.
+    pub(crate) fn save_corpus(&mut self, path: Option<PathBuf>) {
+        self.corpus = path;
     }
 
     pub(crate) fn directory(&self) -> &Path {
@@ -117,15 +127,7 @@ impl<'a> SweepCommand<'a> {
         seeds: &SeedArgs,
         options: &Options,
     ) -> anyhow::Result<Exit> {
-        let range = &options.seeds;
-        // The number of runs is open if the seeds have no end, or if a default budget may end the sweep.
-        let is_open = range.end == u64::MAX || options.budget != seeds.budget;
-        let runs = range
-            .end
-            .saturating_sub(range.start)
-            .saturating_mul(sweep::runs_per_seed(subjects) as u64);
-        let requested = (!is_open).then_some(runs);
-
+        let requested = requested_runs(subjects, seeds, options);
         let flags = &self.answer.report;
         let mut progress = Progress::towards(requested.unwrap_or(0), flags.quiet);
         let mut observer = Observer::new(subjects, self.folder.path(), flags.verbose);
@@ -133,6 +135,9 @@ impl<'a> SweepCommand<'a> {
             observer.observe(ended, totals, &mut self.events, &mut progress)
         });
         progress.finish();
+        if let (Some(path), Some(searched)) = (&self.corpus, &swept.searched) {
+            kept(corpus::write(path, &searched.corpus));
+        }
 
         let found = self.investigate(subjects, &mut swept)?;
         let expected = Expectations {
@@ -153,12 +158,18 @@ impl<'a> SweepCommand<'a> {
         report
             .facts
             .extend(self.divergence(subjects, options.twice_every, &conclusion));
+        if let Some(searched) = &swept.searched {
+            report.add_search(searched);
+        }
         if found.is_empty() {
-            let next = format!(
-                "{}{}",
-                any_workload(subjects),
-                next_seeds(options, &conclusion)
-            );
+            let next = match &swept.searched {
+                Some(searched) => next_search(searched, conclusion.elapsed),
+                None => format!(
+                    "{}{}",
+                    any_workload(subjects),
+                    next_seeds(options, &conclusion)
+                ),
+            };
             report
                 .links
                 .push(Fact::new("next", again::with_seeds(&next)));
@@ -290,6 +301,27 @@ impl<'a> SweepCommand<'a> {
             terminal::print_report(&report, flags.detail());
         }
     }
+}
+
+/// Returns the number of runs, unless it is open: if the seeds have no end, if a default budget may end the sweep, or if
+/// a search adds runs.
+fn requested_runs(subjects: &[&dyn Subject], seeds: &SeedArgs, options: &Options) -> Option<u64> {
+    let range = &options.seeds;
+    let is_search = subjects
+        .iter()
+        .any(|subject| subject.describe().sampling == Sampling::Search);
+    let is_open = range.end == u64::MAX || options.budget != seeds.budget || is_search;
+    let runs = range.end.saturating_sub(range.start);
+    (!is_open).then(|| runs.saturating_mul(sweep::runs_per_seed(subjects) as u64))
+}
+
+/// Returns the flags for a search of new seeds that is ten times as long.
+fn next_search(searched: &Searched, elapsed: Duration) -> String {
+    let minutes = (elapsed.as_secs() / 6).max(1).next_multiple_of(10);
+    format!(
+        "--seeds {}.. --budget {minutes}m",
+        searched.corpus.next_seed
+    )
 }
 
 fn shrinking(seed: u64, state: ShrinkProgress) -> String {

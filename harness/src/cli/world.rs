@@ -5,8 +5,8 @@ use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tribunal_audit::server::{self, NetworkKind, TRIAL, serve_disk};
-use tribunal_audit::world::{Branch, Outcome, probe_disks_here, probe_here, recorded_world};
+use tribunal_audit::server::{self, NetworkKind};
+use tribunal_audit::world::{Branch, Outcome, probe_here, recorded_world};
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
 
@@ -18,10 +18,6 @@ use super::{Exit, Failure};
 pub(crate) struct Args {
     /// The directory that contains world.json [default: a probe of whether virtual time works here]
     folder: Option<PathBuf>,
-
-    /// Probe disks too
-    #[arg(long)]
-    disk: bool,
 
     /// Write a line for each system call to this file, to compare two runs
     #[arg(long)]
@@ -46,7 +42,7 @@ pub(crate) struct Args {
 
 impl Args {
     fn run_recorded(&self, folder: &Path) -> Result<Outcome, Failure> {
-        let world = recorded_world(folder, serve_disk)?;
+        let world = recorded_world(folder)?;
         let world = self
             .trace
             .iter()
@@ -56,7 +52,7 @@ impl Args {
 
     /// Continues a snapshot, and prints a line for each continuation.
     fn continue_snapshot(&self, folder: &Path, after: Duration) -> anyhow::Result<Exit> {
-        let mut world = recorded_world(folder, serve_disk)?;
+        let mut world = recorded_world(folder)?;
         let snapshot = world
             .snapshot(after, &|| false)
             .map_err(Failure::unavailable)?;
@@ -104,7 +100,6 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
             Some(after) => return args.continue_snapshot(folder, after),
             None => args.run_recorded(folder),
         },
-        None if args.disk => probe_disks_here([TRIAL, "loopback"], serve_disk),
         None => probe_here(),
     };
     let outcome = match outcome {

@@ -102,7 +102,7 @@ fn a_server_that_forgets_is_found_and_replays() {
     }
 }
 
-#[needs(ptrace, fuse)]
+#[needs(ptrace)]
 #[test]
 fn a_power_failure_takes_back_what_was_not_synced() {
     let place = Place::new();
@@ -154,7 +154,7 @@ fn has_processes(place: &Place, is_enough: impl Fn(usize) -> bool) -> bool {
     })
 }
 
-#[needs(ptrace, fuse)]
+#[needs(ptrace)]
 #[test]
 fn nothing_is_left_of_an_audit_that_was_killed() {
     let place = Place::new();
@@ -163,9 +163,8 @@ fn nothing_is_left_of_an_audit_that_was_killed() {
     let mut audit = place.command(&format!("audit file subject.toml {flags}"));
     let quiet = audit.stdout(Stdio::null()).stderr(Stdio::null());
     let mut audit = quiet.spawn().unwrap();
-    // These are the audit, the process of the world, the process that serves its disks, its supervisor, and the audit
-    // in the world.
-    let began = has_processes(&place, |count| count >= 5);
+    // These are the audit, the process of the world, its supervisor, and the audit in the world.
+    let began = has_processes(&place, |count| count >= 4);
     audit.kill().unwrap();
     audit.wait().unwrap();
     assert!(began, "a world begins");

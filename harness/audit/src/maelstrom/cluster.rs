@@ -79,6 +79,7 @@ impl Cluster {
         }
         Self {
             network: VirtualNetwork {
+                spares_clients: plan.availability.is_some(),
                 seed: setup.seed,
                 latency: plan.latency,
                 rates: PacketRates::default(),

@@ -3,7 +3,8 @@
 //! Clients have no latency, as if each ran on its node. So if a node acknowledges a write before the others have it, a
 //! client can read from another node while the copies are still in flight. If clients' messages took as long as the
 //! copies, that error would never be seen. Messages of clients can be lost, but none arrives twice, because the
-//! protocol gives nodes no way to tell a copy from a second request.
+//! protocol gives nodes no way to tell a copy from a second request. If availability is judged, none is lost either,
+//! because no node could make up for that.
 //!
 //! Services have latency, and messages to them may overtake one another, but none is lost. Cuts affect only links
 //! between nodes.
@@ -82,6 +83,8 @@ pub(super) struct VirtualNetwork {
     pub(super) seed: u64,
     pub(super) latency: Latency,
     pub(super) rates: PacketRates,
+    /// True if no message of a client is lost.
+    pub(super) spares_clients: bool,
     /// The links over which nothing passes, each with its sender and receiver.
     pub(super) cut: Vec<(NodeId, NodeId)>,
 }
@@ -112,7 +115,8 @@ impl VirtualNetwork {
         let is_between = |kind: fn(&Endpoint) -> bool| kind(&from) && kind(&to);
         let is_near = !is_between(|end| !matches!(end, Endpoint::Client(_)));
         let are_nodes = is_between(|end| matches!(end, Endpoint::Node(_)));
-        let may_be_lost = is_between(|end| !matches!(end, Endpoint::Service(_)));
+        let may_be_lost = is_between(|end| !matches!(end, Endpoint::Service(_)))
+            && !(is_near && self.spares_clients);
         arrives_ns += draw.below(self.rates.delay_us_max * 1_000 + 1);
         let is_lost = draw.chance(self.rates.loss_ppm) && may_be_lost;
         let is_doubled = draw.chance(self.rates.duplicate_ppm) && are_nodes;
@@ -150,6 +154,7 @@ mod tests {
         (from, to): (Endpoint, Endpoint),
     ) -> Vec<Vec<u64>> {
         let network = VirtualNetwork {
+            spares_clients: false,
             seed: 1,
             latency: Latency {
                 mean_us: 10,

@@ -1,6 +1,7 @@
 //! The command line that reproduces a run.
 
 use tribunal_engine::command::quoted;
+use tribunal_engine::guide::Lineage;
 
 use super::plan::Plan;
 use crate::command::load_flags;
@@ -30,7 +31,7 @@ impl Plan {
             parts.push(format!("--set {}", quoted(&format!("{name}={value}"))));
         }
         parts.extend(load_flags(
-            &self.options,
+            &self.options_of(Lineage::of(seed).root),
             self.options.rate_per_s.into(),
             self.availability,
             self.isolation.as_ref(),

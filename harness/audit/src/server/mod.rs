@@ -5,12 +5,13 @@
 //! | `config` | reads and validates the subject file, and fills in its placeholders |
 //! | `process` | starts, watches and kills processes, and sets their clocks |
 //! | `network` | gives nodes addresses, and partitions and disturbs their links |
-//! | `disk` | a FUSE file system that loses unsynced writes, slows down or fills up |
+//! | `disk` | disks that lose unsynced changes, slow down, fill up or fail |
 //! | `namespaces` | restarts the audit in its own Linux namespaces |
 //! | `plugins` | the user's own faults, workloads, models and checkers |
 //! | `client` | the built-in client for HTTP and Redis |
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
+//! | `search` | the faults of virtual time, which overlap and are aimed at calls |
 //! | `plan`, `run`, `judge` | the parameters of a run, the run itself, and its verdict |
 
 #![expect(
@@ -32,14 +33,14 @@ mod plan;
 mod plugins;
 mod process;
 mod run;
+mod search;
 mod subject;
 
 pub use client::{CLIENT, run_client};
 pub use cluster::codec::operations;
 pub use config::built_in;
-pub use config::claims::{claimed, needs_disks};
+pub use config::claims::{claimed, needs_disks, register_named};
 pub use config::settings::Settings;
-pub use disk::serve_disk;
 pub use earlier_faults::EarlierFaults;
 pub use namespaces::{
     TRIAL, enter, entered_because, has_disks, has_namespaces, inside, try_namespaces,
@@ -48,6 +49,7 @@ pub use network::NetworkKind;
 pub use plan::Plan;
 pub use process::clock::has_clocks;
 pub use process::failure::PROCESSES;
+pub use search::{SearchOptions, Technique};
 
 /// The maximum number of nodes in a cluster.
 pub const NODES_MAX: usize = 16;

@@ -8,12 +8,10 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use clap::ValueEnum;
-use tribunal_virtual_time::hosts::NOWHERE;
 
-use super::disk::{self, DiskBackend};
+use super::disk;
 use super::network::NetworkKind;
 use super::process::netns::NetworkHost;
-use crate::world::is_in_world;
 
 /// The variable that says that this process is in its own namespaces, and for which network.
 const INSIDE: &str = "TRIBUNAL_IN_NAMESPACES";
@@ -65,7 +63,7 @@ pub fn has_namespaces(network: NetworkKind) -> Result<(), String> {
 pub fn has_disks() -> Result<(), String> {
     has_device("/dev/fuse")?;
     match inside() {
-        Some(_) => disk::probe(DiskBackend::Local),
+        Some(_) => disk::probe(),
         // Disks are mounted in the audit's own namespaces.
         None => has_namespaces(NetworkKind::Loopback),
     }
@@ -104,8 +102,7 @@ pub const TRIAL: &str = "try-namespaces";
 /// Checks that this process may create a network device or, for loopback, mount a disk.
 pub fn try_namespaces(network: NetworkKind) -> Result<(), String> {
     let tried = match network {
-        NetworkKind::Loopback if is_in_world() => return disk::probe(DiskBackend::World(NOWHERE)),
-        NetworkKind::Loopback => return disk::probe(DiskBackend::Local),
+        NetworkKind::Loopback => return disk::probe(),
         NetworkKind::Namespaces => NetworkHost::new(Ipv4Addr::new(10, 0, 0, 1)),
     };
     let refused = |error| format!("cannot create a network device in a namespace: {error}");

@@ -22,6 +22,7 @@ use super::cluster::{Cluster, FirstCluster};
 use super::config::settings::Settings;
 use super::earlier_faults::EarlierFaults;
 use super::network::NetworkKind;
+use super::search::SearchOptions;
 use crate::live::capabilities;
 use crate::{Availability, Time};
 
@@ -61,35 +62,37 @@ pub struct Plan {
     /// The folder for the nodes' data and all logs, with a subfolder for each seed.
     pub directory: PathBuf,
     pub limits: Limits,
+    pub search: SearchOptions,
     /// The cluster of the first run, which is started before anything else.
     pub first: FirstCluster,
 }
 
 impl Plan {
-    pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
-        if let Some(powers) = self.settings.remote_capabilities() {
-            return self.nemesis_of(&powers, seed);
-        }
-        let has_own = !self.settings.tables.faults.own.is_empty();
-        let own = has_own.then_some(Capability::Own);
-        let usual = capabilities();
-        let powers = usual.union(&self.claimed).copied().chain(own).collect();
-        self.nemesis_of(&powers, seed)
+    /// Returns the kinds of faults that can be injected.
+    pub(crate) fn capabilities(&self) -> BTreeSet<Capability> {
+        self.settings.remote_capabilities().unwrap_or_else(|| {
+            let usual = capabilities();
+            usual
+                .union(&self.claimed)
+                .copied()
+                .chain([Capability::Own])
+                .collect()
+        })
     }
 
-    /// Returns the nemesis of a seed, limited to these capabilities.
-    fn nemesis_of(
-        &self,
-        powers: &BTreeSet<Capability>,
-        seed: u64,
-    ) -> Result<Nemesis, MissingCapability> {
+    /// Returns the nemesis of a seed. If the seed is mixed, most faults come from its mix instead.
+    pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
+        let powers = &self.capabilities();
         if let Some(earlier) = &self.repeated {
             return Ok(Nemesis::scripted(earlier.faults.iter().cloned()));
         }
         if !self.schedule.is_empty() {
             return Nemesis::scheduled(&self.schedule, powers, seed);
         }
-        self.nemesis
+        let unmixed = self.unmixed(seed);
+        unmixed
+            .as_ref()
+            .unwrap_or(&self.nemesis)
             .nemesis_in_real_time(powers, self.fault_time(), seed)
     }
 

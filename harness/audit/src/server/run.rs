@@ -18,7 +18,7 @@ use super::network::addresses::Addresses;
 use super::plan::Plan;
 use super::process::failure::{Crash, failed};
 use crate::ending::ending;
-use crate::world::{as_scripted, keep_script};
+use crate::world::{Feedback, as_scripted, keep_script};
 
 /// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
 const FINAL_PAUSE_US: u64 = 100_000;
@@ -44,6 +44,10 @@ pub struct EndedRun {
     pub(super) faults: Coverage,
     pub(super) log_lengths: LogLengths,
     pub(super) addresses: Addresses,
+    /// True if a disk has failed, which a node may report in any way.
+    pub(super) had_disk_errors: bool,
+    /// For a run in virtual time, what it has reached.
+    pub(super) feedback: Option<Feedback>,
 }
 
 /// Makes the run of a seed. What programs wrote remains in its folder.
@@ -89,6 +93,7 @@ pub(super) fn make(
         &driven,
         plan.options.concurrency,
     );
+    cluster.end();
     cluster.stop();
     Ok(EndedRun::new(cluster, driven))
 }
@@ -115,6 +120,8 @@ impl EndedRun {
             ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
             crashed: cluster.first_crash,
             damage: cluster.damages.remark(),
+            had_disk_errors: cluster.damages.had_errors,
+            feedback: cluster.search.map(|search| search.feedback),
             bypass,
             traffic: cluster.network.traffic().into(),
             faults: driven.faults,

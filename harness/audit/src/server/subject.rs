@@ -35,6 +35,13 @@ impl Subject for Plan {
 
         Description {
             has_faults: !matches!(self.nemesis, Selection::None),
+            required_probes: self
+                .settings
+                .output
+                .sometimes
+                .iter()
+                .map(|it| it.0)
+                .collect(),
             affinity: Some(Affinity {
                 clients: self.options.concurrency,
                 nodes: self.nodes,
@@ -64,7 +71,8 @@ impl Subject for Plan {
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let model = self.workload.model;
         let is_built_in = CheckerEntry::named(model).is_some()
-            && !self.settings.tables.checker.contains_key(&run.violated);
+            && !self.settings.tables.checker.contains_key(&run.violated)
+            && !self.settings.output.has(&run.violated);
         let check = HistoryCheck {
             model,
             levels: self.isolation.clone(),
@@ -73,7 +81,7 @@ impl Subject for Plan {
         Artifacts {
             logs: Some(self.directory.join(run.seed.to_string())).filter(|logs| logs.exists()),
             recording: None,
-            check: (is_built_in && run.violated != PROCESSES).then_some(check),
+            check: (is_built_in && !run.violated.starts_with(PROCESSES)).then_some(check),
         }
     }
 }

@@ -7,9 +7,6 @@ mod codec;
 #[path = "../server/network/kind.rs"]
 mod kind;
 
-use std::fs::File;
-use std::os::fd::OwnedFd;
-
 pub use codec::operations;
 pub use kind::NetworkKind;
 
@@ -34,6 +31,3 @@ pub fn has_namespaces(_: NetworkKind) -> Result<(), String> {
 pub fn try_namespaces(_: NetworkKind) -> Result<(), String> {
     unsupported()
 }
-
-/// Only worlds call this, and they refuse to start here.
-pub fn serve_disk(_device: OwnedFd, _folder: File) {}

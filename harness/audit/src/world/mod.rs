@@ -8,6 +8,7 @@
 
 mod describe;
 mod environment;
+mod feedback;
 mod inner;
 mod inputs;
 mod moved;
@@ -26,22 +27,28 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use tribunal_checkers::Answer;
+use tribunal_engine::guide::{Corpus, Lineage, Situations, Timeline};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::script::{Attempt, Script, Scripted};
 use tribunal_engine::story::Story;
-use tribunal_engine::subject::{Artifacts, Description, Repeat, Subject};
+use tribunal_engine::subject::{Artifacts, Description, Repeat, Sampling, Subject};
 use tribunal_histories::NodeId;
+use tribunal_report::progress::note;
+use tribunal_virtual_time::REFUSED_CALLS;
 
+use feedback::Blocks;
+pub(crate) use feedback::Feedback;
 pub use inner::{JudgedApart, inner_run, is_in_world};
 pub(crate) use places::{host_of_clients, host_of_node, node_on};
+pub use processes::can_run_worlds;
 use processes::live;
-pub use processes::{can_run_worlds, worlds_have_disks};
 use recipe::Recipe;
-pub use recipe::{ARGUMENTS, probe_disks_here, probe_here, recorded_world};
+pub use recipe::{ARGUMENTS, probe_here, recorded_world};
 pub use replay::replay;
 use replay::{messages, replay_command};
 use script::take_script;
-pub(crate) use script::{as_scripted, keep_script};
+pub(crate) use script::{as_scripted, given_script, keep_script};
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::{Branch, Outcome};
 
@@ -57,7 +64,21 @@ pub struct InVirtualTime<E> {
     /// The virtual time after which a run is aborted.
     limit: Duration,
     /// The run that showed whether virtual time works for the subject, until the run of its seed is asked for.
-    tried: Arc<Mutex<Option<Outcomes>>>,
+    tried: Arc<Mutex<Option<(Outcomes, Timeline)>>>,
+    /// What earlier searches have learned, if this is a search.
+    corpus: Option<Arc<Corpus>>,
+    blocks: Arc<Blocks>,
+}
+
+/// How a run differs from the plain run of its seed.
+#[derive(Default)]
+struct Extras<'a> {
+    script: Option<&'a Script>,
+    patience: Option<Duration>,
+    /// The basic blocks to watch.
+    blocks: Option<Vec<u64>>,
+    /// True if it must start from the beginning, and not from a snapshot.
+    is_from_start: bool,
 }
 
 /// Returns the same plans, but with a world for each run. A run is aborted after `limit` of virtual time. `folder`
@@ -74,8 +95,29 @@ pub fn in_virtual_time<E: Subject>(
         folder: folder.to_owned(),
         limit,
         tried: Arc::default(),
+        corpus: None,
+        blocks: Arc::default(),
     };
     plans.map(in_world).collect()
+}
+
+/// Makes a sweep over these plans a search that continues from a corpus. With `covers`, it watches basic blocks.
+pub fn as_search<E>(plans: &mut [InVirtualTime<E>], corpus: Corpus, covers: bool) {
+    let (corpus, blocks) = (Arc::new(corpus), Arc::new(Blocks::new(covers)));
+    for plan in plans {
+        (plan.corpus, plan.blocks) = (Some(Arc::clone(&corpus)), Arc::clone(&blocks));
+    }
+}
+
+/// Returns the branches of a seed. A quarter of them also change the order of threads and the latencies. In the others,
+/// the nodes repeat what they did until a fault interferes, so the faults can be aimed at that.
+fn branches_of(lineage: &Lineage) -> Vec<Branch> {
+    let branch = |(after_us, seed): (u64, u64)| Branch {
+        after: Duration::from_micros(after_us),
+        seed: seed.is_multiple_of(4).then_some(seed),
+        note: seed.to_string(),
+    };
+    lineage.branches().into_iter().map(branch).collect()
 }
 
 impl<E: Subject> InVirtualTime<E> {
@@ -89,20 +131,62 @@ impl<E: Subject> InVirtualTime<E> {
         self.folder.join(format!("{seed}-smaller"))
     }
 
-    /// Runs a world whose folder is in `folder`, and has the run judged. The error says why there is no verdict.
+    /// Runs a world whose folder is in `parent`, and has the run judged. The error says why there is no verdict.
     fn live(
         &self,
         seed: u64,
-        script: Option<&Script>,
-        patience: Option<Duration>,
+        extras: Extras<'_>,
         parent: &Path,
         stop: &dyn Fn() -> bool,
-    ) -> Result<Outcomes, String> {
-        let recipe = Recipe::of_this_command(format!("{}:{seed}", self.place), seed, self.limit);
+    ) -> Result<(Outcomes, Timeline), String> {
+        let lineage = Lineage::of(seed);
+        let root = lineage.root;
+        let recipe = Recipe::of_this_command(format!("{}:{root}", self.place), root, self.limit);
         let mut recipe = recipe.map_err(|error| error.to_string())?;
-        recipe.script = script.cloned();
-        recipe.patience = patience;
-        live(&mut recipe, &parent.join(seed.to_string()), stop)
+        recipe.script = extras.script.cloned();
+        recipe.branches = branches_of(&lineage);
+        (recipe.patience, recipe.blocks, recipe.is_replay) =
+            (extras.patience, extras.blocks, extras.is_from_start);
+
+        // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the
+        // root of its seed, and its folder is renamed afterwards.
+        let (folder, own) = (
+            parent.join(seed.to_string()),
+            parent.join(format!("{seed}-running")),
+        );
+        let inner = if root == seed {
+            folder.clone()
+        } else {
+            own.join(root.to_string())
+        };
+        let lived = live(&mut recipe, &inner, stop);
+        if root != seed {
+            fs::rename(&inner, &folder).map_err(|error| error.to_string())?;
+            // The list exists only if a call was refused, and a folder that remains does no harm.
+            let _ = fs::rename(own.join(REFUSED_CALLS), parent.join(REFUSED_CALLS));
+            let _ = fs::remove_dir_all(own);
+        }
+
+        let (timeline, decoded) = feedback::take(&folder);
+        self.blocks.add(decoded);
+        Ok((Outcomes { seed, ..lived? }, timeline))
+    }
+
+    /// Makes the run of a seed, unless it was made before the sweep.
+    fn run_with(
+        &self,
+        seed: u64,
+        extras: Extras<'_>,
+        stop: &dyn Fn() -> bool,
+    ) -> (Outcomes, Timeline) {
+        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(run) = tried.take_if(|tried| tried.0.seed == seed) {
+            return run;
+        }
+        drop(tried);
+
+        let lived = self.live(seed, extras, &self.folder, stop);
+        lived.unwrap_or_else(|why| (outcomes::none(seed, why), Timeline::default()))
     }
 }
 
@@ -110,6 +194,11 @@ impl<E: Subject> Subject for InVirtualTime<E> {
     fn describe(&self) -> Description {
         Description {
             determinism_advice: "the programs depend on something that virtual time does not control",
+            sampling: if self.corpus.is_some() {
+                Sampling::Search
+            } else {
+                Sampling::Always
+            },
             ..self.plan.describe()
         }
     }
@@ -119,14 +208,53 @@ impl<E: Subject> Subject for InVirtualTime<E> {
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
-        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(outcomes) = tried.take_if(|tried| tried.seed == seed) {
-            return outcomes;
-        }
-        drop(tried);
+        self.run_with(seed, Extras::default(), stop).0
+    }
 
-        let lived = self.live(seed, None, None, &self.folder, stop);
-        lived.unwrap_or_else(|why| outcomes::none(seed, why))
+    fn run_searched(
+        &self,
+        seed: u64,
+        known_blocks: &[u64],
+        stop: &dyn Fn() -> bool,
+    ) -> (Outcomes, Situations) {
+        let is_first = self
+            .tried
+            .lock()
+            .is_ok_and(|tried| tried.as_ref().is_some_and(|it| it.0.seed == seed));
+        let blocks = self.blocks.except(known_blocks).filter(|_| !is_first);
+        let is_covered = blocks.is_some();
+        let (outcomes, timeline) = self.run_with(
+            seed,
+            Extras {
+                blocks,
+                ..Extras::default()
+            },
+            stop,
+        );
+        if !is_covered || outcomes.verdict.answer() == Answer::Valid || stop() {
+            return (outcomes, timeline.into());
+        }
+
+        // Coverage changes the programs' code. Only a failure of the unchanged programs counts.
+        let _ = fs::remove_dir_all(self.folder.join(seed.to_string()));
+        let (confirmed, _) = self.run_with(
+            seed,
+            Extras {
+                is_from_start: true,
+                ..Extras::default()
+            },
+            stop,
+        );
+        if confirmed.digest != outcomes.digest && !stop() && self.blocks.switch_off() {
+            note(&format!(
+                "note: seed {seed} ran differently with coverage, so the search continues without"
+            ));
+        }
+        (confirmed, timeline.into())
+    }
+
+    fn corpus(&self) -> Corpus {
+        self.corpus.as_deref().cloned().unwrap_or_default()
     }
 
     fn command(&self, seed: u64) -> String {
@@ -160,8 +288,11 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         let parent = self
             .attempts_folder(original.seed)
             .join(attempt.number.to_string());
-        self.live(original.seed, Some(script), None, &parent, stop)
-            .ok()
+        let extras = Extras {
+            script: Some(script),
+            ..Extras::default()
+        };
+        Some(self.live(original.seed, extras, &parent, stop).ok()?.0)
     }
 
     fn attempts_max(&self) -> usize {

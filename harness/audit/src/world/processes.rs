@@ -15,7 +15,6 @@ use super::recipe::Recipe;
 use super::{outcomes, snapshots};
 use crate::embedded;
 use crate::pinned::Pinned;
-use crate::server::serve_disk;
 
 /// The ending of a world whose run was complete.
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
@@ -65,7 +64,7 @@ pub(super) fn run_world(
     stop: &dyn Fn() -> bool,
 ) -> Result<Outcome, String> {
     recipe.write(folder).map_err(|error| error.to_string())?;
-    let world = recipe.world(folder, serve_disk);
+    let world = recipe.world(folder);
     let pinned = Pinned::to_one_processor();
     let ran = match (&recipe.script, recipe.branches.last()) {
         // A replay shows that the run does not depend on a snapshot.
@@ -139,16 +138,7 @@ fn wait_for_end(
 /// Checks that this machine supports worlds, by running a small one. The error says what the machine would have to
 /// allow.
 pub fn can_run_worlds() -> Result<(), String> {
-    try_world(&["world"])
-}
-
-/// Checks that worlds can have disks on this machine. The error says why not.
-pub fn worlds_have_disks() -> Result<(), String> {
-    try_world(&["world", "--disk"])
-}
-
-fn try_world(arguments: &[&str]) -> Result<(), String> {
-    let tried = this_program()?.args(arguments).output();
+    let tried = this_program()?.arg("world").output();
     let tried = tried.map_err(|error| error.to_string())?;
     let stderr = String::from_utf8_lossy(&tried.stderr);
     if tried.status.success() {

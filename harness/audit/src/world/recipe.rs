@@ -11,13 +11,14 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::{Digest, SortedMap};
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::{Branch, Ending, Outcome, ServeDisk, World};
+use tribunal_virtual_time::{Branch, Ending, Outcome, World};
 
 use super::environment::{Environment, OWN};
 use super::inner::INSIDE;
 use super::inputs;
 use super::moved::Moved;
 use super::script::GIVEN;
+use crate::folder::open_disk;
 use tribunal_engine::script::Script;
 
 /// The name of the recipe's file in the folder of a world.
@@ -87,6 +88,9 @@ pub(crate) struct Recipe {
     pub(crate) outcome: Option<Outcome>,
     #[serde(skip)]
     pub(super) is_replay: bool,
+    /// The basic blocks whose execution is noted. They do not change the run.
+    #[serde(skip)]
+    pub(super) blocks: Option<Vec<u64>>,
     /// For a replay, where the recorded files are now, and the checksums of the recorded run.
     #[serde(skip)]
     moved: Moved,
@@ -160,6 +164,7 @@ impl Recipe {
             files: SortedMap::new(),
             outcome: None,
             is_replay: false,
+            blocks: None,
             moved: Moved::default(),
             expected: None,
         })
@@ -288,7 +293,7 @@ impl Recipe {
     }
 
     /// Returns the world of the run. Its results are put into `folder`, whose name is the seed.
-    pub(super) fn world(&self, folder: &Path, serve_disk: ServeDisk) -> World {
+    pub(super) fn world(&self, folder: &Path) -> World {
         let script = self
             .script
             .iter()
@@ -300,7 +305,7 @@ impl Recipe {
             .seed(self.seed)
             .limit(self.limit)
             .first_watches()
-            .disks(serve_disk)
+            .node_disks(open_disk)
             .checksums(format!("{}/{CHECKSUMS}", self.seed))
             .results(folder.parent().unwrap_or(folder));
         let world = self
@@ -310,6 +315,7 @@ impl Recipe {
             .fold(world, |world, (then, now)| world.show(now, then));
         let world = self.expected.iter().cloned().fold(world, World::expect);
         let world = self.branches.iter().cloned().fold(world, World::branch);
+        let world = self.blocks.iter().cloned().fold(world, World::blocks);
         let world = self.patience.into_iter().fold(world, World::patience);
         let world = if self.listens { world.listens() } else { world };
         script.fold(world, |world, script| world.late_file(GIVEN, script))
@@ -318,18 +324,7 @@ impl Recipe {
 
 /// Runs a trivial world in this process, to find out whether this machine supports virtual time.
 pub fn probe_here() -> Result<Outcome, Failure> {
-    probe(World::new("true"))
-}
-
-/// Runs this program with these arguments in a world that has disks, to find out whether this machine supports them.
-pub fn probe_disks_here(arguments: [&str; 2], serve_disk: ServeDisk) -> Result<Outcome, Failure> {
-    let program = std::env::current_exe().map_err(Failure::unavailable)?;
-    let world = World::new(program).args(arguments);
-    probe(world.environment([(INSIDE, "0:0")]).disks(serve_disk))
-}
-
-fn probe(world: World) -> Result<Outcome, Failure> {
-    let outcome = world.run().map_err(Failure::unavailable)?;
+    let outcome = World::new("true").run().map_err(Failure::unavailable)?;
     match outcome.ending {
         Ending::Exited { code: 0, signal: 0 } => Ok(outcome),
         _ => Err(Failure::unavailable(
@@ -339,6 +334,6 @@ fn probe(world: World) -> Result<Outcome, Failure> {
 }
 
 /// Returns the world whose recipe is in a folder. The world's results are put next to the recipe.
-pub fn recorded_world(folder: &Path, serve_disk: ServeDisk) -> Result<World, Failure> {
-    Ok(Recipe::read(folder)?.world(folder, serve_disk))
+pub fn recorded_world(folder: &Path) -> Result<World, Failure> {
+    Ok(Recipe::read(folder)?.world(folder))
 }

@@ -45,6 +45,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
             .filter_map(invocation)
             .collect(),
         faults: log.faults().to_vec(),
+        holds: log.holds().to_vec(),
     }
 }
 
@@ -63,16 +64,16 @@ pub(super) fn take_script(folder: &Path) -> io::Result<Script> {
     Ok(script)
 }
 
+/// Returns the script of this world, if it has one.
+pub(crate) fn given_script(time: Time) -> Option<Script> {
+    let text = (time == Time::Virtual).then(|| fs::read_to_string(inner_folder().join(GIVEN)))?;
+    serde_json::from_str(&text.ok()?).ok()
+}
+
 /// Returns the clients and the nemesis of a run. They follow the script of this world, if it has one, and otherwise the
 /// plan.
 pub(crate) fn as_scripted(time: Time, options: Options) -> Options {
-    if time != Time::Virtual {
-        return options;
-    }
-
-    let script = fs::read_to_string(inner_folder().join(GIVEN)).ok();
-    let script = script.and_then(|text| serde_json::from_str::<Script>(&text).ok());
-    let Some(script) = script else {
+    let Some(script) = given_script(time) else {
         return options;
     };
 

@@ -10,13 +10,14 @@ use std::time::Duration;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::coverage::Coverage;
+use tribunal_engine::guide::Timeline;
 use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::subject::Subject;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
 use tribunal_virtual_time::REFUSED_CALLS;
 
-use super::InVirtualTime;
+use super::{Extras, InVirtualTime};
 
 /// How long a thread may compute without a system call before real time is tried.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -24,6 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// The first run in virtual time.
 pub struct FirstRun {
     outcomes: Outcomes,
+    timeline: Timeline,
     /// How long it took in real time.
     pub took: Duration,
 }
@@ -36,8 +38,11 @@ impl<E: Subject> InVirtualTime<E> {
     /// If virtual time does not work for the subject. The error says why.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
         let began = now();
-        let lived = self.live(seed, None, Some(PATIENCE), &self.folder, stop);
-        let outcomes = lived.unwrap_or_else(|why| super::outcomes::none(seed, why));
+        let extras = Extras {
+            patience: Some(PATIENCE),
+            ..Extras::default()
+        };
+        let (outcomes, timeline) = self.run_with(seed, extras, stop);
         let took = began.elapsed();
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
@@ -53,16 +58,25 @@ impl<E: Subject> InVirtualTime<E> {
                 let is_suspect = !serves || self.folder.join(REFUSED_CALLS).exists();
                 match silent_node(&outcomes.faults).filter(|_| is_suspect) {
                     Some(node) => Err(format!("no client of {node} succeeded in virtual time")),
-                    None => Ok(FirstRun { outcomes, took }),
+                    None => Ok(FirstRun {
+                        outcomes,
+                        timeline,
+                        took,
+                    }),
                 }
             }
-            _ => Ok(FirstRun { outcomes, took }),
+            _ => Ok(FirstRun {
+                outcomes,
+                timeline,
+                took,
+            }),
         }
     }
 
     /// Keeps a run until the run of its seed is asked for.
     pub fn keep(&self, run: FirstRun) {
-        *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.outcomes);
+        *self.tried.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((run.outcomes, run.timeline));
     }
 }
 

@@ -60,14 +60,15 @@ def carry_out(f, key, value):
         if f == "write":
             return write(zookeeper, path, str(value).encode())
         if f == "delete":
-            return zookeeper.delete(path)
+            # A node that is created again has version 0 again, which would let a cas swap a value that it never saw.
+            return write(zookeeper, path, b"")
         if READS == "synced":
             zookeeper.sync("/")
         data, state = zookeeper.get(path)
         if f == "read":
-            return int(data)
+            return int(data) if data else None
         old, new = value
-        if int(data) != old:
+        if not data or int(data) != old:
             raise DidNotHappen("another value")
         zookeeper.set(path, str(new).encode(), version=state.version)
     except NoNodeError as error:

@@ -218,7 +218,9 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         }
         CampaignCommand::Next { directory, next } => {
             let (plan, merged) = read(directory)?;
-            begin(&plan.next(&merged.news()), next)
+            let exit = begin(&plan.next(&merged.news()), next)?;
+            shard::pass_on_corpus(&plan, directory, next)?;
+            Ok(exit)
         }
     }
 }

@@ -46,6 +46,14 @@ pub(super) struct SeedlessCommand {
 }
 
 impl SeedlessCommand {
+    pub(super) fn audits_server(&self) -> bool {
+        let has = |flag: &str| self.arguments.iter().any(|word| word.starts_with(flag));
+        matches!(&self.arguments[..], [command, kind, ..] if command == "audit" && kind != "maelstrom")
+            && !["--corpus", "--real-time", "--schedule-from"]
+                .into_iter()
+                .any(has)
+    }
+
     /// Returns the arguments with more flags. These come before the command of a program after `--`.
     pub(super) fn with(&self, flags: &[String]) -> Vec<String> {
         let end = self.arguments.iter().position(|word| word == "--");

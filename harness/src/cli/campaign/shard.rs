@@ -7,11 +7,12 @@ use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use tribunal_engine::guide::Corpus;
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_whole;
 
 use super::plan::ShardPlan;
-use crate::cli::Failure;
+use crate::cli::{Failure, corpus};
 
 /// The file of a shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -32,6 +33,9 @@ pub(super) struct PartResult {
     /// The content of `verdict.json`.
     pub(super) conclusion: Json,
     pub(super) findings: Vec<FindingResult>,
+    /// What the search has learned, if the command audits a server in virtual time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) corpus: Option<Corpus>,
 }
 
 /// A failure, with a trace that shows it.
@@ -46,6 +50,36 @@ pub(super) fn file(directory: &Path, shard: usize) -> PathBuf {
     directory.join("shards").join(format!("{shard}.json"))
 }
 
+/// Returns the file with what earlier rounds have learned about a setting. All shards begin with it.
+fn corpus_file(directory: &Path, cell: usize) -> PathBuf {
+    directory.join("corpus").join(format!("{cell}.json"))
+}
+
+/// Merges what the shards of a round have learned, for the next round.
+pub(super) fn pass_on_corpus(
+    plan: &ShardPlan,
+    directory: &Path,
+    next: &Path,
+) -> anyhow::Result<()> {
+    let mut merged = vec![Corpus::default(); plan.cells.len()];
+    // A missing shard has learned nothing.
+    for bytes in (0..plan.shards).filter_map(|shard| fs::read(file(directory, shard)).ok()) {
+        for part in serde_json::from_slice::<ShardResult>(&bytes)?.parts {
+            part.corpus
+                .inspect(|corpus| merged[part.cell].merge(corpus));
+        }
+    }
+
+    for (cell, corpus) in merged
+        .iter()
+        .enumerate()
+        .filter(|it| *it.1 != Corpus::default())
+    {
+        corpus::write(&corpus_file(next, cell), corpus)?;
+    }
+    Ok(())
+}
+
 pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::Result<()> {
     // The same shard may be running elsewhere, even with the same process id. So each run works in a folder with a
     // random name, and the last result remains.
@@ -57,7 +91,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
 
     let parts = plan.parts(shard).into_iter();
     let parts: anyhow::Result<Vec<_>> = parts
-        .map(|part| run_part(plan, part, work.path()))
+        .map(|part| run_part(plan, part, directory, work.path()))
         .collect();
     let result = ShardResult {
         plan: plan.digest(),
@@ -74,6 +108,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
 fn run_part(
     plan: &ShardPlan,
     (number, seeds): (usize, Option<Range<u64>>),
+    directory: &Path,
     work: &Path,
 ) -> anyhow::Result<PartResult> {
     let cell = &plan.cells[number];
@@ -81,6 +116,11 @@ fn run_part(
     let mut flags = vec!["--out-dir".to_owned(), out.display().to_string()];
     if let Some(Range { start, end }) = &seeds {
         flags.extend(["--seeds".to_owned(), format!("{start}..{end}")]);
+    }
+    let learned = work.join(format!("{number}.json"));
+    if cell.audits_server() {
+        corpus::write(&learned, &corpus::read(&corpus_file(directory, number))?)?;
+        flags.extend(["--corpus".to_owned(), learned.display().to_string()]);
     }
     let ended = Command::new(std::env::current_exe()?)
         .args(cell.with(&flags))
@@ -105,6 +145,10 @@ fn run_part(
         text: String::from_utf8_lossy(&ended.stdout).into_owned(),
         conclusion,
         findings,
+        corpus: cell
+            .audits_server()
+            .then(|| corpus::read(&learned))
+            .transpose()?,
     })
 }
 

@@ -13,7 +13,8 @@ use tribunal_histories::{NodeId, SortedMap};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::Cluster;
-use crate::server::disk::{DiskOrder, MountedDisk, clear};
+use crate::server::config::claims::{CORRUPTION, SYNC_ERROR};
+use crate::server::disk::{DiskOrder, NodeDisk, clear};
 use crate::server::plugins::fault::Order;
 use crate::server::process::clock::ClockState;
 use crate::server::process::owner::ProcessOwner;
@@ -31,6 +32,9 @@ impl Kill for Cluster {
 
     fn restart(&mut self, node: NodeId) {
         let node = &mut self.nodes[node.index()];
+        if !node.is_up() {
+            node.retries.is_allowed = self.is_mixed;
+        }
         let started = node.start().map_err(|why| {
             match self.plan.settings.path_hint(&node.start.command[0]) {
                 Some(hint) => format!("{why}\n{hint}"),
@@ -64,19 +68,20 @@ impl Pause for Cluster {
 
 impl Damage for Cluster {
     fn lose(&mut self, node: NodeId, loss: DiskLoss) {
-        let damaged = if loss == DiskLoss::Disk {
+        if loss == DiskLoss::Disk {
             self.damages.recovering.insert(node);
             let folder = self.data(node);
-            clear(&folder).and_then(|()| fs::write(folder.join(REPLACED), ""))
-        } else {
-            let number = self.damages.power_failures;
-            self.damages.power_failures += 1;
-            let mut draw = Draw::keyed(self.seed, Domain::Disk, node.index() as u64, number);
-            let disk = self.damages.disks.get(node.index());
-            let lost = disk.map_or(Ok(0), |disk| disk.lose(loss, draw.next_u64()));
-            lost.map(|lost| self.damages.lost_writes += lost)
-        };
-        self.damaged(node, damaged);
+            self.damaged(
+                node,
+                clear(&folder).and_then(|()| fs::write(folder.join(REPLACED), "")),
+            );
+            self.order_disk(node, &DiskOrder::Sync);
+            return;
+        }
+
+        let seed = self.disk_seed(node, self.damages.power_failures);
+        self.damages.power_failures += 1;
+        self.damages.lost_writes += self.order_disk(node, &DiskOrder::PowerFailure { loss, seed });
     }
 
     fn slow(&mut self, nodes: &BTreeSet<NodeId>, delay_us: u64) {
@@ -87,7 +92,11 @@ impl Damage for Cluster {
     }
 
     fn fill(&mut self, nodes: &BTreeSet<NodeId>) {
-        self.change_disks(|node, disk| disk.order(&DiskOrder::Full(nodes.contains(&node))));
+        self.change_disks(|node, disk| {
+            disk.order(&DiskOrder::Full(nodes.contains(&node)))
+                .map(drop)
+        });
+        self.damages.had_errors = true;
         let before = std::mem::replace(&mut self.damages.full, nodes.clone());
         // A node whose disk was full is started again, as an operator would do. It may have ended, or be about to.
         for node in before.difference(nodes) {
@@ -104,8 +113,63 @@ impl Cluster {
         self.needed(result.map_err(why));
     }
 
+    fn disk_seed(&self, node: NodeId, number: u64) -> u64 {
+        Draw::keyed(self.seed, Domain::Disk, node.index() as u64, number).next_u64()
+    }
+
+    /// Gives an order to the disk of a node, if it has one. Returns the number of changes that it has lost last.
+    fn order_disk(&mut self, node: NodeId, order: &DiskOrder) -> usize {
+        let report = self
+            .damages
+            .disks
+            .get(node.index())
+            .map(|disk| disk.order(order))
+            .transpose();
+        let lost = report
+            .as_ref()
+            .map_or(0, |report| report.map_or(0, |report| report.lost));
+        self.damaged(node, report.map(drop));
+        lost
+    }
+
+    /// Begins or ends an error of a node's disk. The node may exit meanwhile. At the end, an operator repairs the disk and
+    /// reboots the machine.
+    fn fail_disk(&mut self, name: &'static str, node: NodeId, is_end: bool) {
+        if !is_end {
+            self.damages.had_errors = true;
+            self.damages.failing.push((name, node));
+        }
+        if (name, is_end) == (SYNC_ERROR, false) {
+            self.order_disk(node, &DiskOrder::FailSync(true));
+            return;
+        }
+
+        self.kill(node);
+        let orders = match (name, is_end) {
+            (CORRUPTION, false) => {
+                let seed = self.disk_seed(node, self.run_log.faults().len() as u64);
+                [DiskOrder::Sync, DiskOrder::Corrupt { seed }]
+            }
+            (CORRUPTION, true) => [DiskOrder::Sync, DiskOrder::Repair],
+            _ => [
+                DiskOrder::FailSync(false),
+                DiskOrder::PowerFailure {
+                    loss: DiskLoss::All,
+                    seed: 0,
+                },
+            ],
+        };
+        for order in &orders {
+            self.order_disk(node, order);
+        }
+        self.damages
+            .failing
+            .retain(|failing| !is_end || *failing != (name, node));
+        self.restart(node);
+    }
+
     /// Changes the disk of each node.
-    fn change_disks(&mut self, change: impl Fn(NodeId, &MountedDisk) -> io::Result<()>) {
+    fn change_disks(&mut self, change: impl Fn(NodeId, &NodeDisk) -> io::Result<()>) {
         let disks = NodeId::all(self.nodes.len()).zip(&self.damages.disks);
         let changed = disks.map(|(node, disk)| (node, change(node, disk)));
         for (node, changed) in changed.collect::<Vec<_>>() {
@@ -194,7 +258,7 @@ impl Cluster {
         let settings = Arc::clone(&self.plan.settings);
         let mut own = settings.tables.faults.own.iter();
         let Some((_, table)) = own.find(|(name, _)| name.get_ref() == fault.name) else {
-            return;
+            return self.fail_disk(fault.name, node, is_end);
         };
         let command = if is_end {
             table.end.as_ref()

@@ -18,11 +18,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
-use tribunal_engine::system::RunLog;
+use tribunal_engine::system::{RunLog, SystemUnderTest};
 use tribunal_engine::workload::Workload;
 use tribunal_histories::{NodeId, SortedMap};
 use tribunal_report::progress::note;
-use tribunal_virtual_time::hosts;
+use tribunal_virtual_time::{hosts, nodes};
 
 use self::client::{ClientLine, ClientThread};
 use self::damages::Damages;
@@ -30,7 +30,7 @@ use super::client::{CLIENT, arguments, leader};
 use super::config::claims::needs_disks;
 use super::config::error::Text;
 use super::config::template::TemplateVars;
-use super::disk::{DiskBackend, MountedDisk};
+use super::disk::NodeDisk;
 use super::logs::excerpt::LogLengths;
 use super::network::{Network, NetworkKind, NetworkSetup};
 use super::plan::Plan;
@@ -39,11 +39,13 @@ use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::process::clock::ClockBackend;
 use super::process::failure::{Crash, failed, failed_with_log};
-use super::process::node::{HealthCheck, ServerNode, accepts};
+use super::process::node::{HealthCheck, Retries, ServerNode, accepts};
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::program::ProgramStart;
 use super::process::remote;
+use super::search::Search;
 use crate::Time;
+use crate::world::Feedback;
 
 pub(super) struct Cluster {
     pub(super) plan: Plan,
@@ -62,8 +64,9 @@ pub(super) struct Cluster {
     /// True if a node has crashed. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
     pub(super) clients: Vec<ClientThread>,
-    pub(super) sender: Sender<ClientLine>,
-    pub(super) receiver: Receiver<ClientLine>,
+    /// Carries the lines of clients, and `None` if there may be new faults.
+    pub(super) sender: Sender<Option<ClientLine>>,
+    pub(super) receiver: Receiver<Option<ClientLine>>,
     /// The number of clients that exited without a reply. `None` once any client has replied.
     pub(super) silent_exits: Option<usize>,
     pub(super) start: Instant,
@@ -74,6 +77,10 @@ pub(super) struct Cluster {
     pub(super) leader: Option<LeaderWatch>,
     pub(super) damages: Damages,
     pub(super) own_faults: OwnFaults,
+    /// In virtual time, once the workload has started.
+    pub(super) search: Option<Search>,
+    /// True while faults may overlap, so that a node may start in the middle of one.
+    is_mixed: bool,
     /// When the nodes were last checked, and how often so far.
     pub(super) last_poll: Instant,
     ticks: u64,
@@ -140,17 +147,9 @@ impl Cluster {
         let folder =
             empty().map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
         let is_client_cut = plan.settings.tables.client.get_ref().cut.unwrap_or(true);
-        let (processes, clock_backend, disk_backend): (_, _, fn(NodeId) -> _) = match plan.time {
-            Time::Virtual => (
-                Processes::in_world(is_client_cut),
-                ClockBackend::World,
-                |node| DiskBackend::World(ProcessOwner::Node(node).host()),
-            ),
-            Time::Real | Time::Stepped => {
-                (Processes::new(is_client_cut), ClockBackend::Vdso, |_| {
-                    DiskBackend::Local
-                })
-            }
+        let (processes, clock_backend) = match plan.time {
+            Time::Virtual => (Processes::in_world(is_client_cut), ClockBackend::World),
+            Time::Real | Time::Stepped => (Processes::new(is_client_cut), ClockBackend::Vdso),
         };
         let network = start_network(plan, seed, &folder, &processes)
             .map_err(|error| format!("cannot set up the network: {error}"))?;
@@ -180,22 +179,44 @@ impl Cluster {
             leader: None,
             damages: Damages::default(),
             own_faults: OwnFaults::default(),
+            search: None,
+            is_mixed: false,
             last_poll: Instant::now(),
             ticks: 0,
             log_lengths: LogLengths::default(),
         };
 
         for node in NodeId::all(plan.nodes) {
-            if needs_disks(&plan.claimed) {
-                let disk = MountedDisk::mount(&cluster.data(node), disk_backend(node));
-                let disk =
-                    disk.map_err(|error| format!("cannot mount the disk of {node}: {error}"))?;
-                cluster.damages.disks.push(disk);
-            }
+            let disk = cluster.machine(node);
+            let disk =
+                disk.map_err(|error| format!("cannot set up the disk of {node}: {error}"))?;
+            cluster.damages.disks.extend(disk);
             let node = cluster.node(node)?;
             cluster.nodes.push(node);
         }
         Ok(cluster)
+    }
+
+    /// Prepares the machine of a node. Returns its disk, if any fault needs one.
+    fn machine(&self, node: NodeId) -> io::Result<Option<NodeDisk>> {
+        let (folder, has_disk) = (self.data(node), needs_disks(&self.plan.claimed));
+        if self.plan.time != Time::Virtual {
+            return has_disk.then(|| NodeDisk::mount(&folder)).transpose();
+        }
+
+        let host = ProcessOwner::Node(node).host();
+        fs::create_dir_all(&folder)?;
+        let disk = has_disk
+            .then(|| NodeDisk::in_world(&folder, host))
+            .transpose()?;
+        let processors = self.plan.processors(self.seed);
+        nodes::add(nodes::Node {
+            host,
+            folder,
+            has_disk,
+            processors,
+        })?;
+        Ok(disk)
     }
 
     fn node(&self, id: NodeId) -> Result<ServerNode, String> {
@@ -242,6 +263,8 @@ impl Cluster {
             program: None,
             health: Arc::default(),
             is_paused: false,
+            log_start: 0,
+            retries: Retries::default(),
         })
     }
 
@@ -375,9 +398,27 @@ impl Cluster {
         if self.plan.time == Time::Virtual {
             // From here on, the world records messages if it was asked to.
             let _ = hosts::begin();
+            let sender = self.sender.clone();
+            let search = Search::begin(&self.plan, self.seed, move || drop(sender.send(None)));
+            self.search = self.supervised(search);
+            self.is_mixed = self.plan.is_mixed(self.seed);
         }
         self.start = Instant::now();
         self.log_lengths = LogLengths::new(self.nodes.iter().map(|node| node.start.log.clone()));
+    }
+
+    /// Ends the run. What the nodes do while they are stopped is not part of it.
+    pub(super) fn end(&mut self) {
+        self.log_lengths.note(self.now_us());
+        if self.search.is_some() {
+            let asked = Feedback::ask_supervisor(&self.folder);
+            self.supervised(asked);
+        }
+    }
+
+    /// Returns the result of an order to the supervisor, or records the error, which aborts the run.
+    fn supervised<T>(&mut self, result: io::Result<T>) -> Option<T> {
+        self.needed(result.map_err(|error| format!("cannot control virtual time: {error}")))
     }
 
     /// Creates the operations of this run.
@@ -385,7 +426,7 @@ impl Cluster {
     /// # Errors
     /// If the user's program for the operations fails.
     pub(super) fn workload(&self) -> Result<Workload, String> {
-        let (entry, options) = (self.plan.workload, &self.plan.options);
+        let (entry, options) = (self.plan.workload, &self.plan.options_of(self.seed));
         let Some(table) = self.plan.settings.own_workload(entry) else {
             return Ok(entry.workload(options));
         };

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::generator::{Invocation, once, sleep};
-use tribunal_engine::nemesis::Nemesis;
+use tribunal_engine::nemesis::{Fault, Nemesis, NemesisContext, Progress};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::drive::{Options, drive};
 use tribunal_engine::system::{
@@ -46,7 +46,7 @@ impl Cluster {
         let start = self.client_program(beside.map(ProcessOwner::Client), &client_name(process));
         let (began, sender) = (Some(Instant::now()), self.sender.clone());
         // After the run is over, the receiver is gone.
-        let listener = Box::new(move |line| drop(sender.send((thread, began, line))));
+        let listener = Box::new(move |line| drop(sender.send(Some((thread, began, line)))));
         let started = start.and_then(|start| start.spawn(Some(listener)));
         let program = self.needed(started);
         let client = &mut self.clients[thread];
@@ -173,6 +173,10 @@ impl Cluster {
         let operation = operation.expect("an operation that ends was in flight");
         let (process, call) = (operation.process, operation.call);
         self.run_log.complete(process, kind, &call, &value);
+        if kind == Kind::Ok {
+            let node = thread % self.nodes.len();
+            self.nodes[node].has_served();
+        }
         Completion {
             thread,
             kind,
@@ -232,7 +236,7 @@ impl SystemUnderTest for Cluster {
         client.untaken_ns = Some(self.run_log.now_ns.unwrap_or_default());
         if call.function == CRASH {
             let answer = r#"{"type":"info"}"#.to_owned();
-            let _ = self.sender.send((thread, client.began, Some(answer)));
+            let _ = self.sender.send(Some((thread, client.began, Some(answer))));
         } else if let Some(program) = &mut client.program
             && let Some(stdin) = &mut program.child.stdin
         {
@@ -268,11 +272,19 @@ impl SystemUnderTest for Cluster {
         let left = left_us.map_or(TICK, Duration::from_micros).min(TICK);
         let first = self.receiver.recv_timeout(left).ok();
         let receiver: Vec<_> = first.into_iter().chain(self.receiver.try_iter()).collect();
-        let completions = receiver.into_iter().filter_map(|line| self.take(line));
+        let completions = receiver
+            .into_iter()
+            .flatten()
+            .filter_map(|line| self.take(line));
         completions.collect()
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
+        self.is_mixed = false;
+        if let Some(search) = &mut self.search {
+            let calmed = search.calm();
+            self.supervised(calmed);
+        }
         self.finish_own_faults(stop);
         self.nodes
             .iter_mut()
@@ -298,6 +310,31 @@ impl SystemUnderTest for Cluster {
         let mut idle = self.damages.idle();
         idle.extend(self.network.idle());
         idle
+    }
+
+    fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
+        if self.search.is_none() {
+            return Vec::new();
+        }
+
+        // The nemesis leaves out what is impossible when the time has come, so the state of the nodes does not matter.
+        let context = NemesisContext {
+            time_us: self.now_us(),
+            nodes: self.nodes.len(),
+            leaders: self.leaders(),
+            up: BTreeSet::new(),
+            paused: BTreeSet::new(),
+            recovering: BTreeSet::new(),
+            progress: Progress::default(),
+        };
+        self.run_log.now_ns = u64::try_from(self.start.elapsed().as_nanos()).ok();
+        let planned = self
+            .search
+            .as_mut()
+            .map(|search| search.plan(&context, &mut self.run_log));
+        self.supervised(planned.transpose())
+            .flatten()
+            .unwrap_or_default()
     }
 
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {

@@ -104,9 +104,12 @@ impl Cluster {
             let node = &mut self.nodes[index];
             let (id, served) = (node.id, node.is_healthy());
             if let Some(end) = node.poll_exit()
-                && !self.damages.full.contains(&id)
+                && !self.damages.excuses(id)
             {
                 self.handle_exit(id, served, &end);
+            }
+            if self.nodes[index].retries.is_due() {
+                self.restart(id);
             }
         }
     }
@@ -129,8 +132,14 @@ impl Cluster {
             let failure = exited_early(what, status, hint.as_deref(), log);
             self.failure.get_or_insert(failure);
         } else {
-            self.first_crash
-                .get_or_insert_with(|| Crash::new(node, status, log));
+            let server = &mut self.nodes[node.index()];
+            let crash = Crash::new(node, status, &server.start.log, server.log_start);
+            // A server may refuse to start while it cannot reach the others. It must start once the faults have ended.
+            if status.code().is_some() && crash.signature.is_none() && server.retries.plan() {
+                return;
+            }
+
+            self.first_crash.get_or_insert(crash);
             self.is_over.store(true, Ordering::Relaxed);
             // The node was started again once, and has now ended again.
             if !self.crashed.insert(node) {

@@ -20,6 +20,7 @@ etcd                      etcd/etcd.toml
 etcd/serializable         etcd/etcd.toml            reads=serializable
 etcd/lock                 etcd/lock.toml
 etcd/fenced-lock          etcd/lock.toml            writes=fenced
+etcd/watch                etcd/watch.toml
 mariadb                   mariadb/mariadb.toml      isolation=SERIALIZABLE
 mariadb/read-committed    mariadb/mariadb.toml      isolation=READ COMMITTED
 mariadb/repeatable-read   mariadb/mariadb.toml
@@ -27,6 +28,7 @@ mariadb/serializable      mariadb/mariadb.toml      isolation=SERIALIZABLE
 nats                      nats/nats.toml
 postgres                  postgres/postgres.toml
 postgres/asynchronous     postgres/patroni.toml     synchronous=false
+postgres/maintenance      postgres/maintenance.toml
 postgres/patroni          postgres/patroni.toml
 postgres/read-committed   postgres/postgres.toml    isolation=READ COMMITTED
 postgres/repeatable-read  postgres/postgres.toml    isolation=REPEATABLE READ
@@ -36,11 +38,12 @@ redis/cluster             redis/cluster.toml
 redis/failover            redis/failover.toml
 redis/in-memory           redis/in-memory.toml
 redis/one-primary         redis/one-primary.toml
+sqlite                    sqlite/sqlite.toml
 zookeeper                 zookeeper/zookeeper.toml
 zookeeper/local           zookeeper/zookeeper.toml  reads=local";
 
 /// For each server or subject: a program or file that it needs, and the Debian packages that provide it.
-const REQUIREMENTS: [(&str, &str, &str); 8] = [
+const REQUIREMENTS: [(&str, &str, &str); 9] = [
     ("etcd", "etcd", "etcd-server"),
     ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
     ("nats", "nats-server", "nats-server"),
@@ -48,6 +51,7 @@ const REQUIREMENTS: [(&str, &str, &str); 8] = [
     ("postgres/asynchronous", "patroni", PATRONI),
     ("postgres/patroni", "patroni", PATRONI),
     ("redis", "redis-server", "redis-server"),
+    ("sqlite", "python3", "python3"),
     (
         "zookeeper",
         "/usr/share/java/zookeeper.jar",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::nemesis::{Capability, Family, Selection};
+use tribunal_engine::nemesis::{Capability, Family, Selection, add_disk_family};
 
 /// The capabilities for these faults. They are used if the server claims to survive them, or if the user names them.
 pub(crate) const CLAIMED: [Capability; 4] = [
@@ -28,4 +28,22 @@ pub fn claimed(nemesis: &Selection, survives: &[&'static Family]) -> BTreeSet<Ca
 /// Returns whether any of these capabilities needs a disk.
 pub fn needs_disks(claimed: &BTreeSet<Capability>) -> bool {
     claimed.contains(&Capability::Disk) || claimed.contains(&Capability::Space)
+}
+
+/// The next sync of a file fails with `EIO`.
+pub(crate) const SYNC_ERROR: &str = "sync-error";
+
+/// A sector of a node's files is corrupted.
+pub(crate) const CORRUPTION: &str = "corruption";
+
+/// The faults that only audits have. They exist once a file claims to survive them, or the user names them.
+pub(crate) const DISK_ERRORS: [&str; 2] = [CORRUPTION, SYNC_ERROR];
+
+/// Makes the disk errors among the names in `--faults` known, unless the file has faults of its own with their names.
+pub fn register_named(names: &str) {
+    for name in names.split(',').map(str::trim) {
+        if DISK_ERRORS.contains(&name) && name.parse::<Selection>().is_err() {
+            add_disk_family(name);
+        }
+    }
 }

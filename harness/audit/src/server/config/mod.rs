@@ -7,6 +7,7 @@ pub(super) mod error;
 mod fault_tables;
 mod hints;
 mod hosts;
+pub(super) mod output;
 mod schedule;
 pub(super) mod settings;
 pub(super) mod tables;

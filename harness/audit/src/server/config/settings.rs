@@ -15,6 +15,7 @@ use tribunal_report::exit::Failure;
 
 use super::error::{ConfigError, Text, with_line, wrong};
 use super::hints::syntax_hint;
+use super::output::OutputProperties;
 use super::tables::{CLIENT, Tables};
 use super::template::TemplateVars;
 use super::workload::WorkloadTable;
@@ -49,6 +50,7 @@ pub struct Settings {
     pub workloads: Vec<&'static Entry>,
     /// How long faults last, and the calm between them.
     pub pace: Pace,
+    pub(crate) output: OutputProperties,
     /// The tables of the file, with everything that needs no other form.
     pub(crate) tables: Tables,
     /// The text of the whole file.
@@ -107,6 +109,7 @@ impl Settings {
             stop_signal: tables.stop_signal()?,
             workloads: tables.workloads()?,
             pace: tables.pace()?,
+            output: tables.output.properties()?,
             tables,
             text: text.to_owned(),
         })
@@ -332,7 +335,7 @@ workloads = ["register"]
         x/a.toml, line 10: client.workloads is empty; list at least one workload
         x/a.toml, line 12: unknown signal `USR9`; expected one of: TERM, INT, QUIT, HUP, KILL
         x/a.toml, line 12: `host` is a built-in placeholder; choose another name for the parameter
-        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe
+        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe, corruption, sync-error
         x/a.toml, line 12: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
         x/a.toml, line 1: `nodes` must be between 1 and 16
         x/a.toml, line 1: unknown network `radio`; expected one of: loopback, namespaces

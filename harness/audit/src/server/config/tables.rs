@@ -3,15 +3,16 @@
 use rustix::process::Signal;
 use serde::Deserialize;
 use toml::Spanned;
-use tribunal_engine::nemesis::{FAMILIES, Family, Pace};
+use tribunal_engine::nemesis::{FAMILIES, Family, Pace, add_disk_family};
 use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::{NodeId, SortedMap};
 
-use super::claims::CLAIMED;
+use super::claims::{CLAIMED, DISK_ERRORS};
 use super::client::{ClientTable, LeaderTable, Operations};
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::fault_tables::FaultsTable;
 use super::hosts::HostsTable;
+use super::output::OutputTable;
 use super::schedule::ScheduleTable;
 use super::template::is_taken;
 use super::workload::WorkloadTable;
@@ -45,6 +46,8 @@ pub(crate) struct Tables {
     #[serde(default)]
     pub(crate) logs: SortedMap<LogFormat, Text>,
     pub(crate) leader: Option<Spanned<LeaderTable>>,
+    #[serde(default)]
+    pub(crate) output: OutputTable,
     /// Additional programs that judge the history, by name.
     #[serde(default)]
     pub(crate) checker: SortedMap<String, CheckerTable>,
@@ -338,12 +341,12 @@ impl Tables {
     pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, ConfigError> {
         let is_claim = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
         let claims = FAMILIES.iter().filter(is_claim);
-        let claims: Vec<_> = claims.map(|family| (family.name, family)).collect();
-        let claimed = self
-            .faults
-            .survives
-            .iter()
-            .map(|name| named("optional fault", name, &claims));
+        let claims = claims.map(|family| (family.name, Some(family)));
+        let claims: Vec<_> = claims.chain(DISK_ERRORS.map(|name| (name, None))).collect();
+        let claimed = self.faults.survives.iter().map(|name| {
+            let family = named("optional fault", name, &claims)?;
+            Ok(family.unwrap_or_else(|| add_disk_family(name.get_ref())))
+        });
         claimed.collect()
     }
 

@@ -1,26 +1,25 @@
 //! Serves the files of a disk to Linux through FUSE. Each request is carried out in the folder underneath.
-//!
-//! Names are durable at once, as on a disk that was mounted with `dirsync`. Content and length are durable once the
-//! file was synced.
 
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::fs::{FileExt, MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
+use std::slice;
 use std::time::{Duration, SystemTime};
 
 use fuser::{
     BsdFileFlags, FileAttr, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
     OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry,
-    ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
+    ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
 };
-use rustix::fs::{CWD, FileType as Kind, Mode, RawMode, renameat_with};
+use rustix::fs::{CWD, FallocateFlags, FileType as Kind, Mode, RawMode, renameat_with};
 use rustix::io::Errno;
 
-use super::orders::ORDER;
-use super::unsynced::{WrittenBy, read};
-use super::volume::{Volume, set_mode};
+use tribunal_virtual_time::nodes::{Disk, DiskCall};
+
+use super::volume::{Volume, path_of, set_mode};
+use crate::folder::read;
 
 /// The kernel must ask again each time, because a power failure changes files without its knowledge.
 const TTL: Duration = Duration::ZERO;
@@ -65,6 +64,40 @@ impl Volume {
         answer!(reply, found, file => reply.entry(&TTL, &file, Generation(0)));
     }
 
+    /// Creates a file, and answers with it.
+    fn create_with(
+        &self,
+        (folder, name): (INodeNo, &OsStr),
+        owner: Option<Owner>,
+        reply: ReplyEntry,
+        make: &dyn Fn(&Path) -> io::Result<()>,
+    ) {
+        self.answer_with(folder, name, reply, |path| {
+            let paths = &[path.to_owned()];
+            self.change(
+                DiskCall::Names {
+                    paths,
+                    removes: false,
+                },
+                &|| make(path),
+            )?;
+
+            // In a folder with the setgid bit, a new file has the folder's group already.
+            let inherits = fs::metadata(self.path(folder)?)?.mode() & 0o2000 != 0;
+            owner.map_or(Ok(()), |owner| {
+                lchown(path, Some(owner.uid), (!inherits).then_some(owner.gid))
+            })
+        });
+    }
+
+    fn resize(&self, ino: INodeNo, length: u64) -> io::Result<()> {
+        let opened = self.file(ino)?;
+        let file = &path_of(&opened);
+        self.change(DiskCall::Resize { file, length }, &|| {
+            opened.set_len(length)
+        })
+    }
+
     /// Removes a file from its path. Programs that have it open can still use it.
     fn remove(
         &self,
@@ -75,7 +108,14 @@ impl Volume {
     ) {
         let removed = self.child(folder, name).and_then(|path| {
             let file = fs::symlink_metadata(&path)?;
-            remove(path)?;
+            let paths = slice::from_ref(&path);
+            self.change(
+                DiskCall::Names {
+                    paths,
+                    removes: true,
+                },
+                &|| remove(path.clone()),
+            )?;
             self.state().lost_name(&file, folder, name);
             Ok(())
         });
@@ -118,8 +158,7 @@ impl Filesystem for Volume {
     ) {
         let set = || {
             if let Some(length) = size {
-                let file = self.file(ino)?;
-                self.state().set_length(ino, &file, length)?;
+                self.resize(ino, length)?;
             }
             if let Some(mode) = mode {
                 self.set_mode(ino, mode)?;
@@ -148,10 +187,10 @@ impl Filesystem for Volume {
         mode: u32,
         _umask: u32,
         _rdev: u32,
-        _: Owner,
+        owner: Owner,
         reply: ReplyEntry,
     ) {
-        self.answer_with(parent, name, reply, |path| {
+        self.create_with((parent, name), Some(owner), reply, &|path| {
             let kind = Kind::from_raw_mode(mode as RawMode);
             rustix::fs::mknodat(CWD, path, kind, Mode::from_raw_mode(mode as RawMode), 0)?;
             set_mode(path, mode)
@@ -165,10 +204,10 @@ impl Filesystem for Volume {
         name: &OsStr,
         mode: u32,
         _umask: u32,
-        _: Owner,
+        owner: Owner,
         reply: ReplyEntry,
     ) {
-        self.answer_with(parent, name, reply, |path| {
+        self.create_with((parent, name), Some(owner), reply, &|path| {
             fs::create_dir(path)?;
             set_mode(path, mode)
         });
@@ -188,10 +227,12 @@ impl Filesystem for Volume {
         parent: INodeNo,
         name: &OsStr,
         target: &Path,
-        _: Owner,
+        owner: Owner,
         reply: ReplyEntry,
     ) {
-        self.answer_with(parent, name, reply, |path| symlink(target, path));
+        self.create_with((parent, name), Some(owner), reply, &|path| {
+            symlink(target, path)
+        });
     }
 
     fn rename(
@@ -210,7 +251,15 @@ impl Filesystem for Volume {
             let moved = fs::symlink_metadata(&from)?.ino();
             let there = fs::symlink_metadata(&to).ok();
             let flags = rustix::fs::RenameFlags::from_bits_retain(flags.bits());
-            renameat_with(CWD, from, CWD, to, flags)?;
+            let paths = &[from, to];
+            let rename = || Ok(renameat_with(CWD, &paths[0], CWD, &paths[1], flags)?);
+            self.change(
+                DiskCall::Names {
+                    paths,
+                    removes: true,
+                },
+                &rename,
+            )?;
 
             let mut state = self.state();
             // If both names belong to the same file, both remain.
@@ -237,9 +286,12 @@ impl Filesystem for Volume {
         newname: &OsStr,
         reply: ReplyEntry,
     ) {
-        self.answer_with(newparent, newname, reply, |path| {
-            fs::hard_link(self.path(ino)?, path)
-        });
+        match self.path(ino) {
+            Ok(old) => self.create_with((newparent, newname), None, reply, &|path| {
+                fs::hard_link(&old, path)
+            }),
+            Err(error) => reply.error(error.into()),
+        }
     }
 
     fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
@@ -261,7 +313,7 @@ impl Filesystem for Volume {
         reply: ReplyData,
     ) {
         let file = self.file(ino);
-        let data = file.and_then(|file| read(&file, offset, size as usize));
+        let data = file.and_then(|file| read(&file, offset, size.into()));
         answer!(reply, data, data => reply.data(&data));
     }
 
@@ -272,18 +324,22 @@ impl Filesystem for Volume {
         _: FileHandle,
         offset: u64,
         data: &[u8],
-        flags: WriteFlags,
+        _: WriteFlags,
         _: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        let file = self.file(ino);
-        let by = if flags.contains(WriteFlags::FUSE_WRITE_CACHE) {
-            WrittenBy::Memory
-        } else {
-            WrittenBy::Call
-        };
-        let written = file.and_then(|file| self.state().change(ino, &file, offset, data, by));
+        let written = self.file(ino).and_then(|opened| {
+            let (file, count) = (&path_of(&opened), data.len() as u64);
+            self.change(
+                DiskCall::Write {
+                    file,
+                    offset,
+                    count,
+                },
+                &|| opened.write_all_at(data, offset),
+            )
+        });
         answer!(reply, written, () => reply.written(data.len() as u32));
     }
 
@@ -302,13 +358,18 @@ impl Filesystem for Volume {
     }
 
     fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        let (volume, state) = (self.clone(), self.state());
-        let (made, delay) = (state.unsynced.made, state.delay);
+        let file = match self.file(ino) {
+            Ok(file) => file,
+            Err(error) => return reply.error(error.into()),
+        };
+        let (volume, mut state) = (self.clone(), self.state());
+        let (last, delay) = (state.folder.begin_sync(Some(&path_of(&file))), state.delay);
         drop(state);
+
         let sync = move || {
             std::thread::sleep(delay);
-            volume.state().unsynced.sync(ino.0, made);
-            reply.ok();
+            let synced = volume.state().folder.end_sync(Some(&path_of(&file)), last);
+            answer!(reply, synced, () => reply.ok());
         };
         if delay.is_zero() {
             sync()
@@ -316,6 +377,17 @@ impl Filesystem for Volume {
             // Other requests need not wait for this one.
             drop(std::thread::spawn(sync))
         }
+    }
+
+    fn fsyncdir(
+        &self,
+        request: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        only_data: bool,
+        reply: ReplyEmpty,
+    ) {
+        self.fsync(request, ino, handle, only_data, reply);
     }
 
     fn opendir(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -369,41 +441,12 @@ impl Filesystem for Volume {
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
-        let free = if self.state().is_full { 0 } else { BLOCKS };
+        let free = if self.state().folder.is_full {
+            0
+        } else {
+            BLOCKS
+        };
         reply.statfs(BLOCKS, free, free, FILES, FILES, BLOCK, NAME_MAX, BLOCK);
-    }
-
-    fn setxattr(
-        &self,
-        _: &Request,
-        ino: INodeNo,
-        name: &OsStr,
-        value: &[u8],
-        _: i32,
-        _: u32,
-        reply: ReplyEmpty,
-    ) {
-        let is_order = ino == INodeNo::ROOT && name == ORDER;
-        let set = || {
-            if is_order {
-                self.state().obey(value)
-            } else {
-                Err(Errno::OPNOTSUPP.into())
-            }
-        };
-        answer!(reply, set(), () => reply.ok());
-    }
-
-    fn listxattr(&self, _: &Request, ino: INodeNo, size: u32, reply: ReplyXattr) {
-        let list = match ino {
-            INodeNo::ROOT => self.state().report.as_name(),
-            _ => Vec::new(),
-        };
-        match size {
-            0 => reply.size(list.len() as u32),
-            _ if list.len() > size as usize => reply.error(fuser::Errno::ERANGE),
-            _ => reply.data(&list),
-        }
     }
 
     fn fallocate(
@@ -417,14 +460,27 @@ impl Filesystem for Volume {
         reply: ReplyEmpty,
     ) {
         let allocate = || {
-            let (file, end) = (self.file(ino)?, offset + length);
-            let mut state = self.state();
-            state.has_space(&file, end)?;
+            let (opened, end) = (self.file(ino)?, offset + length);
+            let file = &path_of(&opened);
             match mode {
-                0 if file.metadata()?.len() < end => state.set_length(ino, &file, end),
-                // Reserved space that does not change the length is always available.
-                0 | 1 => Ok(()),
-                _ => Err(Errno::OPNOTSUPP.into()),
+                0 if opened.metadata()?.len() < end => self.resize(ino, end),
+                // Only a disk that is told to be full lacks space, so nothing has to be allocated underneath.
+                0 | 1 => self.change(DiskCall::Reserve { file, end }, &|| Ok(())),
+                _ => {
+                    let flags = FallocateFlags::from_bits_retain(mode as _);
+                    let zero = || Ok(rustix::fs::fallocate(&*opened, flags, offset, length)?);
+                    if !flags.intersects(FallocateFlags::PUNCH_HOLE | FallocateFlags::ZERO_RANGE) {
+                        return Err(Errno::OPNOTSUPP.into());
+                    }
+                    self.change(
+                        DiskCall::Write {
+                            file,
+                            offset,
+                            count: length,
+                        },
+                        &zero,
+                    )
+                }
             }
         };
         answer!(reply, allocate(), () => reply.ok());

@@ -1,81 +1,65 @@
 //! A node's disk, with faults: it can lose what was not synced, take long for a sync, or have no space left.
 //!
-//! It is mounted over the node's folder and stores everything there, so the files remain when the disk is gone. The
-//! mount is in the audit's own namespace, so it always ends with the audit.
-//!
-//! In virtual time, the process that started the world serves the disk with the same code, because the world stands
-//! still while one of its programs waits for a file.
+//! In real time, it is a FUSE file system that is mounted over the node's folder and stores everything there. The mount
+//! is in the audit's own namespace, so it always ends with the audit. In virtual time nothing is mounted, because the
+//! supervisor sees the node's calls. Both tell a [`Folder`](crate::folder::Folder) of each change.
 
 mod filesystem;
-mod orders;
 mod state;
-mod unsynced;
+mod syncs;
 mod volume;
 
 use std::fs::{self, File};
 use std::io;
-use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 use std::time::Duration;
 
 use fuser::{BackgroundSession, Config, MountOption, Session, SessionACL};
+use tribunal_report::progress::note;
 use tribunal_virtual_time::hosts::{self, Host};
-
-pub(super) use self::orders::{DiskOrder, DiskReport};
-use tribunal_engine::nemesis::DiskLoss;
+use tribunal_virtual_time::nodes::{self, Disk};
 
 use self::volume::Volume;
+use crate::folder::trash_of;
+pub(super) use crate::folder::{DiskOrder, DiskReport, clear};
 
-/// The process that serves a disk.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum DiskBackend {
-    /// Real time: threads of this process.
-    Local,
-    /// Virtual time: the process that started the world. The disk belongs to this host.
-    World(Host),
-}
-
-/// A mounted disk. It is unmounted when this is dropped.
-pub(super) struct MountedDisk {
+/// The disk of a node. It ends when this is dropped, and the files remain.
+pub(super) struct NodeDisk {
     folder: PathBuf,
-    mount: Mount,
+    backend: Backend,
 }
 
-enum Mount {
-    Local { _session: BackgroundSession },
+enum Backend {
+    Mounted {
+        volume: Volume,
+        _session: BackgroundSession,
+    },
     World(Host),
 }
 
 /// Mounts a disk to find out whether that is allowed.
-pub(super) fn probe(backend: DiskBackend) -> Result<(), String> {
-    let mounted = tempfile::tempdir().and_then(|folder| {
-        let disk = MountedDisk::mount(folder.path(), backend)?;
-        fs::write(folder.path().join("file"), "")?;
-        drop(disk);
-        Ok(())
+pub(super) fn probe() -> Result<(), String> {
+    let mounted = tempfile::tempdir().and_then(|place| {
+        let disk = NodeDisk::mount(&place.path().join("disk"))?;
+        fs::write(disk.folder.join("file"), "")
     });
     mounted.map_err(|error| format!("cannot mount a FUSE disk in a namespace: {error}"))
 }
 
-impl MountedDisk {
-    /// Replaces a folder by a disk with the same content.
-    pub(super) fn mount(folder: &Path, backend: DiskBackend) -> io::Result<Self> {
+impl NodeDisk {
+    /// Replaces a folder by a disk with the same content, which threads of this process serve.
+    pub(super) fn mount(folder: &Path) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
-        let mount = match backend {
-            DiskBackend::Local => Mount::Local {
-                _session: Self::serve_here(folder)?,
-            },
-            DiskBackend::World(host) => hosts::mount(folder).map(|()| Mount::World(host))?,
-        };
-        Ok(Self {
-            folder: folder.to_owned(),
-            mount,
-        })
-    }
+        fs::create_dir_all(trash_of(folder))?;
+        let volume = Volume::new(File::open(folder)?, trash_of(folder));
+        if let Err(why) = syncs::watch(folder, volume.weak_state()) {
+            static WARNING: Once = Once::new();
+            WARNING.call_once(|| {
+                note(&format!("warning: disks cannot see calls of sync and syncfs ({why}); a server that relies on them will lose data"));
+            });
+        }
 
-    /// Mounts a disk that threads of this process serve.
-    fn serve_here(folder: &Path) -> io::Result<BackgroundSession> {
-        let volume = Volume::new(File::open(folder)?);
         let mut config = Config::default();
         config.mount_options = vec![
             MountOption::FSName("tribunal".to_owned()),
@@ -83,67 +67,53 @@ impl MountedDisk {
         ];
         // A node may run as another user.
         config.acl = SessionACL::All;
-        Session::new(volume, folder, &config)?.spawn()
+        let _session = Session::new(volume.clone(), folder, &config)?.spawn()?;
+        Ok(Self {
+            folder: folder.to_owned(),
+            backend: Backend::Mounted { volume, _session },
+        })
     }
 
-    /// Changes how the disk behaves.
-    pub(super) fn order(&self, order: &DiskOrder) -> io::Result<()> {
-        order.tell(&self.folder)
+    /// Returns the disk of a node that was [added](nodes::add) to this world with one.
+    pub(super) fn in_world(folder: &Path, host: Host) -> io::Result<Self> {
+        fs::create_dir_all(trash_of(folder))?;
+        Ok(Self {
+            folder: folder.to_owned(),
+            backend: Backend::World(host),
+        })
+    }
+
+    /// Changes how the disk behaves. Before a power failure, all programs that use the disk must have ended.
+    pub(super) fn order(&self, order: &DiskOrder) -> io::Result<DiskReport> {
+        let text = serde_json::to_string(order)?;
+        let reply = match &self.backend {
+            Backend::World(host) => nodes::order_disk(*host, text)?,
+            Backend::Mounted { volume, .. } => {
+                if matches!(order, DiskOrder::PowerFailure { .. }) {
+                    // Linux may still have changes of mapped memory, which must not arrive afterwards.
+                    rustix::fs::syncfs(File::open(&self.folder)?)?;
+                }
+                volume.state().folder.obey(&text)?
+            }
+        };
+        Ok(serde_json::from_str(&reply)?)
     }
 
     /// Makes each sync take this much longer.
     pub(super) fn set_sync_delay(&self, delay: Duration) -> io::Result<()> {
-        match self.mount {
-            Mount::Local { .. } => self.order(&DiskOrder::Slow(delay)),
-            // The delay must pass in virtual time, which the disk's server cannot see.
-            Mount::World(host) => hosts::slow_disk(host, delay),
+        match &self.backend {
+            Backend::Mounted { volume, .. } => volume.state().delay = delay,
+            Backend::World(host) => hosts::slow_disk(*host, delay)?,
         }
-    }
-
-    /// Asks the disk for the effects of what was done to it.
-    pub(super) fn report(&self) -> io::Result<DiskReport> {
-        DiskReport::of(&self.folder)
-    }
-
-    /// Loses what was not synced, or some of it. Returns how many writes were lost. No program uses the disk any more.
-    pub(super) fn lose(&self, loss: DiskLoss, seed: u64) -> io::Result<usize> {
-        // Writes to mapped memory that Linux has not passed on yet are lost in any case.
-        self.order(&DiskOrder::PowerOff)?;
-        let flushed = File::open(&self.folder).and_then(|folder| Ok(rustix::fs::syncfs(folder)?));
-        self.order(&DiskOrder::PowerOn { loss, seed })?;
-        flushed?;
-        Ok(self.report()?.lost)
+        Ok(())
     }
 }
 
-impl Drop for MountedDisk {
+impl Drop for NodeDisk {
     fn drop(&mut self) {
-        if let Mount::World(_) = self.mount {
-            // If this fails, the mount still ends with the world.
-            let _ = hosts::unmount(&self.folder);
-        }
+        // If this fails, the removed files stay with the node's data.
+        let _ = fs::remove_dir_all(trash_of(&self.folder));
     }
-}
-
-/// Serves the disk of a world from the content of a folder, until the disk is unmounted.
-pub fn serve_disk(device: OwnedFd, folder: File) {
-    let volume = Volume::new(folder);
-    let session = Session::from_fd(volume, device, SessionACL::All, Config::default());
-    // If this fails, programs that use the disk get an error.
-    let _ = session.and_then(Session::run);
-}
-
-/// Removes the content of a folder.
-pub(super) fn clear(folder: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            fs::remove_dir_all(entry.path())?
-        } else {
-            fs::remove_file(entry.path())?
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -155,22 +125,22 @@ mod tests {
     };
     use rustix::io::Errno;
     use tempfile::TempDir;
+    use tribunal_engine::nemesis::DiskLoss;
     use tribunal_test_needs::needs;
 
     use super::*;
 
-    /// Returns an empty disk and its folder.
-    fn mounted() -> (MountedDisk, TempDir) {
+    /// Returns an empty disk, and the folder that contains it.
+    fn mounted() -> (NodeDisk, TempDir) {
         let place = tempfile::tempdir().unwrap();
-        let disk = MountedDisk::mount(place.path(), DiskBackend::Local);
-        (disk.unwrap(), place)
+        (NodeDisk::mount(&place.path().join("n1")).unwrap(), place)
     }
 
     #[needs(fuse, root)]
     #[test]
     fn files_keep_what_was_synced_wherever_they_are_moved() {
-        let (disk, place) = mounted();
-        let at = |name: &str| place.path().join(name);
+        let (disk, _place) = mounted();
+        let at = |name: &str| disk.folder.join(name);
         fs::create_dir(at("old")).unwrap();
         fs::write(at("old/file"), "synced").unwrap();
         let open = File::open(at("old/file")).unwrap();
@@ -178,10 +148,18 @@ mod tests {
         fs::rename(at("old"), at("new")).unwrap();
         fs::hard_link(at("new/file"), at("link")).unwrap();
         fs::remove_file(at("new/file")).unwrap();
+        fs::write(at("new/file"), "").unwrap();
+        for folder in ["", "new"] {
+            File::open(at(folder)).unwrap().sync_all().unwrap();
+        }
         fs::write(at("new/file"), "lost").unwrap();
         assert_eq!(io::read_to_string(open).unwrap(), "synced");
 
-        assert!(disk.lose(DiskLoss::All, 0).unwrap() > 0);
+        let failure = DiskOrder::PowerFailure {
+            loss: DiskLoss::All,
+            seed: 0,
+        };
+        assert!(disk.order(&failure).unwrap().lost > 0);
         assert_eq!(fs::read_to_string(at("link")).unwrap(), "synced");
         assert_eq!(fs::read_to_string(at("new/file")).unwrap(), "");
     }
@@ -190,24 +168,24 @@ mod tests {
     #[needs(fuse, root)]
     #[test]
     fn a_folder_can_be_emptied_while_it_is_read() {
-        let (_disk, place) = mounted();
+        let (disk, _place) = mounted();
         for number in 0..600 {
             let name = format!("{number:0100}");
-            fs::write(place.path().join(name), "").unwrap();
+            fs::write(disk.folder.join(name), "").unwrap();
         }
-        let removed = fs::read_dir(place.path())
+        let removed = fs::read_dir(&disk.folder)
             .unwrap()
             .map(|entry| fs::remove_file(entry.unwrap().path()).unwrap());
         assert_eq!(removed.count(), 600);
-        assert_eq!(fs::read_dir(place.path()).unwrap().count(), 0);
+        assert_eq!(fs::read_dir(&disk.folder).unwrap().count(), 0);
     }
 
     /// `O_PATH` makes Linux remember the removed folder, but our disk does not.
     #[needs(fuse, root)]
     #[test]
     fn a_folder_that_takes_the_place_of_another_is_not_that_one() {
-        let (_disk, place) = mounted();
-        let at = |name: &str| place.path().join(name);
+        let (disk, _place) = mounted();
+        let at = |name: &str| disk.folder.join(name);
         for flags in [OFlags::RDONLY, OFlags::PATH] {
             fs::create_dir(at("wal")).unwrap();
             let old = rustix::fs::open(at("wal"), flags, Mode::empty()).unwrap();
@@ -224,8 +202,8 @@ mod tests {
     #[needs(fuse, root)]
     #[test]
     fn files_change_places_and_links_have_times() {
-        let (_disk, place) = mounted();
-        let at = |name: &str| place.path().join(name);
+        let (disk, _place) = mounted();
+        let at = |name: &str| disk.folder.join(name);
         fs::write(at("one"), "1").unwrap();
         fs::write(at("two"), "2").unwrap();
         let rename = |flags| renameat_with(CWD, at("one"), CWD, at("two"), flags);
@@ -251,8 +229,8 @@ mod tests {
     #[needs(fuse, root)]
     #[test]
     fn an_open_file_can_be_changed_when_its_name_is_gone() {
-        let (_disk, place) = mounted();
-        let path = place.path().join("file");
+        let (disk, _place) = mounted();
+        let path = disk.folder.join("file");
         fs::write(&path, "").unwrap();
         let file = File::options().write(true).open(&path).unwrap();
         fs::remove_file(&path).unwrap();

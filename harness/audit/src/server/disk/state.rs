@@ -1,4 +1,4 @@
-//! What a disk knows about its files beside their content, and how it fails.
+//! What a FUSE disk knows about its files beside their content.
 //!
 //! Linux identifies a file by its number, and may continue to use it after the file has lost its name. We use the
 //! numbers of the files underneath. But those are reused at once: `rmdir wal; mkdir wal` may give the new folder the
@@ -16,10 +16,8 @@ use std::time::Duration;
 use fuser::{FileAttr, FileType, INodeNo};
 use rustix::io::Errno;
 use tribunal_histories::SortedMap;
-use tribunal_protocols::draw::{Domain, Draw};
 
-use super::orders::{DiskOrder, DiskReport};
-use super::unsynced::{Unsynced, WrittenBy};
+use crate::folder::Folder;
 
 /// An entry of a folder.
 pub(super) type Entry = (OsString, INodeNo, FileType);
@@ -28,7 +26,7 @@ pub(super) type Entry = (OsString, INodeNo, FileType);
 const RENUMBERED: u64 = 1 << 62;
 
 /// The state of a disk, including its faults.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct DiskState {
     /// For each number, the number of the file's folder, and its name there.
     pub(super) places: SortedMap<INodeNo, (INodeNo, OsString)>,
@@ -44,17 +42,26 @@ pub(super) struct DiskState {
     pub(super) listings: SortedMap<u64, Vec<Entry>>,
     /// The number of folders that were opened so far.
     pub(super) listed: u64,
-    pub(super) unsynced: Unsynced,
+    pub(super) folder: Folder,
     /// How much longer each sync takes.
     pub(super) delay: Duration,
-    /// True if no file can grow.
-    pub(super) is_full: bool,
-    /// True if the power is off, so that everything that the kernel still writes is lost.
-    is_off: bool,
-    pub(super) report: DiskReport,
 }
 
 impl DiskState {
+    pub(super) fn new(folder: Folder) -> Self {
+        Self {
+            places: SortedMap::new(),
+            renumbered: SortedMap::new(),
+            removed: 0,
+            gone: SortedMap::new(),
+            open: SortedMap::new(),
+            listings: SortedMap::new(),
+            listed: 0,
+            folder,
+            delay: Duration::ZERO,
+        }
+    }
+
     /// Returns the path of a file, relative to the top folder.
     pub(super) fn path(&self, number: INodeNo) -> io::Result<PathBuf> {
         if number == INodeNo::ROOT {
@@ -101,54 +108,5 @@ impl DiskState {
             *times -= usize::from(*other == number);
             *times > 0
         });
-    }
-
-    pub(super) fn has_space(&mut self, file: &File, length: u64) -> io::Result<()> {
-        if self.is_full && file.metadata()?.len() < length {
-            self.report.has_refused = true;
-            return Err(Errno::NOSPC.into());
-        }
-        Ok(())
-    }
-
-    /// Writes data to a file, if there is space for it. Without data, sets the file's length to the offset.
-    pub(super) fn change(
-        &mut self,
-        ino: INodeNo,
-        file: &Arc<File>,
-        at: u64,
-        data: &[u8],
-        by: WrittenBy,
-    ) -> io::Result<()> {
-        if self.is_off {
-            return Ok(());
-        }
-        self.has_space(file, at + data.len() as u64)?;
-        self.unsynced.change(ino.0, file, at, data, by)
-    }
-
-    /// Shortens or extends a file.
-    pub(super) fn set_length(
-        &mut self,
-        ino: INodeNo,
-        file: &Arc<File>,
-        length: u64,
-    ) -> io::Result<()> {
-        self.change(ino, file, length, &[], WrittenBy::Call)
-    }
-
-    /// Changes how the disk behaves, as ordered.
-    pub(super) fn obey(&mut self, order: &[u8]) -> io::Result<()> {
-        match serde_json::from_slice(order)? {
-            DiskOrder::PowerOff => self.is_off = true,
-            DiskOrder::PowerOn { loss, seed } => {
-                self.is_off = false;
-                let mut draw = Draw::keyed(seed, Domain::Disk, 0, 0);
-                self.report.lost = self.unsynced.lose(loss, &mut draw)?;
-            }
-            DiskOrder::Full(is_full) => self.is_full = is_full,
-            DiskOrder::Slow(delay) => self.delay = delay,
-        }
-        Ok(())
     }
 }

@@ -8,14 +8,17 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{DirEntryExt, PermissionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::SystemTime;
 
 use fuser::{FileAttr, FileType, INodeNo, TimeOrNow};
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, UTIME_OMIT, futimens, utimensat};
 use rustix::io::Errno;
 
+use tribunal_virtual_time::nodes::{Disk, DiskCall};
+
 use super::state::{DiskState, Entry};
+use crate::folder::Folder;
 
 /// The files of a disk, which FUSE requests.
 #[derive(Clone, Debug)]
@@ -25,12 +28,35 @@ pub(super) struct Volume {
     state: Arc<Mutex<DiskState>>,
 }
 
+/// Returns a path that leads to an open file.
+pub(super) fn path_of(file: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
+}
+
 impl Volume {
-    pub(super) fn new(folder: File) -> Self {
+    pub(super) fn new(folder: File, trash: PathBuf) -> Self {
+        let state = DiskState::new(Folder::new(path_of(&folder), trash));
         Self {
             folder: Arc::new(folder),
-            state: Arc::default(),
+            state: Arc::new(Mutex::new(state)),
         }
+    }
+
+    pub(super) fn weak_state(&self) -> Weak<Mutex<DiskState>> {
+        Arc::downgrade(&self.state)
+    }
+
+    /// Changes a file or some names, so that a power failure can undo that.
+    pub(super) fn change(
+        &self,
+        call: DiskCall<'_>,
+        make: &dyn Fn() -> io::Result<()>,
+    ) -> io::Result<()> {
+        let folder = &mut self.state().folder;
+        folder.before(call)?;
+        let made = make();
+        folder.settle();
+        made
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, DiskState> {
@@ -38,8 +64,7 @@ impl Volume {
     }
 
     pub(super) fn path(&self, number: INodeNo) -> io::Result<PathBuf> {
-        let folder = format!("/proc/self/fd/{}", self.folder.as_raw_fd());
-        Ok(Path::new(&folder).join(self.state().path(number)?))
+        Ok(path_of(&self.folder).join(self.state().path(number)?))
     }
 
     pub(super) fn child(&self, folder: INodeNo, name: &OsStr) -> io::Result<PathBuf> {

@@ -3,6 +3,7 @@
 //! A run in virtual time is judged outside its world, where a search has all the time and processors that it needs.
 
 mod cleanup;
+mod output;
 mod success;
 
 use std::io;
@@ -55,16 +56,28 @@ pub(super) fn judge(
         folder: folder.canonicalize().unwrap_or(folder),
         run: &run,
     };
-    let (verdict, violated, exercised) = judge.verdict(&history, stop);
+    let output = output::judge(
+        &plan.settings.output,
+        &run.log_lengths.lines(),
+        run.had_disk_errors,
+    );
+    let (verdict, violated, exercised) = judge.verdict(&history, output.violation, stop);
+    if let Some(mut feedback) = run.feedback.clone() {
+        feedback.situations.extend(output.situations);
+        // Without the file, the search learns less from this run.
+        let _ = feedback.write(&judge.folder);
+    }
 
     tidy(&judge.folder, verdict.answer() != Answer::Valid);
+    let mut outcomes = unjudged(plan, seed, verdict, history);
+    outcomes.probes.extend(output.probes);
     Outcomes {
         violated,
         exercised,
         tally: run.traffic,
         faults: run.faults,
         simulated_us: run.took_us,
-        ..unjudged(plan, seed, verdict, history)
+        ..outcomes
     }
 }
 
@@ -101,7 +114,13 @@ type Exercised = SortedMap<&'static str, u64>;
 
 impl Judge<'_> {
     /// Returns the verdict on the whole run, the property that it violates, and how often each property was tested.
-    fn verdict(&self, history: &History, stop: &dyn Fn() -> bool) -> (Verdict, String, Exercised) {
+    /// `output` is the violation of a property of the nodes' output, if there is one.
+    fn verdict(
+        &self,
+        history: &History,
+        output: Option<(String, Verdict)>,
+        stop: &dyn Fn() -> bool,
+    ) -> (Verdict, String, Exercised) {
         let EndedRun {
             ending, crashed, ..
         } = self.run;
@@ -118,8 +137,12 @@ impl Judge<'_> {
         if let Some(crashed) = crashed {
             judged.parts.push(crashed.verdict());
             if !is_wrong {
-                judged.violated = PROCESSES.to_owned();
+                judged.violated = crashed.violated();
             }
+        }
+        if let Some((name, verdict)) = output.filter(|_| judged.violated.is_empty()) {
+            judged.parts.insert(0, verdict);
+            judged.violated = name;
         }
 
         if ending.answer() == Answer::Valid {
@@ -161,7 +184,7 @@ impl Judge<'_> {
         }
 
         // A server that does not start again may have lost more than can be seen.
-        if violated == PROCESSES
+        if violated.starts_with(PROCESSES)
             && let Some(damage) = &self.run.damage
         {
             verdict

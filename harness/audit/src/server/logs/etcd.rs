@@ -14,7 +14,7 @@ use tribunal_checkers::properties::raft::{
 };
 use tribunal_histories::{Cause, Digest, LogRecord, NodeId, SortedMap, View};
 
-use super::{JudgedLogs, files};
+use super::{JudgedLogs, WrittenLog, files};
 use crate::protobuf::field;
 
 // The types of records.
@@ -109,7 +109,8 @@ impl EtcdLogReader {
                 });
                 self.show(node, Cause::Step);
             }
-            SNAPSHOT if number(1) > log.view().last_index() => {
+            // A snapshot from the leader replaces the log, unless the log has its last entry.
+            SNAPSHOT if number(1) > log.start && !has_entry(log, number(1), number(2)) => {
                 let (index, term) = (number(1), number(2));
                 let prefix = self
                     .entries
@@ -124,6 +125,11 @@ impl EtcdLogReader {
             _ => {}
         }
     }
+}
+
+fn has_entry(log: &WrittenLog, index: u64, term: u64) -> bool {
+    let record = log.records.get((index - log.start - 1) as usize);
+    record.is_some_and(|record| record.term == term)
 }
 
 /// Reads the next record. Returns `None` at a torn frame, and at the zeros with which etcd preallocates 64 MB.
@@ -204,6 +210,18 @@ mod tests {
         assert_eq!(broken(&[&first, &other]), Some("RI4"));
         let committed = [entry(1, 1, "a"), entry(2, 2, "c"), state(2, 7, 2)];
         assert_eq!(broken(&[&first, &committed]), Some("RI6"));
+        // A snapshot replaces a longer log of an earlier term.
+        let later = [entry(1, 1, "a"), entry(2, 2, "x"), state(2, 8, 2)];
+        let snapshot = record(5, &[number(1, 2), number(2, 2)].concat());
+        let replaced = [
+            entry(1, 1, "a"),
+            entry(1, 2, "b"),
+            entry(1, 3, "c"),
+            snapshot,
+            state(2, 0, 2),
+        ];
+        assert_eq!(broken(&[&later, &replaced]), None);
+
         let twice = [entry(1, 1, "a"), state(1, 7, 0), state(1, 8, 0)];
         assert_eq!(broken(&[&twice]), Some("RI2"));
     }

@@ -32,6 +32,14 @@ pub(crate) struct LogLengths {
     lengths: SortedMap<u64, Vec<usize>>,
 }
 
+/// A line that a node has printed, with the last moment before it at which the lengths were recorded.
+#[derive(Debug)]
+pub(crate) struct Line {
+    pub(crate) node: NodeId,
+    pub(crate) at_us: u64,
+    pub(crate) text: String,
+}
+
 impl LogLengths {
     pub(crate) fn new(logs: impl Iterator<Item = PathBuf>) -> Self {
         let mut lengths = Self {
@@ -46,6 +54,33 @@ impl LogLengths {
         let length = |log| fs::metadata(log).map_or(0, |file| file.len() as usize);
         let lengths = self.logs.iter().map(length).collect();
         self.lengths.insert(now_us, lengths);
+    }
+
+    /// Returns all complete lines up to the last recorded moment, in order of time.
+    pub(crate) fn lines(&self) -> Vec<Line> {
+        let texts: Vec<_> = self
+            .logs
+            .iter()
+            .map(|log| fs::read(log).unwrap_or_default())
+            .collect();
+        let (mut lines, mut read, mut at_us) = (Vec::new(), vec![0; texts.len()], 0);
+        for (until_us, lengths) in &self.lengths {
+            for (node, text) in NodeId::all(texts.len()).zip(&texts) {
+                let new = text
+                    .get(read[node.index()]..lengths[node.index()])
+                    .unwrap_or_default();
+                for line in new
+                    .split_inclusive(|byte| *byte == b'\n')
+                    .filter(|line| line.ends_with(b"\n"))
+                {
+                    read[node.index()] += line.len();
+                    let text = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
+                    lines.push(Line { node, at_us, text });
+                }
+            }
+            at_us = *until_us;
+        }
+        lines
     }
 
     /// Returns the last lines that nodes wrote around a moment, with an introduction. Returns `None` if they wrote

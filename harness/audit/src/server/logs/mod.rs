@@ -4,6 +4,7 @@ mod etcd;
 pub(super) mod excerpt;
 pub(super) mod format;
 mod redis_cluster;
+pub(super) mod reports;
 mod zookeeper;
 
 use std::io;

@@ -11,6 +11,7 @@ use tribunal_histories::NodeId;
 use super::node::NodeExit;
 use crate::ending::invalid;
 use crate::output::{end_of_log, near};
+use crate::server::logs::reports::last_words;
 
 /// The property that nodes and helper programs keep running.
 pub const PROCESSES: &str = "processes";
@@ -58,10 +59,20 @@ pub(crate) struct Crash {
     status: String,
     /// The tail of its log at that moment. It names no folder, because that of a shrunk run is moved afterwards.
     log: String,
+    /// The signature of the panic or other report with which it ended, if there is one.
+    pub(crate) signature: Option<String>,
+}
+
+/// Returns the name of the violation for a report of a defect. Each signature is a finding of its own.
+pub(crate) fn violated_by_report(signature: &str) -> String {
+    format!("{PROCESSES}: {signature}")
 }
 
 impl Crash {
-    pub(crate) fn new(node: NodeId, status: ExitStatus, log: &Path) -> Self {
+    /// Describes a crash. The node's output since its last start begins at `log_start`.
+    pub(crate) fn new(node: NodeId, status: ExitStatus, log: &Path, log_start: u64) -> Self {
+        let output = std::fs::read(log).unwrap_or_default();
+        let output = String::from_utf8_lossy(output.get(log_start as usize..).unwrap_or_default());
         let (name, tail) = (
             log.file_name().unwrap_or_default().display(),
             end_of_log(log),
@@ -69,12 +80,19 @@ impl Crash {
         Self {
             node,
             status: status.to_string(),
+            signature: last_words(&output),
             log: if tail.is_empty() {
                 format!("Its log, {name}, is empty.")
             } else {
                 format!("Last lines of {name}:{tail}")
             },
         }
+    }
+
+    pub(crate) fn violated(&self) -> String {
+        self.signature
+            .as_deref()
+            .map_or(PROCESSES.to_owned(), violated_by_report)
     }
 
     fn summary(&self) -> String {

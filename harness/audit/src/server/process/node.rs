@@ -13,6 +13,8 @@ use super::program::{Program, ProgramStart};
 
 const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(30);
 
+const FIRST_RETRY: Duration = Duration::from_millis(100);
+
 /// Runs a node's health check once, with a timeout. The error says why it failed.
 pub(crate) type HealthCheck = Arc<dyn Fn(Duration) -> Result<(), String> + Send + Sync>;
 
@@ -34,12 +36,42 @@ pub(crate) struct ServerNode {
     pub(crate) program: Option<Program>,
     pub(crate) health: Arc<Health>,
     pub(crate) is_paused: bool,
+    /// The length of its log when it was last started.
+    pub(crate) log_start: u64,
+    pub(crate) retries: Retries,
+}
+
+/// Starts a node again that has given up while it was starting in the middle of other faults, as a service manager would.
+#[derive(Debug, Default)]
+pub(crate) struct Retries {
+    /// True if it was started while faults overlapped, and has not served a client since.
+    pub(crate) is_allowed: bool,
+    /// The number of failed starts in a row, and when the next is due.
+    count: u32,
+    due: Option<Instant>,
+}
+
+impl Retries {
+    /// Plans another start, each after twice as long. Returns false if none is allowed.
+    pub(crate) fn plan(&mut self) -> bool {
+        if self.is_allowed {
+            self.due = Some(Instant::now() + FIRST_RETRY * (1 << self.count.min(3)));
+            self.count += 1;
+        }
+        self.is_allowed
+    }
+
+    pub(crate) fn is_due(&self) -> bool {
+        self.due.is_some_and(|due| due <= Instant::now())
+    }
 }
 
 impl ServerNode {
     /// Starts the process and its health check. Does nothing if the node is up.
     pub(crate) fn start(&mut self) -> Result<(), String> {
         if !self.is_up() {
+            self.log_start = self.start.log.metadata().map_or(0, |log| log.len());
+            self.retries.due = None;
             self.program = Some(self.start.spawn(None)?);
             self.start_health_check();
         }
@@ -74,6 +106,13 @@ impl ServerNode {
     pub(crate) fn retry_health_check(&mut self) {
         if let Some(Err(_)) = self.health.get() {
             self.start_health_check();
+        }
+    }
+
+    /// Records that one of its clients has succeeded. The client may have asked another node.
+    pub(crate) fn has_served(&mut self) {
+        if self.is_healthy() {
+            self.retries = Retries::default();
         }
     }
 

@@ -17,6 +17,7 @@ use procfs::process::{FDTarget, Process, all_processes};
 use rustix::process::{Pid, Signal, kill_process};
 use tribunal_histories::{NodeId, SortedMap};
 use tribunal_virtual_time::hosts::{self, Host};
+use tribunal_virtual_time::nodes;
 
 use crate::server::NODES_MAX;
 use crate::world::{host_of_clients, host_of_node};
@@ -116,6 +117,11 @@ impl Processes {
 
     /// Sends a signal to every process of a node, even to daemons.
     pub(crate) fn signal(&self, node: NodeId, signal: Signal) {
+        if self.in_world && [Signal::KILL, Signal::STOP, Signal::CONT].contains(&signal) {
+            // The supervisor knows the processes of each host, so this cannot fail.
+            let _ = nodes::signal(host_of_node(node), signal.as_raw());
+            return;
+        }
         for process in self.of(node).into_iter().filter_map(Pid::from_raw) {
             // A process that has ended in the meantime needs no signal.
             let _ = kill_process(process, signal);

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
-use tribunal_audit::server::{NODES_MAX, NetworkKind, PROCESSES};
-use tribunal_audit::world::{FirstRun, in_virtual_time, inner_run};
+use tribunal_audit::server::{NODES_MAX, NetworkKind, PROCESSES, Technique};
+use tribunal_audit::world::{FirstRun, as_search, in_virtual_time, inner_run};
+use tribunal_checkers::Answer;
+use tribunal_engine::guide::Corpus;
 use tribunal_engine::sweep;
 use tribunal_report::directory::run_directory;
 use tribunal_report::progress::{note, now};
@@ -19,7 +21,8 @@ use super::{COMMON_FLAGS, LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, nodes};
 use crate::cli::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::values::seconds;
 use crate::cli::{
-    AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, interrupt, interrupted, jobs,
+    AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, corpus, interrupt, interrupted,
+    jobs,
 };
 
 const HELP: Help = Help {
@@ -30,7 +33,7 @@ const HELP: Help = Help {
         ),
         (
             "tribunal audit subject.toml",
-            "your server, under all faults",
+            "search your server for a minute",
         ),
         (
             "tribunal audit subject.toml --faults none --time-limit 3",
@@ -42,7 +45,7 @@ const HELP: Help = Help {
         ),
         (
             "tribunal audit subject.toml --seeds 0.. --budget 10m",
-            "keep going for ten minutes",
+            "search for ten minutes",
         ),
     ],
     common: COMMON_FLAGS,
@@ -97,7 +100,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
 
-    /// Length of one run [default: 10s without faults, otherwise 20s to 30s]
+    /// Length of one run [default: 10s without faults, otherwise 20s to 30s; half of that if faults overlap]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
     time_limit: Option<Duration>,
 
@@ -117,6 +120,14 @@ pub(super) struct Args {
     #[command(flatten, next_help_heading = LIMITS)]
     seeds: SeedArgs,
 
+    /// Continue the search from what this file has learned, and save it there afterwards
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "schedule_from"])]
+    corpus: Option<PathBuf>,
+
+    /// Switch off parts of the search, to measure what they gain
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', hide = true)]
+    without: Vec<Technique>,
+
     /// Stop a run that exceeds its time limit by this much. Its verdict is unknown
     #[arg(long, alias = "run-limit", value_name = "TIME", default_value = "120s")]
     #[arg(env = "TRIBUNAL_RUN_TIMEOUT", value_parser = seconds)]
@@ -134,6 +145,9 @@ pub(super) struct Args {
 
 /// The folder beside the runs with the logs of the last first run that failed in virtual time.
 const FAILED_WORLD: &str = "virtual-time-logs";
+
+/// How long an audit searches if the user sets no limit.
+const USUAL_SEARCH: Duration = Duration::from_secs(60);
 
 /// If the first run in virtual time takes this long, a note suggests real time.
 const SLOW_WORLD: Duration = Duration::from_secs(30);
@@ -172,9 +186,15 @@ impl Args {
         self.check_installed()?;
         let name = format!("file-{}", audit.settings.name);
         let mut clock = self.clock(&audit);
+        let corpus = self
+            .corpus
+            .as_deref()
+            .map(corpus::read)
+            .transpose()?
+            .unwrap_or_default();
         let mut first = None;
         if clock == Clock::Virtual && !self.virtual_time {
-            match self.first_world(&audit, &name)? {
+            match self.first_world(&audit, &corpus, &name)? {
                 Ok(run) => first = Some(run),
                 Err(why) => clock = Clock::Real(why),
             }
@@ -189,20 +209,41 @@ impl Args {
         let folder = session.directory().join(NODES);
         let mut plans = self.plans(&audit, &clock, &folder)?;
         let what = self.described(&plans, &clock);
-        let options = self.sweep(&audit, &clock)?;
+        let mut options = self.sweep(&audit, &corpus, &clock)?;
         if clock == Clock::Virtual {
-            let worlds = in_virtual_time(plans, &folder, self.limit(&audit));
+            let mut worlds = in_virtual_time(plans, &folder, self.limit(&audit));
             if let Some(FirstWorld { run, .. }) = first {
                 session.add_time(run.took);
+                if self.is_search(&clock) && !self.seeds.names_seeds() {
+                    options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
+                }
                 worlds[0].keep(run);
+            }
+            if self.is_search(&clock) {
+                as_search(
+                    &mut worlds,
+                    corpus,
+                    !self.without.contains(&Technique::Feedback),
+                );
+                session.save_corpus(self.corpus.clone());
             }
             return session.run(&worlds, what, &self.seeds, &options);
         }
 
+        if self.corpus.is_some() {
+            note(&format!("warning: `--corpus` has no effect in {clock}"));
+        }
         plans[0]
             .start_first(options.seeds.start, &interrupted)
             .map_err(Failure::unavailable)?;
         session.run(&plans, what, &self.seeds, &options)
+    }
+
+    /// Returns whether the guide chooses the runs. Otherwise, they are those of the seeds.
+    fn is_search(&self, clock: &Clock) -> bool {
+        let is_one_run = self.seeds.is_usual() && self.time_limit.is_some();
+        let is_open = !self.seeds.names_seeds() && !is_one_run && self.schedule_from.is_none();
+        *clock == Clock::Virtual && (is_open || self.corpus.is_some() && self.seeds.seed.is_none())
     }
 
     /// Refuses `--jobs` in real time. A value from the environment or a profile is meant for all commands, and only
@@ -220,9 +261,14 @@ impl Args {
     }
 
     /// Makes the first run in virtual time. The inner error says why real time must be used instead.
-    fn first_world(&self, audit: &Audit, name: &str) -> anyhow::Result<Result<FirstWorld, String>> {
+    fn first_world(
+        &self,
+        audit: &Audit,
+        corpus: &Corpus,
+        name: &str,
+    ) -> anyhow::Result<Result<FirstWorld, String>> {
         let clock = Clock::Virtual;
-        let seed = self.sweep(audit, &clock)?.seeds.start;
+        let seed = self.sweep(audit, corpus, &clock)?.seeds.start;
         // Errors in the flags are reported before anything is written.
         self.plans(audit, &clock, Path::new(""))?;
         interrupt::listen()?;
@@ -264,9 +310,20 @@ impl Args {
         self.run_timeout + self.time_limit(audit) + audit.settings.start_limit()
     }
 
-    fn sweep(&self, audit: &Audit, clock: &Clock) -> Result<sweep::Options, Failure> {
+    fn sweep(
+        &self,
+        audit: &Audit,
+        corpus: &Corpus,
+        clock: &Clock,
+    ) -> Result<sweep::Options, Failure> {
         let run_limit = clock.wall_timeout(self.limit(audit));
-        let options = self.seeds.sweep(1, run_limit, &self.answer)?;
+        let mut options = self.seeds.sweep(1, run_limit, &self.answer)?;
+        if self.is_search(clock) && !self.seeds.names_seeds() {
+            options.seeds = options.seeds.start.max(corpus.next_seed)..u64::MAX;
+            if options.budget.is_none() {
+                (options.budget, options.until) = (Some(USUAL_SEARCH), Some(Answer::Invalid));
+            }
+        }
         Ok(sweep::Options {
             jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
             until_violated: Some(PROCESSES),

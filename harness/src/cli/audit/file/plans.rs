@@ -6,10 +6,10 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use tribunal_audit::server::{
-    EarlierFaults, NetworkKind, Plan, Settings, built_in, claimed, enter, entered_because,
-    has_clocks, has_disks, has_namespaces, inside, needs_disks,
+    EarlierFaults, NetworkKind, Plan, SearchOptions, Settings, built_in, claimed, enter,
+    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, register_named,
 };
-use tribunal_audit::world::{ARGUMENTS, inner_run, is_in_world, worlds_have_disks};
+use tribunal_audit::world::{ARGUMENTS, is_in_world};
 use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::spelling;
@@ -67,9 +67,7 @@ impl Args {
     /// Returns the time in which runs are made. Unless the user chose one, that is virtual time, if nothing prevents
     /// it.
     pub(super) fn clock(&self, audit: &Audit) -> Clock {
-        let Audit {
-            settings, faults, ..
-        } = audit;
+        let settings = &audit.settings;
         let real = |why: &str| Clock::Real(why.to_owned());
         if self.virtual_time {
             Clock::Virtual
@@ -81,10 +79,6 @@ impl Args {
             Clock::Real(format!("nodes are on remote hosts: {hosts}"))
         } else if self.pcap {
             real("needed for --pcap")
-        } else if needs_disks(&claimed(&faults.nemesis, &settings.survives))
-            && let Err(why) = worlds_have_disks()
-        {
-            Clock::Real(why)
         } else {
             Clock::virtual_if_possible()
         }
@@ -193,6 +187,7 @@ impl Args {
         } else {
             Vec::new()
         };
+        register_named(&self.faults);
         let nemesis = match &*schedule {
             // The file may have faults of its own, so names are looked up when it has been read.
             [] => self
@@ -208,8 +203,8 @@ impl Args {
         })
     }
 
-    /// Returns the capabilities for faults of disks and clocks that this machine supports. Disks have to be mounted,
-    /// for which this program may have to start again in namespaces. Then this function does not return.
+    /// Returns the capabilities for faults of disks and clocks that this machine supports. In real time, disks have to be
+    /// mounted, for which this program may have to start again in namespaces. Then this function does not return.
     fn optional_faults(
         &self,
         settings: &Settings,
@@ -233,16 +228,13 @@ impl Args {
                 Ok(())
             }
         };
-        if needs_disks(&claimed) {
-            let mounted = match (clock, inner_run()) {
-                (Clock::Real(why), _) => has_disks().and_then(|()| match inside() {
-                    Some(_) => Ok(()),
-                    None => Err(enter(network, why).to_string()),
-                }),
-                (_, None) => worlds_have_disks(),
-                // The process that started the world has checked already.
-                (_, Some(_)) => Ok(()),
-            };
+        if let Clock::Real(why) = clock
+            && needs_disks(&claimed)
+        {
+            let mounted = has_disks().and_then(|()| match inside() {
+                Some(_) => Ok(()),
+                None => Err(enter(network, why).to_string()),
+            });
             if let Err(why) = mounted {
                 missing(why, "disk faults")?;
                 claimed.retain(|need| ![Capability::Disk, Capability::Space].contains(need));
@@ -321,6 +313,10 @@ impl Args {
                     .filter(|_| workload.name.starts_with("txn-")),
                 directory: directory.to_owned(),
                 limits: Default::default(),
+                search: SearchOptions {
+                    shortens: self.time_limit.is_none(),
+                    without: self.without.clone(),
+                },
                 first: Default::default(),
             };
             plan.nemesis(0).map_err(Failure::usage)?;

@@ -1,0 +1,160 @@
+//! Finds the files of a folder by their ids, and changes them as a power failure does.
+
+use std::ffi::OsString;
+use std::fs::{self, File, Metadata};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{SeekFrom, seek};
+use tribunal_engine::disk::{Entry, FileId, Files};
+use tribunal_histories::{SortByIndex, SortedSet};
+
+/// Gives files their ids. An id is the number of the inode, unless that belonged to a folder that was removed.
+#[derive(Debug, Default)]
+pub(crate) struct Ids {
+    retired: SortedSet<FileId>,
+}
+
+impl Ids {
+    pub(crate) fn of(&self, file: &Metadata) -> FileId {
+        let mut id = file.ino();
+        while self.retired.contains(&id) {
+            id = id.wrapping_add(1 << 48);
+        }
+        id
+    }
+
+    pub(crate) fn retire(&mut self, folder: FileId) {
+        self.retired.insert(folder);
+    }
+}
+
+/// The files in a folder. Those without a name are in the trash.
+pub(crate) struct Tree {
+    root: (FileId, PathBuf),
+    trash: PathBuf,
+    /// A file, its folder, and its name there.
+    places: Vec<(FileId, FileId, OsString)>,
+}
+
+impl Tree {
+    pub(crate) fn read(root: &Path, trash: &Path, ids: &Ids) -> io::Result<Self> {
+        let top = (ids.of(&fs::metadata(root)?), root.to_owned());
+        let (mut places, mut folders) = (Vec::new(), vec![top.clone()]);
+        while let Some((folder, path)) = folders.pop() {
+            for entry in fs::read_dir(path)? {
+                let entry = entry?;
+                let metadata = entry.metadata()?;
+                places.push((ids.of(&metadata), folder, entry.file_name()));
+                if metadata.is_dir() {
+                    folders.push((ids.of(&metadata), entry.path()));
+                }
+            }
+        }
+
+        Ok(Self {
+            root: top,
+            trash: trash.to_owned(),
+            places,
+        })
+    }
+
+    pub(crate) fn path(&self, file: FileId) -> PathBuf {
+        match self.places.iter().find(|place| place.0 == file) {
+            Some((_, folder, name)) => self.path(*folder).join(name),
+            None if file == self.root.0 => self.root.1.clone(),
+            None => self.trashed(file),
+        }
+    }
+
+    fn trashed(&self, file: FileId) -> PathBuf {
+        self.trash.join(file.to_string())
+    }
+
+    /// Returns the regular files, sorted by their paths.
+    pub(crate) fn files(&self) -> Vec<(PathBuf, FileId)> {
+        let files = self
+            .places
+            .iter()
+            .map(|place| (self.path(place.0), place.0));
+        let mut files: Vec<_> = files
+            .filter(|(path, _)| path.is_file() && !path.is_symlink())
+            .collect();
+        files.order();
+        files
+    }
+
+    /// Opens a file. Returns `None` if it is gone for good.
+    fn open(&self, file: FileId) -> io::Result<Option<File>> {
+        match File::options().read(true).write(true).open(self.path(file)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            opened => opened.map(Some),
+        }
+    }
+}
+
+impl Files for Tree {
+    fn read(&mut self, file: FileId, offset: u64, count: u64) -> io::Result<Vec<u8>> {
+        self.open(file)?
+            .map_or(Ok(Vec::new()), |file| read(&file, offset, count))
+    }
+
+    fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        self.open(file)?
+            .map_or(Ok(()), |file| file.write_all_at(bytes, offset))
+    }
+
+    fn set_length(&mut self, file: FileId, length: u64) -> io::Result<()> {
+        self.open(file)?.map_or(Ok(()), |file| file.set_len(length))
+    }
+
+    fn restore(&mut self, entries: &[Entry]) -> io::Result<()> {
+        let paths = entries
+            .iter()
+            .map(|entry| self.path(entry.folder).join(&entry.name));
+        let paths: Vec<_> = paths.collect();
+        for (entry, path) in entries.iter().zip(&paths) {
+            if let Some(file) = entry.after.filter(|_| fs::symlink_metadata(path).is_ok()) {
+                fs::rename(path, self.trashed(file))?;
+                self.places.retain(|place| place.0 != file);
+            }
+            // A rename between two names of one file does nothing. And a socket gets its name without the disk's knowledge.
+            let _ = fs::remove_file(path);
+        }
+
+        for (entry, path) in entries.iter().zip(&paths) {
+            let Some(file) = entry.before else {
+                continue;
+            };
+            if fs::symlink_metadata(self.trashed(file))?.is_dir() {
+                fs::rename(self.trashed(file), path)?;
+            } else {
+                fs::hard_link(self.trashed(file), path)?;
+            }
+            self.places.push((file, entry.folder, entry.name.clone()));
+        }
+        Ok(())
+    }
+}
+
+/// Returns up to `count` bytes of a file, from an offset on.
+pub(crate) fn read(file: &File, offset: u64, count: u64) -> io::Result<Vec<u8>> {
+    let there = file.metadata()?.len().saturating_sub(offset);
+    let mut bytes = vec![0; count.min(there) as usize];
+    file.read_exact_at(&mut bytes, offset)?;
+    Ok(bytes)
+}
+
+/// Returns the parts of a file between its holes, from an offset on.
+pub(crate) fn data_from(file: &File, mut offset: u64) -> io::Result<Vec<(u64, Vec<u8>)>> {
+    let mut parts = Vec::new();
+    loop {
+        let start = match seek(file, SeekFrom::Data(offset)) {
+            Err(rustix::io::Errno::NXIO) => return Ok(parts),
+            start => start?,
+        };
+        offset = seek(file, SeekFrom::Hole(start))?;
+        parts.push((start, read(file, start, offset - start)?));
+    }
+}

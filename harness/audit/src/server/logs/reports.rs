@@ -1,0 +1,93 @@
+//! Recognises the lines with which sanitizers, panics and failed assertions are reported.
+//!
+//! For example, `thread 'worker' panicked at src/log.rs:81:9:` has the signature `panicked at src/log.rs:81:9`. Failures
+//! with different signatures are different findings.
+
+/// The most characters of a signature.
+const SIGNATURE_MAX: usize = 120;
+
+/// Returns a line without the words that have digits.
+pub(crate) fn template(line: &str) -> String {
+    let is_same_kind =
+        |one: &u8, next: &u8| one.is_ascii_alphanumeric() == next.is_ascii_alphanumeric();
+    let words = line.as_bytes().chunk_by(is_same_kind);
+    let words = words.flat_map(|word| {
+        if word.iter().any(u8::is_ascii_digit) {
+            b"#"
+        } else {
+            word
+        }
+    });
+    String::from_utf8_lossy(&words.copied().collect::<Vec<_>>()).into_owned()
+}
+
+/// Returns the signature of a line that reports a defect, whether or not the program ends.
+pub(crate) fn signature(line: &str) -> Option<String> {
+    let from = |marker: &str| line.find(marker).map(|at| &line[at..]);
+    let signature = if let Some(summary) = line
+        .strip_prefix("SUMMARY: ")
+        .filter(|it| it.contains("Sanitizer: "))
+    {
+        summary.to_owned()
+    } else if let Some(panic) = from("panicked at ").filter(|_| line.starts_with("thread '")) {
+        panic.split(": ").next().unwrap_or(panic).to_owned()
+    } else if let Some(assertion) = from("Assertion `").filter(|_| line.ends_with("' failed.")) {
+        assertion.to_owned()
+    } else if line.starts_with("TRAP: ") || is_undefined_behaviour(line) {
+        template(line)
+    } else {
+        return None;
+    };
+    Some(
+        signature
+            .trim_end_matches([':', '.'])
+            .chars()
+            .take(SIGNATURE_MAX)
+            .collect(),
+    )
+}
+
+/// Recognises `log.c:81:9: runtime error: …`.
+fn is_undefined_behaviour(line: &str) -> bool {
+    let place = line.split_once(": runtime error: ").map(|(place, _)| place);
+    place.is_some_and(|place| {
+        !place.contains(' ') && place.ends_with(|it: char| it.is_ascii_digit())
+    })
+}
+
+/// Returns the signature of the first report in the output of a program that has ended.
+pub(crate) fn last_words(output: &str) -> Option<String> {
+    output.lines().find_map(|line| {
+        let is_fatal = ["panic: ", "fatal error: ", "AssertionError"]
+            .iter()
+            .any(|it| line.starts_with(it));
+        let fatal = || template(line).chars().take(SIGNATURE_MAX).collect();
+        signature(line).or_else(|| is_fatal.then(fatal))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reports_have_signatures_without_what_varies() {
+        let lines = [
+            "SUMMARY: AddressSanitizer: heap-use-after-free log.c:81 in append",
+            "thread 'worker' (17) panicked at src/log.rs:81:9:",
+            "server: log.c:81: append: Assertion `index > 0' failed.",
+            "log.c:81:9: runtime error: signed integer overflow: 7 + 2147483647",
+            "panic: tocommit(41) is out of range",
+            "a client panicked at the sight: runtime error: none",
+        ];
+        insta::assert_snapshot!(lines.map(|line| last_words(line).unwrap_or("-".into())).join("\n"), @r"
+        AddressSanitizer: heap-use-after-free log.c:81 in append
+        panicked at src/log.rs:81:9
+        Assertion `index > 0' failed
+        log.c:#:#: runtime error: signed integer overflow: # + #
+        panic: tocommit(#) is out of range
+        -
+        ");
+        assert_eq!(signature(lines[4]), None);
+    }
+}
