@@ -31,6 +31,7 @@ step cargo test --quiet -p tribunal-exploration -- --include-ignored
 step cargo build --release --quiet --example maelstrom
 step ci/bench/audit.sh
 step ci/servers.sh
+step ci/bench/search.sh target/release/tribunal canary
 step ci/tests/hosts.sh
 step ci/tests/libraries.sh
 step ci/release/packages.sh

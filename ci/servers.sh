@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Real servers, audited by their names, as in the table of docs/guides/servers.md: what a server promises holds, and what it
 # does not promise breaks, under the same faults.
-# usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all: etcd mariadb nats postgres redis zookeeper)
+# usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all: etcd mariadb nats postgres redis sqlite zookeeper)
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tribunal=$(realpath "${1:-target/release/tribunal}")
 servers=("${@:2}")
-[ ${#servers[@]} -gt 0 ] || servers=(etcd mariadb nats postgres redis zookeeper)
+[ ${#servers[@]} -gt 0 ] || servers=(etcd mariadb nats postgres redis sqlite zookeeper)
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 number=0
@@ -54,6 +54,7 @@ etcd() {
         --max-txn-length 1 --consistency-models strong-session-serializable
     audit invalid etcd/lock --nemesis pause --time-limit 20 --seeds 0..5
     audit valid etcd/fenced-lock --nemesis pause --time-limit 20 --seeds 0..2
+    audit valid etcd/watch --set progress=no --seeds 0..2
 }
 
 mariadb() {
@@ -82,6 +83,7 @@ postgres() {
     german levels valid postgres/serializable --consistency-models strict-serializable --keys 2
     audit valid postgres/serializable --workload set --nemesis disk --time-limit 10
     audit invalid postgres/serializable --set fsync=off --workload set --nemesis disk --time-limit 20 --seeds 0..5
+    audit valid postgres/maintenance --seeds 0..2
     # A cut takes at most half of the time limit, and this one has to outlast a lock of 20 seconds.
     audit invalid postgres/asynchronous --nemesis partition:primaries --time-limit 60 --rate 20 --seeds 0..5
     # Debian's Patroni is 3.0.2, in which an old primary may take the lock of the new one (docs/findings.md).
@@ -90,7 +92,7 @@ postgres() {
 
 redis() {
     ci/install.sh redis
-    audit invalid redis/failover --nemesis partition --time-limit 12 --seed 9
+    audit invalid redis/failover --nemesis partition --time-limit 12 --seeds 0..20
     audit invalid redis/cluster --nemesis partition:primaries --time-limit 12
     audit valid redis/cluster --set stay=yes --nemesis partition:primaries --time-limit 12
     audit invalid redis/in-memory --nemesis kill --time-limit 5 --seed 0
@@ -98,10 +100,14 @@ redis() {
     audit invalid redis/one-primary --set fsync=everysec --nemesis disk --time-limit 20 --seeds 0..5
 }
 
+sqlite() {
+    audit valid sqlite --seeds 0..8
+}
+
 zookeeper() {
     ci/install.sh zookeeper
     audit valid zookeeper --time-limit 20 --seed 2
-    audit invalid zookeeper --nemesis disk --time-limit 20 --seed 2
+    audit invalid zookeeper --nemesis disk --time-limit 20 --seeds 0..5
     audit invalid zookeeper/local --nemesis partition --time-limit 12 --concurrency 2n --seeds 0..5
     # It comes with the Java that runs this one.
     audit invalid file harness/examples/subjects/jvm/register.toml --nemesis partition --seeds 0..5 --real-time
