@@ -162,9 +162,15 @@ pub(super) fn epoll_wait(world: &mut Supervisor, call: &Call) -> Result<Reply, E
 
     // Nothing is ready. The thread waits for a change of the set itself, which changes with every object in it.
     let has_timespec = call.number == libc::SYS_epoll_pwait2 as u64;
+    // Go rounds its timeout down, and would wait a second time for the last millisecond.
+    let is_go = world
+        .processes
+        .get(&call.process)
+        .is_some_and(|it| it.shortcuts.is_go());
+    let milliseconds = (timeout as i32).saturating_add((is_go && timeout as i32 > 1).into());
     let until = |world: &Supervisor| match has_timespec {
         true => world.time_at(call, timeout, None),
-        false => Ok(world.milliseconds(timeout as i32)),
+        false => Ok(world.milliseconds(milliseconds)),
     };
     let waits = world.await_any(call, vec![set], until)?;
     Ok(waits.unwrap_or(Reply::Result(0)))

@@ -178,5 +178,5 @@ pub(crate) struct Process {
     /// The folder that it has made its root, if any.
     pub(crate) root: Option<std::path::PathBuf>,
     pub(super) monitor: Option<super::monitor::Monitor>,
-    pub(super) shortcuts: super::shortcuts::Shortcuts,
+    pub(crate) shortcuts: super::shortcuts::Shortcuts,
 }

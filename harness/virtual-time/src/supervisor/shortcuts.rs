@@ -41,7 +41,7 @@ pub(crate) struct Shortcuts {
 }
 
 impl Shortcuts {
-    pub(super) fn is_go(&self) -> bool {
+    pub(crate) fn is_go(&self) -> bool {
         self.is_patched
     }
 }
