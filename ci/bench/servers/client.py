@@ -130,7 +130,7 @@ def main() -> None:
         try:
             connect()
             return
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 (each library has its own errors)
             print(repr(error), file=sys.stderr, flush=True)
             time.sleep(1)
 
@@ -143,7 +143,7 @@ def main() -> None:
             outcome = {"type": "ok", "value": perform(operation["f"], operation.get("value"))}
         except NotImplementedError:
             outcome = {"type": "fail"}
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 (each library has its own errors)
             perform, outcome = None, {"type": "info" if may_happen else "fail", "error": repr(error)}
         print(json.dumps(outcome), flush=True)
 

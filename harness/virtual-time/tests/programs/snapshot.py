@@ -54,5 +54,7 @@ signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGUSR1])
 thread.join()
 os.mkdir("new")
 print([(name, os.stat(name)) for name in os.listdir()])
-print(os.waitpid(zombie, 0), os.waitpid(child, 0), os.urandom(4), id(bytearray(1 << 20)), open("branch-0").read())
+print(os.waitpid(zombie, 0), os.waitpid(child, 0), os.urandom(4), id(bytearray(1 << 20)))
+with open("branch-0") as note:
+    print(note.read())
 os.system("echo $$")

@@ -9,7 +9,7 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::batch::Batch;
-use super::files::{DELETED, Files, Opened, Source};
+use super::files::{DELETED, Files, Opened, Source, Unnamed};
 use super::tree::Pieces;
 use super::{linux, unsupported};
 use crate::supervisor::{clock_page, memory};
@@ -126,6 +126,25 @@ fn written(pagemap: &File, range: &Range<u64>) -> io::Result<Vec<Range<u64>>> {
         }
     }
     Ok(ranges)
+}
+
+impl Unnamed {
+    /// Adds the part of the file that is mapped at `range`, unless it is known.
+    fn add_mapped(&mut self, memory: &File, range: &Range<u64>, offset: u64) {
+        let part = (offset, range.end - range.start);
+        let Some(known) = self.known.as_mut().filter(|known| !known.contains(&part)) else {
+            return;
+        };
+        known.push(part);
+
+        let mut pages = Vec::new();
+        read_pages(memory, range.clone(), false, &mut pages);
+        let pieces = pages
+            .into_iter()
+            .map(|(at, bytes)| (at - range.start + offset, bytes));
+        self.content.pieces.extend(pieces);
+        self.content.length = self.content.length.max(part.0 + part.1);
+    }
 }
 
 impl Memory {
@@ -276,21 +295,7 @@ impl Mapping {
             )
         } else if name.ends_with(DELETED) {
             let index = files.add_unnamed(file);
-            let (unnamed, part) = (&mut files.unnamed[index], (offset, range.end - range.start));
-            if let Some(known) = unnamed
-                .known
-                .as_mut()
-                .filter(|known| !known.contains(&part))
-            {
-                known.push(part);
-                let mut read = Vec::new();
-                read_pages(memory, range.clone(), false, &mut read);
-                unnamed.content.pieces.extend(
-                    read.into_iter()
-                        .map(|(at, bytes)| (at - range.start + offset, bytes)),
-                );
-                unnamed.content.length = unnamed.content.length.max(part.0 + part.1);
-            }
+            files.unnamed[index].add_mapped(memory, &range, offset);
             Backing::File(files.add(Source::Unnamed(index), mode), offset)
         } else if name.starts_with('/') {
             Backing::File(files.add(Source::Path(name.into()), mode), offset)
