@@ -40,6 +40,13 @@ if (child := os.fork()) == 0:
     except OSError:
         connection.send(b"locked")
     os._exit(0)
+if (founder := os.fork()) == 0:
+    os.setsid()
+    if os.fork() == 0:
+        time.sleep(2)
+        print("daemon", os.getppid(), os.getsid(0), flush=True)
+    os._exit(0)
+os.waitpid(founder, 0)
 thread = threading.Thread(target=lambda: time.sleep(2))
 thread.start()
 

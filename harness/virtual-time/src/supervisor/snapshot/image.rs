@@ -39,6 +39,8 @@ enum State {
     Running(Box<Running>),
     /// It has ended with this status, and was not waited for.
     Zombie(u64),
+    /// It led the session of a daemon, and is gone. It is restored with this program, only to start the daemon.
+    Founder(usize),
 }
 
 struct Running {
@@ -199,6 +201,7 @@ impl ProcessImage {
     fn program(&self) -> Option<usize> {
         match &self.state {
             State::Running(running) => Some(running.program),
+            State::Founder(program) => Some(*program),
             State::Zombie(_) => None,
         }
     }
@@ -219,6 +222,33 @@ impl ProcessImage {
             batch.call(Sysno::setpgid, &[0, self.group as u64]);
         }
         running.restore(self.id, opened, batch)
+    }
+}
+
+/// Gives each daemon a parent through which it can join its session, if the leader of that session is gone.
+pub(super) fn add_founders(all: &mut Vec<ProcessImage>) {
+    for index in 0..all.len() {
+        let ProcessImage {
+            parent, session, ..
+        } = all[index];
+        let leader = all.iter().find(|process| process.id == session);
+        let is_gone = leader.is_none_or(|leader| matches!(leader.state, State::Founder(_)));
+        let Some(program) = all[index]
+            .program()
+            .filter(|_| parent == 1 && session != 0 && is_gone)
+        else {
+            continue;
+        };
+        if leader.is_none() {
+            all.push(ProcessImage {
+                id: session,
+                parent,
+                group: session,
+                session,
+                state: State::Founder(program),
+            });
+        }
+        all[index].parent = session;
     }
 }
 
@@ -277,6 +307,7 @@ pub(super) fn create_children(
         match child.state {
             State::Running(_) => create_children(id, all, opened)?,
             State::Zombie(status) => end(id, status)?,
+            State::Founder(_) => create_children(id, all, opened).and_then(|()| end(id, 0))?,
         }
     }
     Ok(())

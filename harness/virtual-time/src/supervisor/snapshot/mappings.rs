@@ -24,6 +24,9 @@ const CHUNK: u64 = 4 << 20;
 const IS_THERE: u64 = 3 << 62;
 const IS_OF_FILE: u64 = 1 << 61;
 
+/// The bits for the letters `rwx`.
+const RIGHTS: [i32; 3] = [libc::PROT_READ, libc::PROT_WRITE, libc::PROT_EXEC];
+
 /// The `VmFlags` that come from `mmap`, and those that come from `madvise`.
 const FLAGS: [(&str, i32); 2] = [("gd", libc::MAP_GROWSDOWN), ("nr", libc::MAP_NORESERVE)];
 const ADVICE: [(&str, i32); 2] = [("dc", libc::MADV_DONTFORK), ("wf", libc::MADV_WIPEONFORK)];
@@ -313,11 +316,6 @@ impl Mapping {
             }
         }
 
-        let rights = [
-            ('r', libc::PROT_READ),
-            ('w', libc::PROT_WRITE),
-            ('x', libc::PROT_EXEC),
-        ];
         let set = |table: [(&str, i32); 2]| {
             table
                 .map(|(name, value)| has(name).then_some(value))
@@ -326,10 +324,11 @@ impl Mapping {
         };
         Ok(Self {
             range,
-            protection: rights
+            protection: RIGHTS
                 .iter()
-                .filter(|(letter, _)| access.contains(*letter))
-                .map(|(_, bit)| bit)
+                .zip(access.bytes())
+                .filter(|(_, letter)| *letter != b'-')
+                .map(|(bit, _)| bit)
                 .sum(),
             flags: set(FLAGS).sum::<i32>()
                 | if is_shared {

@@ -228,6 +228,7 @@ impl Supervisor {
                 &mut files,
             )?);
         }
+        image::add_founders(&mut processes);
         self.stops_for_nothing.clear();
         let last_id = fs::read_to_string(LAST_ID)?;
         Ok(Image {
