@@ -6,4 +6,4 @@ set -euo pipefail
 cd "$(dirname "$0")/../../harness/examples/axum-store"
 export RUSTFLAGS="" TRIBUNAL_REGRESSIONS=off CARGO_TARGET_DIR=$PWD/../../../target/axum-store
 cargo fmt --check
-cargo test --quiet --locked --test linearizable -- "$@"
+cargo test --quiet --test linearizable -- "$@"

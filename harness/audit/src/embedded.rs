@@ -19,7 +19,7 @@ use tribunal_histories::{EventRecord, History, Kind, Value};
 pub const PANIC: &str = "panic";
 
 /// The runs that shrinking may try. A test is bounded by work, so that a busy machine prints the same result.
-const ATTEMPTS_MAX: usize = 40;
+const ATTEMPTS_MAX: usize = 24;
 
 /// The test that contains the audit.
 #[derive(Debug)]
@@ -67,16 +67,17 @@ impl Host {
         HOST.set(self).expect("a process has one audit");
     }
 
-    /// Returns the command that runs the test with seeds, given as a flag: `--seed 4` or `--seeds 20..40`.
-    pub fn command(&self, flag: &str) -> String {
-        let variable = match flag.rsplit_once(' ') {
-            Some((flag, seed)) if flag.ends_with("seed") => format!("TRIBUNAL_SEED={seed}"),
-            Some((flag, seeds)) if flag.ends_with("seeds") => format!("TRIBUNAL_SEEDS={seeds}"),
-            _ => "TRIBUNAL_BUDGET=10m".to_owned(),
-        };
+    /// Returns the command that runs the test with flags such as `--seed 4` or `--seeds 20.. --budget 10m`.
+    pub fn command(&self, flags: &str) -> String {
+        let mut variables = String::new();
+        for flag in flags.split("--") {
+            if let Some((name @ ("seed" | "seeds" | "budget"), value)) = flag.split_once(' ') {
+                variables += &format!("TRIBUNAL_{}={} ", name.to_uppercase(), value.trim());
+            }
+        }
         match &self.test {
-            Some(test) => format!("{variable} cargo test {}", quoted(test)),
-            None => format!("{variable} cargo run"),
+            Some(test) => format!("{variables}cargo test {}", quoted(test)),
+            None => format!("{variables}cargo run"),
         }
     }
 

@@ -161,7 +161,7 @@ impl<S: Spec> Audit<S> {
         self
     }
 
-    /// Starts no new run after this much wall time. `TRIBUNAL_BUDGET` overrides this.
+    /// Starts no new run after this much wall time. A search has a minute by default. `TRIBUNAL_BUDGET` overrides this.
     pub fn budget(mut self, budget: Duration) -> Self {
         self.seeds.budget = Some(budget);
         self

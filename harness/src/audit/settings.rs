@@ -10,6 +10,9 @@ use tribunal_simulator::testing::seeds::Seeds;
 /// The additional time that a client has to report its own timeout, before it is replaced.
 const GRACE: Duration = Duration::from_millis(100);
 
+/// The length of the search, unless the test or the environment says otherwise.
+const USUAL_BUDGET: Duration = Duration::from_secs(60);
+
 /// All settings that do not depend on the types of the `Spec`.
 #[derive(Clone, Debug)]
 pub(super) struct Settings {
@@ -95,9 +98,12 @@ impl Settings {
                 flags.insert("seeds", format!("{}..", range.start))
             }
             (_, Some(range)) => flags.insert("seeds", format!("{range:?}")),
-            (_, None) => None,
+            (_, None) => flags.insert("seeds", "0..".to_owned()),
         };
-        if let Some(budget) = seeds.budget {
+        if let Some(budget) = seeds
+            .budget
+            .or(seeds.range.is_none().then_some(USUAL_BUDGET))
+        {
             flags.insert("budget", budget.as_secs_f64().to_string());
         }
 

@@ -1,5 +1,7 @@
 //! Audits the store's binary under partitions, crashes, pauses, bad links and power failures.
 
+mod mistakes;
+
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
