@@ -34,6 +34,7 @@ step ci/servers.sh
 step ci/bench/search.sh target/release/tribunal canary
 step ci/tests/hosts.sh
 step ci/tests/libraries.sh
+step ci/tests/axum.sh
 step ci/release/packages.sh
 step ci/release/recipes.sh
 step ci/release/installs.sh
