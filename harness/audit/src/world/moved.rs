@@ -44,7 +44,11 @@ impl Moved {
                 ) else {
                     continue;
                 };
-                if most == Some(files.len()) || then == now || then.parent().is_none() {
+                if most == Some(files.len())
+                    || then == now
+                    || then.parent().is_none()
+                    || then.is_relative()
+                {
                     continue;
                 }
                 let moved = Self(vec![(then.to_owned(), now.to_owned())]);

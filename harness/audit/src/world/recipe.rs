@@ -194,6 +194,7 @@ impl Recipe {
         let recorded = recipe.moved.now(&recipe.program);
         let is_changed = inputs::changed(&recipe.files, &recipe.moved).contains(&&recipe.program);
         if let Ok(own) = std::env::current_exe()
+            && recorded.is_absolute()
             && own != recorded
             && (!recorded.exists() || is_changed && own.file_name() == recorded.file_name())
         {
