@@ -109,7 +109,14 @@ fn started(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Result<Cluster, S
 }
 
 impl EndedRun {
-    fn new(cluster: Cluster, driven: Driven) -> Self {
+    fn new(cluster: Cluster, mut driven: Driven) -> Self {
+        // In a mixed run, faults are short on purpose.
+        if cluster.plan.is_mixed(cluster.seed) {
+            for fault in driven.faults.faults.values_mut() {
+                fault.too_short = 0;
+            }
+        }
+
         let ports = &cluster.plan.settings.ports;
         let bypass = cluster.network.bypass(ports);
         let bypass = bypass.map(|why| Verdict::unknown("cuts", why, vec!["partitions".to_owned()]));
