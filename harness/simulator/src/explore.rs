@@ -212,6 +212,7 @@ pub use crate::compat::aliases::inquire;
 
 /// Serves the states to a browser, each with a drawing of the steps that lead to it.
 #[cfg(feature = "stateright")]
+#[inline] // as the function that it calls
 pub fn serve(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
