@@ -5,10 +5,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 host=$(rustc -vV | sed -n 's/^host: //p')
 target=${1:-$host} directory=${2:-target/release-archives}
-cargo build --quiet --release --locked --bin tribunal --target "$target" --config 'profile.release.strip = "symbols"'
+cargo build --quiet --profile dist --locked --bin tribunal --target "$target"
 contents=$(mktemp -d)
 trap 'rm -rf "$contents"' EXIT
-cp "target/$target/release/tribunal" README.md LICENSE-APACHE LICENSE-MIT "$contents"
+cp "target/$target/dist/tribunal" README.md LICENSE-APACHE LICENSE-MIT "$contents"
 if [ "$target" = "$host" ]; then
     "$contents/tribunal" manual "$contents/man"
     for shell in bash fish zsh; do "$contents/tribunal" completions "$shell" >"$contents/tribunal.$shell"; done

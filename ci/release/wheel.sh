@@ -13,4 +13,4 @@ if [ $# = 2 ]; then
     export TRIBUNAL_BINARY CARGO=$root/ci/release/prebuilt-cargo.sh
 fi
 cd "$root"
-target/tools/maturin/bin/maturin build --release --out "$directory"
+target/tools/maturin/bin/maturin build --profile dist --out "$directory"
