@@ -61,6 +61,7 @@ impl Usages {
     }
 
     /// Returns how many operations a multiset has.
+    #[inline]
     pub(crate) fn len(&self, usage: u32) -> usize {
         self.items[usage as usize].len()
     }
@@ -164,6 +165,7 @@ impl Antichain {
     const REPLACED: u32 = u32::MAX - 1;
 
     /// Removes all configurations, but keeps the allocated memory.
+    #[inline]
     pub(crate) fn clear(&mut self) {
         self.entries.clear();
         self.epoch = self.epoch.wrapping_add(1);
@@ -173,6 +175,7 @@ impl Antichain {
         }
     }
 
+    #[inline]
     fn place(&self, state: StateId, required: Slots) -> usize {
         const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
         #[expect(clippy::cast_possible_truncation, reason = "a hash of both halves")]
@@ -257,6 +260,7 @@ impl Antichain {
     }
 
     /// Returns whether no later entry dominates this one.
+    #[inline]
     pub(crate) fn is_best(&self, entry: u32) -> bool {
         self.entries[entry as usize].next != Self::REPLACED
     }

@@ -26,6 +26,7 @@ impl Paths {
     const SWEEP_MIN: usize = 1 << 16;
 
     /// Appends a call to a path, and returns the new path.
+    #[inline]
     pub(crate) fn push(&mut self, before: u32, call: usize, round: usize) -> u32 {
         let number = |n: usize| u32::try_from(n).expect("fewer than 2^32 fit in memory");
         let path = number(self.steps.len());

@@ -62,6 +62,16 @@ impl Iterator for CallEvents<'_> {
     }
 }
 
+/// Counts the slots in a set. Usually few are in use, and a portable build has no instruction for `count_ones`.
+#[inline]
+fn count_slots(slots: Slots) -> usize {
+    match u32::try_from(slots) {
+        Ok(0) => 0,
+        Ok(low) => low.count_ones() as usize,
+        Err(_) => slots.count_ones() as usize,
+    }
+}
+
 /// How a run ended.
 pub(crate) enum RunEnd {
     Path(Vec<PathStep>),
@@ -299,8 +309,8 @@ impl<'s, 'a> FrontierRun<'s, 'a> {
         if let Some(entry) = entry {
             let used = self.usages.len(configuration.used);
             let placed = configuration.placed;
-            let optional = (placed & self.kinds.optional).count_ones() as usize;
-            let required = self.kinds.required(placed).count_ones() as usize;
+            let optional = count_slots(placed & self.kinds.optional);
+            let required = count_slots(self.kinds.required(placed));
             let index = (used + optional) * (self.writers.len() + 1) + required;
             let configuration = self.enter(configuration, entry, call);
             self.round.push(index, configuration);
