@@ -8,7 +8,7 @@
 //! | tokio code that can be built on madsim | [`simulate_async`](#tokio-code-in-one-process) | none |
 //! | a data structure, or a test of your own | [`Recorder`](#a-recorded-history) | none |
 //!
-//! With `default-features = false`, a first build takes less than half as long. The other features are `html` (pages that
+//! With `default-features = false`, a first build is much shorter. The other features are `html` (pages that
 //! draw a simulated failure), `models` (all built-in checkers), `stateright`, `columnar` and `cli`.
 //!
 //! # The model
