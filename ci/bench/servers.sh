@@ -46,7 +46,7 @@ choose() {
     mariadb | postgres) audit=("$1" --faults kill "${few[@]}") ;;
     nats | zookeeper) audit=("$1" --faults pause "${few[@]}") ;;
     esac
-    audit+=(--seed 1 --shrink off)
+    audit+=(--seed 0 --shrink off)
 }
 
 verdict() { grep -om1 -E 'INVALID|VALID|UNKNOWN|NONDETERMINISTIC' "$1" || echo failed; }
@@ -56,17 +56,17 @@ echo "|---|---|---|--:|---|--:|"
 for server in "${servers[@]}"; do
     choose "$server"
     own=$out/$server
-    mkdir -p "$own/copy/1"
+    mkdir -p "$own/copy/0"
     { time "$tribunal" audit "${audit[@]}" --virtual-time --out "$own/virtual" >"$own/virtual.txt" 2>&1 || true; } 2>"$own/time"
 
-    recorded=$own/virtual/latest/nodes/1
+    recorded=$own/virtual/latest/nodes/0
     identical=0
     for _ in $(seq "${REPLAYS:-10}"); do
         "$tribunal" replay "$recorded" --out "$own/replays" >"$own/replay.txt" 2>&1 || true
         if grep -q 'identical:' "$own/replay.txt"; then identical=$((identical + 1)); fi
     done
-    cp "$recorded/world.json" "$own/copy/1"
-    if "$tribunal" world "$own/copy/1" --snapshot 2s --length 2s --compare >"$own/snapshot.txt" 2>&1; then
+    cp "$recorded/world.json" "$own/copy/0"
+    if "$tribunal" world "$own/copy/0" --snapshot 2s --length 2s --compare >"$own/snapshot.txt" 2>&1; then
         snapshot=identical
     else
         snapshot=$(tail -1 "$own/snapshot.txt")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The CPU time of an audit of etcd under two versions of Tribunal, measured by turns, and that of a continuation of two
 # virtual seconds from a snapshot of the same run.
-# usage: ci/bench/virtual-time.sh OLD_TRIBUNAL NEW_TRIBUNAL [ROUNDS]      (default 5; round N has seed N)
+# usage: ci/bench/virtual-time.sh OLD_TRIBUNAL NEW_TRIBUNAL [ROUNDS]      (default 5)
 set -euo pipefail
 old=$(realpath "$1")
 new=$(realpath "$2")
@@ -16,7 +16,8 @@ cost() { { time "$@" >"$out/log" 2>&1; } 2>&1 | awk '{ print $1 + $2 }'; }
 audit() { cost "$1" audit etcd --nemesis partition --time-limit 8 --seed "$2" --out "$out/runs"; }
 branch() { cost "$new" world "$out/copy/$1" --snapshot 3s --length 2s --continuations "$2"; }
 
-for seed in $(seq "$rounds"); do
+# Other seeds have overlapping faults and shorter runs, which the old version lacks.
+for seed in $(seq 0 8 $((8 * rounds - 1))); do
     before=$(audit "$old" "$seed")
     after=$(audit "$new" "$seed")
     mkdir -p "$out/copy/$seed"
