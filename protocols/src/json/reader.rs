@@ -340,11 +340,11 @@ mod tests {
     enum Message {
         Ping,
         Append(Entry),
-        Forward(Box<Message>),
+        Forward(Box<Self>),
         Pair(u8, Option<bool>),
         Vote { term: u64, to: Option<Id> },
         Counts(BTreeMap<Id, Vec<u8>>),
-        Flags(BTreeMap<bool, BTreeMap<Message, char>>),
+        Flags(BTreeMap<bool, BTreeMap<Self, char>>),
     }
 
     #[test]
