@@ -96,7 +96,7 @@ pub struct Sweep {
     pub finish: Finish,
     /// How long it took.
     pub elapsed: Duration,
-    /// What the guide has learned, if the sweep was a [search](Sampling::Search).
+    /// The guide's results, if the sweep was a [search](Sampling::Search).
     pub searched: Option<Searched>,
 }
 

@@ -145,7 +145,7 @@ pub struct Hit {
     pub previous_us: u64,
 }
 
-/// What the watching program wants to change about nodes.
+/// An order about nodes from the watching program.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum NodeOrder {
     Add(Node),
@@ -197,7 +197,7 @@ pub fn report(file: &Path) -> io::Result<()> {
     order(NodeOrder::Report(file.to_owned()))
 }
 
-/// What nodes have done during a test.
+/// The activity of nodes during a test.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reached {
     /// Digests of points and of their orders, each with the time at which it first appeared.

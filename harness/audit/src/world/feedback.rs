@@ -14,7 +14,7 @@ use tribunal_virtual_time::nodes::{self, Reached};
 const REACHED: &str = "reached.bin";
 const FEEDBACK: &str = "feedback.json";
 
-/// What the audit has seen of a run. The fields are those of a [`Timeline`].
+/// The audit's observations of a run. The fields are those of a [`Timeline`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Feedback {
     pub(crate) situations: Vec<(u64, u64)>,

@@ -65,7 +65,7 @@ pub struct InVirtualTime<E> {
     limit: Duration,
     /// The run that showed whether virtual time works for the subject, until the run of its seed is asked for.
     tried: Arc<Mutex<Option<(Outcomes, Timeline)>>>,
-    /// What earlier searches have learned, if this is a search.
+    /// The corpus of earlier searches, if this is a search.
     corpus: Option<Arc<Corpus>>,
     blocks: Arc<Blocks>,
 }

@@ -11,7 +11,7 @@ use tribunal_histories::{Digest, SortedMap};
 
 use super::inputs;
 
-/// How many folders above the working directory may have moved with it.
+/// The number of folders above the working directory that may have moved with it.
 const LEVELS: usize = 4;
 
 /// Recorded paths, each with its path now. A later one takes precedence.

@@ -19,7 +19,7 @@ use super::{Recipe, Situations};
 const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
 
-/// What a search has learned. It can be stored, and a later search can continue from it.
+/// The knowledge that a search has gathered. It can be stored, and a later search can continue from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Corpus {
     /// The seed after the last new one that was run.
@@ -68,7 +68,7 @@ pub(super) fn add_sorted(list: &mut Vec<u64>, more: impl Iterator<Item = u64>) {
     list.dedup();
 }
 
-/// What a search has done.
+/// The statistics of a search.
 #[derive(Clone, Debug, Default)]
 pub struct Searched {
     pub corpus: Corpus,

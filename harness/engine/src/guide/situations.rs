@@ -32,7 +32,7 @@ pub struct Situations {
     pub(super) timeline: Timeline,
 }
 
-/// What a run of real programs has reached, and when. Times are in microseconds.
+/// The situations that a run of real programs has reached, with their times. Times are in microseconds.
 #[derive(Debug, Default)]
 pub struct Timeline {
     /// Digests of log lines, messages and their orders, each with the time at which it first appeared.

@@ -33,7 +33,7 @@ pub(super) struct PartResult {
     /// The content of `verdict.json`.
     pub(super) conclusion: Json,
     pub(super) findings: Vec<FindingResult>,
-    /// What the search has learned, if the command audits a server in virtual time.
+    /// The search's corpus, if the command audits a server in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) corpus: Option<Corpus>,
 }

@@ -23,7 +23,7 @@ pub(crate) struct Thread {
     pub(crate) clears: u64,
     /// How many times in a row it polled without waiting and found nothing.
     pub(crate) empty_polls: u32,
-    /// How many lines in a row it has logged without another call.
+    /// The number of lines in a row that it has logged without another call.
     pub(super) logged: u32,
     /// The call that a signal interrupted, and until when it waited. If no handler ran, it keeps waiting until then.
     pub(crate) resumes: Option<(u64, u64, Time)>,

@@ -64,7 +64,7 @@ impl Waits {
     }
 }
 
-/// What a thread waits for, if anything. Only this module changes it.
+/// A thread's current wait, if any. Only this module changes it.
 #[derive(Debug, Default)]
 pub(super) struct Waiting(Option<Wait>);
 

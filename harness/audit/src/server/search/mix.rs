@@ -37,7 +37,7 @@ const LOSSES: [(&str, DiskLoss); 4] = [
     ("reorder", DiskLoss::Reorder),
 ];
 
-/// What a mix is drawn from.
+/// The choices from which a mix is drawn.
 #[derive(Clone, Debug)]
 pub(crate) struct Ingredients {
     /// The families with their variants.

@@ -12,7 +12,7 @@ use tribunal_virtual_time::nodes::{CLIENT, DISK, PEER, TEAR};
 /// Faults with their times, in microseconds since the call.
 pub(super) type Round = Vec<(u64, Fault)>;
 
-/// What is held at the call.
+/// The part of a node that is held at the call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Held {
     Nothing,

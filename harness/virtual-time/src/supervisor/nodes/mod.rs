@@ -38,7 +38,7 @@ use crate::nodes::{Disk, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing}
 
 const MICROSECOND: Time = 1000;
 
-/// What is to happen to a call.
+/// The decision about an intercepted call.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Intercept {
     Answer,
