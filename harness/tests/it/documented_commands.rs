@@ -67,7 +67,9 @@ fn the_tool_accepts_every_command_of_the_pages() {
     let commands = commands();
     let commands = commands
         .iter()
-        .filter_map(|line| line.strip_prefix("tribunal "));
+        .filter_map(|line| line.strip_prefix("tribunal "))
+        // A dependency in a `Cargo.toml` is not a command.
+        .filter(|rest| !rest.starts_with("= "));
     let commands: Vec<_> = commands.collect();
     assert!(commands.len() > 100, "{}", commands.len());
 
