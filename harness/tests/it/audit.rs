@@ -243,10 +243,16 @@ fn standard_error_and_histories_are_kept() {
 #[test]
 fn availability_is_judged_where_it_is_asked_for() {
     let place = Place::new();
-    let flags = "--workload echo --faults packet --seeds 0..3 --time-limit 4";
-    let total = format!("{flags} --availability total");
-    let ended = audit(&place, &total, &rust("echo")).with(1);
+    let flags = "--faults packet --seeds 0..3 --time-limit 4 --shrink off --availability";
+
+    // These nodes need each other to answer.
+    let total = format!("--workload lin-kv {flags} total");
+    let ended = audit(&place, &total, &rust("lin-kv")).with(1);
     says(&ended.out, &["operations succeeded"]);
-    let a_tenth = format!("{flags} --availability 0.1");
-    audit(&place, &a_tenth, &rust("echo")).with(0);
+    let a_tenth = format!("--workload lin-kv {flags} 0.1");
+    audit(&place, &a_tenth, &rust("lin-kv")).with(0);
+
+    // These answer every request by themselves.
+    let total = format!("--workload echo {flags} total");
+    audit(&place, &total, &rust("echo")).with(0);
 }
