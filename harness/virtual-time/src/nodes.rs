@@ -96,7 +96,7 @@ pub struct Timing {
     pub preemption_us: u64,
 }
 
-/// Waits for a call of a node, once. Calls are told apart by their *point*: the kind of call, and the name of the file
+/// Waits for a call of a node, once. Calls are identified by their *point*: the kind of call, and the name of the file
 /// or the shape of the message, both without numbers.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Trap {

@@ -1,6 +1,6 @@
 //! Applies the [model of a disk](tribunal_engine::disk) to a real folder, in real and in virtual time.
 //!
-//! It is told of each change before that is made, and notes how to undo it. For example, `n1/log` is about to be
+//! It is notified before each change, and records how to undo it. For example, `n1/log` is about to be
 //! replaced. The old file gets a hard link in `n1.unsynced/`, from where a power failure can bring it back. Once the
 //! folder is synced, the link is removed.
 

@@ -251,7 +251,7 @@ impl<A: Actor> Explore<A> {
 
     /// Sets how often this timer fires, summed over all nodes. [`timeouts`](Self::timeouts) bounds the others.
     ///
-    /// Timers are told apart by the first word of their text, as [`Debug`] writes it.
+    /// Timers are identified by the first word of their text, as [`Debug`] writes it.
     #[must_use]
     pub fn timeouts_of(mut self, timer: A::Timer, most: u8) -> Self {
         let text = format!("{timer:?}");

@@ -106,7 +106,7 @@ struct Client<'a> {
     /// Names of placeholders, each followed by its value.
     variables: &'a [String],
     connection: Option<TcpStream>,
-    /// How long to wait for the server. Operations need no limit, because the audit has its own.
+    /// The time to wait for the server. Operations need no limit, because the audit has its own.
     timeout: Option<Duration>,
 }
 

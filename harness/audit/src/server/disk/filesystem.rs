@@ -464,7 +464,7 @@ impl Filesystem for Volume {
             let file = &path_of(&opened);
             match mode {
                 0 if opened.metadata()?.len() < end => self.resize(ino, end),
-                // Only a disk that is told to be full lacks space, so nothing has to be allocated underneath.
+                // Space runs out only under the full-disk fault, so nothing has to be allocated underneath.
                 0 | 1 => self.change(DiskCall::Reserve { file, end }, &|| Ok(())),
                 _ => {
                     let flags = FallocateFlags::from_bits_retain(mode as _);

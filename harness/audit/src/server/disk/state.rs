@@ -1,4 +1,4 @@
-//! What a FUSE disk knows about its files beside their content.
+//! The metadata that a FUSE disk keeps for its files.
 //!
 //! Linux identifies a file by its number, and may continue to use it after the file has lost its name. We use the
 //! numbers of the files underneath. But those are reused at once: `rmdir wal; mkdir wal` may give the new folder the

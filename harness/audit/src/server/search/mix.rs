@@ -18,7 +18,7 @@ use tribunal_virtual_time::nodes::{PEER, Rule, Trap};
 
 use super::strikes::{Held, Round, STRIKES, Strike, Target};
 
-/// How long before its beginning a timed round is planned. The mix is asked at least this often.
+/// The lead time with which a timed round is planned. The mix is asked at least this often.
 const AHEAD_US: u64 = 25_000;
 
 const SHORTEST_US: u64 = 1_000;

@@ -9,7 +9,7 @@
 //! | `mix` | plans the faults of a mixed run |
 //! | `strikes` | the faults that can be aimed |
 //!
-//! Which seeds a search runs is decided by the engine's [guide](tribunal_engine::guide).
+//! The engine's [guide](tribunal_engine::guide) chooses the seeds that a search runs.
 
 mod mix;
 mod seeds;
@@ -32,7 +32,7 @@ use self::strikes::Round;
 use super::plan::Plan;
 use crate::world::{Feedback, given_script, host_of_node, node_on};
 
-/// How much earlier or later than in the original run a call of a shrunk run may be, and still be held.
+/// The largest shift from its time in the original run at which a call of a shrunk run is still held.
 const TOLERANCE_US: u64 = 5_000;
 
 /// Plans the faults of a run in a world, while it runs.

@@ -1,4 +1,4 @@
-//! What a seed decides about a run in virtual time: whether it is mixed, how long it is, and how fast its machines are.
+//! The settings that a seed draws for a run in virtual time: its mix of faults, its length and its machines' speed.
 
 use tribunal_engine::nemesis::{Capability, Family, Selection};
 use tribunal_engine::workload;
