@@ -33,6 +33,8 @@ pub mod guide;
 #[doc(hidden)]
 pub mod investigate;
 pub mod judge;
+#[doc(hidden)]
+pub mod moment;
 pub mod nemesis;
 #[doc(hidden)]
 pub mod orchestrator;
