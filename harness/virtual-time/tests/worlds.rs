@@ -344,12 +344,16 @@ while -time.monotonic_ns() + time.monotonic_ns() < 1000: pass";
     assert_eq!(text(&output.stdout), "inside\n", "{}", text(&output.stderr));
 }
 
-#[needs(ptrace)]
+#[needs(ptrace, cc)]
 #[test]
-fn logging_takes_no_time() {
-    let time = |lines: u32| {
-        let script = format!("for _ in $(seq {lines}); do echo line; done");
-        World::new("sh").args(["-c", &script]).run().unwrap().time
-    };
-    assert_eq!(time(1), time(9));
+fn logging_changes_nothing_else() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "logging.c", &[]);
+    for seed in [0, 1, 3] {
+        let run = |level| World::new(&binary).args([level]).seed(seed).run().unwrap();
+        let (quiet, verbose) = (run("0"), run("1"));
+        assert_eq!(text(&verbose.stdout).lines().count(), 300);
+        assert_eq!(text(&quiet.stderr), text(&verbose.stderr));
+        assert_eq!((quiet.time, quiet.digest), (verbose.time, verbose.digest));
+    }
 }

@@ -22,9 +22,6 @@ use crate::calls::{Call, Reply, status};
 const RESTARTS: i64 = -512;
 const RESTARTS_WITHOUT_HANDLER: i64 = -514;
 
-/// After this many lines in a row, logging counts as a call, so that a loop which only logs lets others run.
-const FREE_LINES: u32 = 100;
-
 impl Supervisor {
     /// Lets a thread run until it next stops, unless its call makes it wait.
     pub(super) fn give_turn(&mut self, id: i32) -> Turn {
@@ -46,7 +43,6 @@ impl Supervisor {
     }
 
     fn answer(&mut self, call: Call, mut registers: Box<user_regs_struct>) -> Turn {
-        let mut turn = Turn::Ran;
         // A call that has waited is looked at again. It was already counted when it was made.
         let mut failure = None;
         if call.again.is_none() {
@@ -64,9 +60,7 @@ impl Supervisor {
             self.calls += 1;
             self.expect_calls_after(&call);
             self.note_writing(&call);
-            if self.is_free(&call) {
-                turn = Turn::Logged;
-            } else if !self.watches(call.thread) {
+            if !self.watches(call.thread) {
                 self.kernel.now += CALL;
             }
         }
@@ -100,22 +94,7 @@ impl Supervisor {
                 self.let_kernel(then, call, registers);
             }
         }
-        turn
-    }
-
-    /// Returns whether a call only writes to a log, and then takes it back from the thread's count. Such a call takes no
-    /// time and decides nothing, so a server that logs more does otherwise the same.
-    fn is_free(&mut self, call: &Call) -> bool {
-        let logs = [libc::SYS_write, libc::SYS_writev].contains(&(call.number as i64))
-            && [1, 2].contains(&call.int(0))
-            && self.object_of(call, call.arguments[0]).is_none();
-        let Some(thread) = self.threads.get_mut(&call.thread) else {
-            return false;
-        };
-        let is_free = logs && thread.logged < FREE_LINES;
-        thread.logged = if is_free { thread.logged + 1 } else { 0 };
-        thread.calls -= u64::from(is_free);
-        is_free
+        Turn::Ran
     }
 
     /// Answers a call. Returns `None` if its thread is gone.
@@ -338,9 +317,12 @@ impl Supervisor {
             self.digest.add(number);
         }
         self.add_checksum(call);
+        self.add_to_trace(call, result);
+    }
 
+    pub(super) fn add_to_trace(&mut self, call: &Call, result: i64) {
         if let Some(trace) = &mut self.trace {
-            let (thread, at, name) = (call.thread, call.at, call.name());
+            let (now, thread, at, name) = (self.kernel.now, call.thread, call.at, call.name());
             let arguments = call
                 .arguments
                 .map(|argument| format!("{argument:x}"))

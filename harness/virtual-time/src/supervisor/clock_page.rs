@@ -318,6 +318,18 @@ impl ClockPage {
         self.words[READINGS_LEFT_AT].store(READINGS_PER_TURN, Ordering::Relaxed);
     }
 
+    /// Undoes the last reading of this turn, if there is one.
+    pub(super) fn refund_reading(&self) {
+        let get = |at: usize| self.words[at].load(Ordering::Relaxed);
+        let readings = READINGS_PER_TURN.wrapping_sub(get(READINGS_LEFT_AT));
+        if (1..READINGS_PER_TURN).contains(&readings) && get(READING_AT) != 0 {
+            let took = (readings * READING).min(LONGEST_READING);
+            self.words[0].fetch_sub(took, Ordering::Relaxed);
+            self.words[READING_AT].store(took, Ordering::Relaxed);
+            self.words[READINGS_LEFT_AT].fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
     pub(super) fn offer(&self, offer: &Offer) {
         let set = |at: usize, value| self.words[at].store(value, Ordering::Relaxed);
         if let Some(descriptor) = offer.idle {

@@ -16,6 +16,7 @@ pub(crate) mod memory;
 mod monitor;
 pub(crate) mod mounts;
 mod nodes;
+mod output;
 mod process;
 mod registers;
 mod shortcuts;
@@ -107,8 +108,6 @@ pub(crate) struct Supervisor {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Turn {
     Ran,
-    /// It has only logged, and goes on.
-    Logged,
     /// It wants other threads to run.
     Yielded,
 }
@@ -236,9 +235,6 @@ impl Supervisor {
 
     /// Returns the thread that runs next. Usually it is the same as before, and sometimes another.
     fn next_thread(&self, current: i32, turn: Turn) -> Option<i32> {
-        if turn == Turn::Logged && self.can_run(current) {
-            return Some(current);
-        }
         if let Some(watcher) = self.next_watcher(current, turn) {
             return Some(watcher);
         }

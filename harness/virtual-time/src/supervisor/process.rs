@@ -23,8 +23,6 @@ pub(crate) struct Thread {
     pub(crate) clears: u64,
     /// How many times in a row it polled without waiting and found nothing.
     pub(crate) empty_polls: u32,
-    /// The number of lines in a row that it has logged without another call.
-    pub(super) logged: u32,
     /// The call that a signal interrupted, and until when it waited. If no handler ran, it keeps waiting until then.
     pub(crate) resumes: Option<(u64, u64, Time)>,
     /// How many bytes its current call has moved before it had to wait.
@@ -138,7 +136,6 @@ impl Thread {
             calls: 0,
             clears,
             empty_polls: 0,
-            logged: 0,
             resumes: None,
             progress: 0,
             temporary_mask: None,

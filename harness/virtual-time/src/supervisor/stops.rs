@@ -14,27 +14,38 @@ use crate::calls::{Call, bit, instructions};
 use crate::kernel::{Waiter, Word};
 
 impl Supervisor {
-    /// Waits until the running thread stops, and records why.
+    /// Waits until the running thread stops for another reason than to log, and records why.
     pub(super) fn await_stop(&mut self, id: i32) {
-        let status = match self.watch(id) {
-            Ok(Some(status)) => status,
-            // It waits in a loop, or it computed for too long and the world has ended.
-            Ok(None) => return,
-            Err(_) => {
-                self.remove_thread(id);
-                return;
+        for lines in 0.. {
+            match self.watch(id) {
+                Ok(Some(Status::Event(libc::PTRACE_EVENT_SECCOMP))) => match self.call_of(id) {
+                    Some((call, _)) if self.is_output(&call) => {
+                        if self.pass_output(&call, lines) {
+                            continue;
+                        }
+                    }
+                    Some((call, registers)) => self.called(call, registers),
+                    None => self.end_turn(),
+                },
+                Ok(Some(status)) => self.stopped(id, status),
+                // It waits in a loop, or it computed for too long and the world has ended.
+                Ok(None) => {}
+                Err(_) => drop(self.remove_thread(id)),
             }
-        };
-        self.stopped(id, status);
+            return;
+        }
     }
 
-    /// Records why a thread has stopped.
-    pub(super) fn stopped(&mut self, id: i32, status: Status) {
-        // The thread may have read the clock, which takes time.
+    /// Takes over what the running thread has done without a call. It may have read the clock, which takes time.
+    pub(super) fn end_turn(&mut self) {
         self.kernel.now = self.kernel.now.max(self.clock.get());
         self.close_offer();
+    }
+
+    /// Records why a thread has stopped, if that is not a call.
+    pub(super) fn stopped(&mut self, id: i32, status: Status) {
+        self.end_turn();
         match status {
-            Status::Event(libc::PTRACE_EVENT_SECCOMP) => self.called(id),
             Status::EndOfCall => self.call_ended(id),
             Status::Signal(libc::SIGSEGV) if self.reads_time_stamp(id) => {}
             Status::Signal(libc::SIGTRAP) if self.is_preempted(id) => {}
@@ -51,25 +62,27 @@ impl Supervisor {
         }
     }
 
-    fn called(&mut self, id: i32) {
-        let Ok(registers) = ptrace::getregs(Pid::from_raw(id)) else {
-            return;
-        };
-        let Some(thread) = self.threads.get_mut(&id) else {
-            return;
-        };
-
-        thread.calls += 1;
-        self.processes.entry(thread.process).or_default().calls += 1;
+    /// Returns the call at which a thread has stopped.
+    fn call_of(&self, id: i32) -> Option<(Call, Box<libc::user_regs_struct>)> {
+        let registers = ptrace::getregs(Pid::from_raw(id)).ok()?;
         let call = Call {
             thread: id,
-            process: thread.process,
+            process: self.threads.get(&id)?.process,
             number: registers.orig_rax,
             arguments: arguments(&registers),
             at: registers.rip,
             again: None,
         };
-        thread.stopped = Stopped::AtCall(call, Box::new(registers));
+        Some((call, Box::new(registers)))
+    }
+
+    fn called(&mut self, call: Call, registers: Box<libc::user_regs_struct>) {
+        self.end_turn();
+        self.processes.entry(call.process).or_default().calls += 1;
+        if let Some(thread) = self.threads.get_mut(&call.thread) {
+            thread.calls += 1;
+            thread.stopped = Stopped::AtCall(call, registers);
+        }
     }
 
     /// Gives a thread a signal when it continues.

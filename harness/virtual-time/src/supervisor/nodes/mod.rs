@@ -199,6 +199,11 @@ impl Supervisor {
         self.begin_wait(id, Wait { what, until });
     }
 
+    /// Returns whether a call changes the folder of a node.
+    pub(super) fn changes_disk(&self, call: &Call) -> bool {
+        self.file_call(call).is_some()
+    }
+
     /// Looks at a call that has not waited yet.
     pub(super) fn intercept(&mut self, call: &Call) -> Intercept {
         let number = self

@@ -1,0 +1,130 @@
+//! Makes logging invisible to the rest of a world, so that a server which logs more does otherwise the same.
+//!
+//! For example, a thread reads the clock, writes `08:00:01.250 got a vote` to its standard error, and sends a message.
+//! The write does not end the thread's turn, takes no time, and counts for no random decision. The 40 ns of the reading
+//! are given back. So the message leaves exactly when it would have without the line.
+
+use std::fs;
+
+use nix::libc;
+
+use super::system::{self, Status, Until};
+use super::{CALL, Supervisor, memory};
+use crate::calls::{Buffers, Call};
+
+/// After this many lines in one turn, a line counts as a call, so that a loop which only logs lets others run.
+const FREE_LINES: u32 = 1000;
+
+/// The most bytes of one write that are looked at.
+const BYTES_MAX: usize = 1 << 16;
+
+/// A timestamp is looked for among this many bytes.
+const HEADER: usize = 96;
+
+/// Returns whether a line begins with something like `08:00:01`, `12.345678` or the seconds since 1970.
+fn has_timestamp(line: &[u8]) -> bool {
+    let header = line[..line.len().min(HEADER)].iter();
+    let shape: Vec<u8> = header
+        .map(|byte| if byte.is_ascii_digit() { b'0' } else { *byte })
+        .collect();
+    let has = |part: &[u8]| shape.windows(part.len()).any(|window| window == part);
+    // Neither an address such as 10.0.0.100 nor a value in the middle of a line is a time.
+    let first = shape.iter().skip_while(|byte| b"[( ".contains(byte));
+    let after_seconds = first.skip_while(|byte| **byte == b'0');
+    has(b"0:00:00") || has(b"0000000000") || after_seconds.take(4).eq(b".000")
+}
+
+fn written(call: &Call) -> Option<Buffers> {
+    let [_, address, length, ..] = call.arguments;
+    match call.number as i64 {
+        libc::SYS_write => Some(Buffers::one(address, length)),
+        libc::SYS_writev => Buffers::listed(call, address, length).ok(),
+        _ => None,
+    }
+}
+
+impl Supervisor {
+    /// Returns whether a call writes to a log, or asks for its status, as the C library does before the first line.
+    pub(super) fn is_output(&self, call: &Call) -> bool {
+        let is_standard = [1, 2].contains(&call.int(0));
+        let is_candidate = match call.number as i64 {
+            libc::SYS_write | libc::SYS_writev => true,
+            libc::SYS_fstat => is_standard,
+            libc::SYS_newfstatat => {
+                is_standard && memory::read(call.thread, call.arguments[1], 1) == Ok(vec![0])
+            }
+            _ => false,
+        };
+        if !is_candidate || self.object_of(call, call.arguments[0]).is_some() {
+            return false;
+        }
+
+        // A program may have opened `/dev/stderr`, or a shell may have redirected the output to a node's data.
+        let file = |descriptor| fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread));
+        let is_copy = || !self.is_watcher(call.process) && file(call.int(0)).ok() == file(2).ok();
+        (is_standard || is_copy()) && !self.changes_disk(call)
+    }
+
+    /// Lets Linux make a call for which [`is_output`](Self::is_output) holds. `earlier` is the number of such calls in
+    /// this turn. Returns whether the thread runs on.
+    pub(super) fn pass_output(&mut self, call: &Call, earlier: u32) -> bool {
+        let id = call.thread;
+        let bytes = written(call).map(|buffers| buffers.gather(id, 0, BYTES_MAX));
+        let bytes = bytes.map(Result::unwrap_or_default);
+        self.calls += 1;
+        self.note_writing(call);
+        self.add_to_trace(call, 0);
+        if bytes.as_deref().is_some_and(has_timestamp) {
+            self.clock.refund_reading();
+        }
+
+        let is_free = earlier < FREE_LINES;
+        if (bytes.is_none() || !is_free) && !self.complete_call(id) {
+            return false;
+        }
+        if bytes.is_none() {
+            // This fails only if the call did.
+            let _ = self.settle_status(call);
+        }
+        if is_free {
+            let _ = system::resume(id, Until::NextStop, 0);
+            return true;
+        }
+
+        self.end_turn();
+        self.kernel.now += if self.watches(id) { 0 } else { CALL };
+        if let Some(thread) = self.threads.get_mut(&id) {
+            thread.calls += 1;
+        }
+        false
+    }
+
+    /// Lets Linux make a thread's call, and stops the thread after it. Returns false if the thread was killed instead.
+    fn complete_call(&mut self, id: i32) -> bool {
+        let _ = system::resume(id, Until::EndOfCall, 0);
+        match system::wait_for(id) {
+            Ok(Status::EndOfCall) => return true,
+            Ok(status) => self.stopped(id, status),
+            Err(_) => drop(self.remove_thread(id)),
+        }
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timestamps_of_common_loggers_are_recognised() {
+        for (line, expected) in [
+            ("2027/01/15 08:00:01 got a vote", true),
+            ("{\"level\":\"debug\",\"ts\":1800000001.25}", true),
+            ("[   12.345678] got a vote", true),
+            ("got a vote from 10.0.0.100 after 0.125 s", false),
+            ("", false),
+        ] {
+            assert_eq!(has_timestamp(line.as_bytes()), expected, "{line}");
+        }
+    }
+}
