@@ -18,7 +18,7 @@ use crate::hosts::{self, Host, Order};
 /// The file with the supervisor's reply to the last order that has one.
 pub(crate) const REPLY: &str = "/dev/shm/world-reply";
 
-/// Writes, syncs, renames and other calls that change a node's folder. This and the next three are bits of a set.
+/// Writes, syncs, renames and other calls that change a node's folder. This and the next four are bits of a set.
 pub const DISK: u8 = 1;
 /// Messages to other nodes.
 pub const PEER: u8 = 2;
@@ -26,6 +26,14 @@ pub const PEER: u8 = 2;
 pub const CLIENT: u8 = 4;
 /// Syncs of a write that crosses the boundary of a sector. They belong to [`DISK`] too.
 pub const TEAR: u8 = 8;
+/// All other calls of a node that has several threads or processes, if the seed [sees them](sees_call_sites).
+pub const OTHER: u8 = 16;
+
+/// Returns whether the world of a seed has points for [`OTHER`] calls. Its threads then also stop when they read a file,
+/// seek or unmap memory, which makes it slower.
+pub fn sees_call_sites(seed: u64) -> bool {
+    seed % 2 == 1
+}
 
 /// A call that is about to change a disk. A `file` is any path that leads to it at the moment.
 #[derive(Clone, Copy, Debug)]
@@ -96,13 +104,15 @@ pub struct Timing {
     pub preemption_us: u64,
 }
 
-/// Waits for a call of a node, once. Calls are identified by their *point*: the kind of call, and the name of the file
-/// or the shape of the message, both without numbers.
+/// Waits for a call of a node, once. Calls are identified by their *point*: the kind of call, and the name of the file,
+/// the shape of the message or else the call site.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Trap {
     /// A later trap with the same number replaces this one.
     pub number: usize,
     pub rule: Rule,
+    /// A host whose calls it ignores, or [`NOWHERE`](hosts::NOWHERE).
+    pub spares: Host,
     /// True if the trap springs after the call, and not before it.
     pub is_after: bool,
     /// How long the thread is held.
@@ -111,7 +121,7 @@ pub struct Trap {
     pub connection_us: u64,
 }
 
-/// The calls that a trap waits for. `sites` is a set of [`DISK`], [`PEER`], [`CLIENT`] and [`TEAR`].
+/// The calls that a trap waits for. `sites` is a set of [`DISK`], [`PEER`], [`CLIENT`], [`TEAR`] and [`OTHER`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum Rule {
     /// One in `odds` of the points that a node has not reached for some time. A point that was hit gets longer odds.
@@ -122,6 +132,12 @@ pub enum Rule {
     },
     /// Any point after about `mean_us`. All have the same chance, however often they are reached.
     Any { sites: u8, mean_us: u64 },
+    /// One point, which a host reaches after a silence and then `repeats` more times.
+    Burst {
+        point: u64,
+        silence_us: u64,
+        repeats: u64,
+    },
     /// One point of one host, within a period.
     Exact {
         host: Host,
@@ -138,6 +154,8 @@ pub struct Hit {
     /// The receiver of the message, or [`NOWHERE`](hosts::NOWHERE).
     pub peer: Host,
     pub point: u64,
+    /// The sites to which the point belongs, such as [`DISK`].
+    pub site: u8,
     /// The point in words: `syncing wal/#.wal`.
     pub name: String,
     /// When the call was made, and when the host had last reached its point before.

@@ -13,6 +13,8 @@ pub(crate) struct Call {
     pub(crate) arguments: [u64; 6],
     /// The address of the call in the program.
     pub(crate) at: u64,
+    /// The stack pointer.
+    pub(crate) stack: u64,
     /// If the call has waited before, the time until which it waited.
     pub(crate) again: Option<Time>,
 }

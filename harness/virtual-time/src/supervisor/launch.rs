@@ -246,7 +246,7 @@ fn start_world(world: &World, trace: Option<File>) -> Result<Supervisor, Report>
         .stdout(file(STDOUT)?)
         .stderr(file(STDERR)?);
     let clock = ClockPage::new().map_err(Report::obstacle(MOUNT))?;
-    let first = start::start(&mut command).map_err(|error| match error.raw_os_error() {
+    let first = start::start(&mut command, world).map_err(|error| match error.raw_os_error() {
         Some(nix::libc::EPERM) => Report::obstacle(TRACE)(error),
         _ => Report::failed(error),
     })?;

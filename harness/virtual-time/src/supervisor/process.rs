@@ -174,6 +174,8 @@ pub(crate) struct Process {
     pub(crate) has_ended: bool,
     /// The folder that it has made its root, if any.
     pub(crate) root: Option<std::path::PathBuf>,
+    /// The stack pointer with which its program began.
+    pub(super) stack: u64,
     pub(super) monitor: Option<super::monitor::Monitor>,
     pub(crate) shortcuts: super::shortcuts::Shortcuts,
 }

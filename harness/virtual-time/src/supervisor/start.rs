@@ -14,11 +14,22 @@ use seccompiler::{
 };
 
 use super::{clock_page, memory, system};
+use crate::World;
 use crate::calls::table::{ROWS, Row};
+use crate::nodes::sees_call_sites;
+
+/// Calls that need no answer. Threads stop at them only so that they can be held there.
+const HELD_AT: [i64; 4] = [
+    libc::SYS_lseek,
+    libc::SYS_munmap,
+    libc::SYS_pread64,
+    libc::SYS_preadv,
+];
 
 /// Starts the first program. It stops before its first instruction.
-pub(super) fn start(command: &mut Command) -> io::Result<i32> {
-    system::trace_from_start(command, filters()?);
+pub(super) fn start(command: &mut Command, world: &World) -> io::Result<i32> {
+    let can_hold = world.first_watches && sees_call_sites(world.seed);
+    system::trace_from_start(command, filters(if can_hold { &HELD_AT } else { &[] })?);
     let child = command.spawn()?.id() as i32;
     system::wait_for(child)?;
     let options = Options::PTRACE_O_TRACECLONE
@@ -34,11 +45,12 @@ pub(super) fn start(command: &mut Command) -> io::Result<i32> {
 }
 
 /// Returns two filters: some calls succeed without being made, and threads stop at all other calls except those that
-/// the kernel makes.
-fn filters() -> io::Result<[BpfProgram; 2]> {
+/// the kernel makes. They always stop at the calls in `stops`.
+fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
     let filter = |is_meant: fn(&Row) -> bool, more: Option<_>, meant, others| {
         let rows = ROWS.iter().filter(|(_, row)| is_meant(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
+        let rules = rules.filter(|(number, _)| !stops.contains(number));
         let filter = SeccompFilter::new(
             rules.chain(more).collect(),
             others,
@@ -78,8 +90,9 @@ const RANDOM_BYTES: u64 = 25;
 const VDSO: u64 = 33;
 const IGNORED: u64 = 1;
 
-/// Prepares what a new program finds on its stack: random bytes, and the functions by which it reads the clock.
-pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<()> {
+/// Prepares what a new program finds on its stack: random bytes, and the functions by which it reads the clock. Returns
+/// its stack pointer.
+pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<u64> {
     let registers = ptrace::getregs(Pid::from_raw(id))?;
     // The stack has the number of arguments, the arguments and the environment, and a zero after each list.
     let mut at = registers.rsp + 8 * (memory::read_u64(id, registers.rsp)? + 2);
@@ -105,7 +118,7 @@ pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<()> {
         // Without these functions, programs read the clock by system calls.
         memory::write_words(id, entry, &[IGNORED])?;
     }
-    Ok(())
+    Ok(registers.rsp)
 }
 
 /// Returns the files that are mapped into a new program: the program itself, and the loader of its libraries.

@@ -71,6 +71,7 @@ impl Supervisor {
             number: registers.orig_rax,
             arguments: arguments(&registers),
             at: registers.rip,
+            stack: registers.rsp,
             again: None,
         };
         Some((call, Box::new(registers)))
@@ -167,9 +168,10 @@ impl Supervisor {
                 process.descriptors.clone(),
                 process.host,
                 process.root.clone(),
+                process.stack,
             )
         });
-        let (descriptors, host, root) = known.unwrap_or_default();
+        let (descriptors, host, root, stack) = known.unwrap_or_default();
         descriptors
             .values()
             .for_each(|descriptor| self.kernel.hold(descriptor.object));
@@ -178,6 +180,7 @@ impl Supervisor {
             host,
             descriptors,
             root,
+            stack,
             ..Process::default()
         };
         self.processes.insert(child, born);
@@ -190,13 +193,14 @@ impl Supervisor {
     /// Prepares a process that has started another program, before the program's first instruction.
     pub(super) fn started_program(&mut self, id: i32) {
         let random = self.randomness.bytes(16, id as u64, self.kernel.now);
-        if start::settle(id, &random).is_err() {
+        let Ok(stack) = start::settle(id, &random) else {
             return;
-        }
+        };
         self.files.extend(start::mapped_files(id));
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
         let known = self.processes.entry(process).or_default();
         (known.shortcuts, known.monitor) = Default::default();
+        known.stack = stack;
         let closed: Vec<_> = known
             .descriptors
             .take_if(|_, descriptor| descriptor.closes_on_exec);

@@ -14,20 +14,20 @@
 use tribunal_engine::nemesis::{DiskLoss, Family, NemesisContext, Variant};
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
-use tribunal_virtual_time::nodes::{PEER, Rule, Trap};
+use tribunal_virtual_time::hosts::NOWHERE;
+use tribunal_virtual_time::nodes::{Hit, OTHER, Trap};
 
-use super::strikes::{Held, Round, STRIKES, Strike, Target};
+use super::lanes::{Aim, AimedLane, Turn};
+use super::strikes::{HOLD_THREAD, ISOLATE, Round, STRIKES, Strike, Target};
+use crate::world::{host_of_node, node_on};
 
 /// The lead time with which a timed round is planned. The mix is asked at least this often.
 const AHEAD_US: u64 = 25_000;
 
 const SHORTEST_US: u64 = 1_000;
 
-/// For how long a thread may be held before its node is hit. The node's other threads continue meanwhile.
-const LEADS_US: [u64; 5] = [1_000, 1_000, 2_000, 8_000, 32_000];
-
-/// By how much a hold outlasts the fault that it waits for, so that it still does in a shrunk run.
-const SLACK_US: u64 = 2_000;
+/// The range of the longest hold in a race.
+const RACES_US: (u64, u64) = (8_000, 512_000);
 
 /// The names of the variants of `disk` that are power failures.
 const LOSSES: [(&str, DiskLoss); 4] = [
@@ -52,6 +52,8 @@ pub(crate) struct Ingredients {
     pub(crate) end_us: u64,
     pub(crate) has_timed: bool,
     pub(crate) has_aimed: bool,
+    /// True if traps can wait for any call of a node with several threads.
+    pub(crate) can_race: bool,
 }
 
 #[derive(Debug)]
@@ -63,6 +65,8 @@ pub(super) struct Mix {
     losses: Vec<DiskLoss>,
     timed: Vec<TimedLane>,
     aimed: Vec<AimedLane>,
+    /// When a race is given up for other lanes, because no node has shown a second thread.
+    gives_up_us: Option<u64>,
     draw: Draw,
 }
 
@@ -72,15 +76,15 @@ struct TimedLane {
     due_us: u64,
 }
 
-#[derive(Debug)]
-struct AimedLane {
-    strikes: Vec<&'static Strike>,
-    /// The share of its traps that wait for a rare call, per million.
-    rare_ppm: u32,
-    /// The strike of the current trap, and how long after the call it begins.
-    armed: Option<(&'static Strike, u64)>,
-    /// When the next trap is armed, also if the current one has not sprung.
-    due_us: u64,
+/// The kind of bug that a mix looks for. One fault can mask another, so the last two have hardly any other faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Focus {
+    /// Faults of several kinds overlap.
+    Broad,
+    /// One kind of fault follows a role from node to node.
+    Chase,
+    /// Threads are held.
+    Race,
 }
 
 /// Draws a number between two limits, so that each power of two is equally likely.
@@ -91,6 +95,16 @@ pub(super) fn spread(draw: &mut Draw, least: u64, most: u64) -> u64 {
 }
 
 impl Ingredients {
+    /// Returns the focus of a style. They take turns, so that a short search has each.
+    fn focus(&self, style: u64) -> Focus {
+        let can_race = self.can_race && self.allows(&HOLD_THREAD);
+        match (style % 8, self.nodes > 1 && self.has_aimed) {
+            (3 | 7, _) | (5, false) if can_race => Focus::Race,
+            (2 | 6 | 7, true) => Focus::Chase,
+            _ => Focus::Broad,
+        }
+    }
+
     fn losses(&self) -> Vec<DiskLoss> {
         let disks = self
             .families
@@ -120,49 +134,90 @@ impl Mix {
     pub(super) fn new(ingredients: Ingredients, [style, seed]: [u64; 2], now_us: u64) -> Self {
         let mut draw = Draw::keyed(style, Domain::Swarm, 0, 11);
         let tempo_us = (ingredients.scale_us >> draw.between(1, 3)).min(ingredients.end_us / 8);
+        let focus = ingredients.focus(style);
         let mut mix = Self {
             style,
             tempo_us: tempo_us.max(SHORTEST_US),
             losses: draw.subset(ingredients.losses()),
             timed: Vec::new(),
             aimed: Vec::new(),
+            gives_up_us: None,
             draw: Draw::keyed(seed, Domain::Nemesis, 0, 11),
             ingredients,
         };
 
-        let weights = STRIKES
-            .each_ref()
-            .map(|it| it.weight * u32::from(mix.ingredients.allows(it)));
-        let can_aim = weights.iter().any(|weight| *weight > 0);
-        for _ in 0..draw.between(2, 4) * u64::from(can_aim) {
-            let strikes = (0..draw.between(1, 2)).map(|_| &STRIKES[draw.weighted(&weights)]);
-            mix.aimed.push(AimedLane {
-                strikes: strikes.collect(),
-                rare_ppm: *draw.pick(&[250_000, 750_000, 1_000_000]),
-                armed: None,
-                // At the beginning of a run, every call is new.
-                due_us: now_us.max(mix.tempo_us),
-            });
-        }
+        // At the beginning of a run, every call is new.
+        let begin_us = now_us.max(mix.tempo_us);
+        mix.aimed = mix.aimed_lanes(focus, begin_us, &mut draw);
+        mix.gives_up_us = (focus == Focus::Race).then_some(begin_us + mix.tempo_us);
 
-        // One fault can mask another, so most seeds have few families.
+        // Most seeds have few families. In a chase or a race, they wait until the end.
         let mut families = mix.ingredients.families.clone();
         draw.shuffle(&mut families);
         if !mix.ingredients.needs_all {
             families.truncate(*draw.pick(&[1, 1, 2, 2, 3]));
         }
         families.retain(|_| mix.ingredients.has_timed);
+        let end_us = mix.ingredients.end_us;
         for (_, variants) in families {
-            let due_us = now_us + mix.calm_us().min(mix.ingredients.end_us / 4);
+            let due_us = if focus == Focus::Broad {
+                now_us + mix.calm_us().min(end_us / 4)
+            } else {
+                end_us - end_us / 8
+            };
             mix.timed.push(TimedLane { variants, due_us });
         }
         mix
     }
 
+    fn aimed_lanes(&self, focus: Focus, begin_us: u64, draw: &mut Draw) -> Vec<AimedLane> {
+        let weights = STRIKES
+            .each_ref()
+            .map(|it| it.weight * u32::from(self.ingredients.allows(it)));
+        if weights.iter().all(|weight| *weight == 0) {
+            return Vec::new();
+        }
+
+        let lanes = match focus {
+            Focus::Broad => draw.between(2, 4),
+            Focus::Chase | Focus::Race => 1,
+        };
+        let lane = |_| match focus {
+            Focus::Broad => {
+                let strikes = (0..draw.between(1, 2)).map(|_| &STRIKES[draw.weighted(&weights)]);
+                let strikes = strikes.collect();
+                let rare_ppm = *draw.pick(&[250_000, 750_000, 1_000_000]);
+                AimedLane::new(strikes, Aim::Scatter { rare_ppm }, begin_us)
+            }
+            Focus::Chase => {
+                // An isolated node keeps its state and its clients, so it disagrees with the others for longest.
+                let strike = if self.ingredients.allows(&ISOLATE) && draw.chance(666_000) {
+                    &ISOLATE
+                } else {
+                    &STRIKES[draw.weighted(&weights)]
+                };
+                let aim = Aim::Chase {
+                    silence_us: spread(draw, self.tempo_us / 16, self.tempo_us / 2),
+                    point: None,
+                    victim: NOWHERE,
+                };
+                AimedLane::new(vec![strike], aim, begin_us)
+            }
+            Focus::Race => AimedLane::racing(spread(draw, RACES_US.0, RACES_US.1), begin_us),
+        };
+        (0..lanes).map(lane).collect()
+    }
+
     /// Continues under another seed. Half of the branches keep the lanes.
     pub(super) fn branch(&mut self, seed: u64, now_us: u64) {
-        let style = if seed >> 8 & 1 == 0 { self.style } else { seed };
-        *self = Self::new(self.ingredients.clone(), [style, seed], now_us);
+        if seed >> 8 & 1 == 0 {
+            self.draw = Draw::keyed(seed, Domain::Nemesis, 0, 11);
+            for lane in &mut self.aimed {
+                lane.rearm(now_us);
+            }
+        } else {
+            *self = Self::new(self.ingredients.clone(), [seed; 2], now_us);
+        }
     }
 
     /// Draws how long a fault lasts. A quarter of the faults are probably too short to be noticed.
@@ -173,6 +228,11 @@ impl Mix {
         } else {
             spread(&mut self.draw, tempo_us, 4 * tempo_us)
         };
+        self.limited(duration_us, now_us)
+    }
+
+    /// Shortens a fault that would last longer than the subject file allows, or than the phase with faults.
+    fn limited(&self, duration_us: u64, now_us: u64) -> u64 {
         let left_us = self.ingredients.end_us.saturating_sub(now_us);
         duration_us
             .min(self.ingredients.longest_us)
@@ -206,93 +266,57 @@ impl Mix {
 
     /// Returns the traps to arm now.
     pub(super) fn traps(&mut self, now_us: u64) -> Vec<Trap> {
-        let is_due = |lane: &AimedLane| lane.due_us <= now_us && now_us < self.ingredients.end_us;
-        let due: Vec<_> = (0..self.aimed.len())
-            .filter(|index| is_due(&self.aimed[*index]))
-            .collect();
-        due.into_iter()
-            .map(|number| self.trap(number, now_us))
-            .collect()
+        if self.gives_up_us.is_some_and(|at_us| at_us <= now_us) {
+            self.ingredients.can_race = false;
+            let seeds = [self.style, self.draw.below(u64::MAX)];
+            *self = Self::new(self.ingredients.clone(), seeds, now_us);
+        }
+
+        let mut traps = Vec::new();
+        for number in 0..self.aimed.len() {
+            if self.aimed[number].due_us <= now_us && now_us < self.ingredients.end_us {
+                let duration_us = self.duration_us(now_us);
+                let (lanes, mut turn) = self.turn(now_us);
+                traps.push(lanes[number].arm(number, duration_us, &mut turn));
+            }
+        }
+        traps
     }
 
-    fn trap(&mut self, number: usize, now_us: u64) -> Trap {
-        let (duration_us, tempo_us) = (self.duration_us(now_us), self.tempo_us);
-        let (lane, draw) = (&mut self.aimed[number], &mut self.draw);
-        let strike = *draw.pick(&lane.strikes);
-        let mut sites = *draw.pick(strike.sites);
-        if self.ingredients.nodes == 1 && sites == PEER {
-            sites = !PEER;
-        }
-        let rule = if draw.chance(lane.rare_ppm) {
-            let silence_us = spread(draw, tempo_us / 2, 4 * tempo_us);
-            Rule::Rare {
-                sites,
-                silence_us,
-                odds: 1 << draw.below(3),
-            }
-        } else {
-            Rule::Any {
-                sites,
-                mean_us: tempo_us / 2,
-            }
+    fn turn(&mut self, now_us: u64) -> (&mut [AimedLane], Turn<'_>) {
+        let turn = Turn {
+            now_us,
+            tempo_us: self.tempo_us,
+            has_peers: self.ingredients.nodes > 1,
+            draw: &mut self.draw,
         };
-
-        // What the node has just sent is lost in a cut, unless the cut comes a little later.
-        let leads_us: &[u64] = if strike.held == Held::UntilFault {
-            &LEADS_US
-        } else {
-            &[0, 0, 0, 1_000]
-        };
-        let lead_us = *draw.pick(leads_us);
-        (lane.armed, lane.due_us) = (Some((strike, lead_us)), now_us + 4 * tempo_us);
-        Trap {
-            number,
-            rule,
-            is_after: strike.held != Held::Connection && draw.chance(250_000),
-            thread_us: match strike.held {
-                Held::UntilFault => lead_us + SLACK_US,
-                Held::Thread => duration_us,
-                Held::Nothing | Held::Connection => 0,
-            },
-            connection_us: if strike.held == Held::Connection {
-                duration_us
-            } else {
-                0
-            },
-        }
+        (&mut self.aimed, turn)
     }
 
     /// Plans the faults for a trap that has sprung at a node, with their times since the start.
-    pub(super) fn strike(
-        &mut self,
-        number: usize,
-        node: NodeId,
-        peer: Option<NodeId>,
-        context: &NemesisContext,
-    ) -> Round {
-        let now_us = context.time_us;
-        let armed = self
-            .aimed
-            .get_mut(number)
-            .and_then(|lane| lane.armed.take());
-        let Some((strike, lead_us)) = armed.filter(|_| now_us < self.ingredients.end_us) else {
+    pub(super) fn strike(&mut self, hit: &Hit, context: &NemesisContext) -> Round {
+        let (now_us, end_us) = (context.time_us, self.ingredients.end_us);
+        self.gives_up_us.take_if(|_| hit.site == OTHER);
+        let (lanes, mut turn) = self.turn(now_us);
+        let lane = lanes.get_mut(hit.trap.number);
+        let leader = context.leaders.first().copied();
+        let sprung = lane.and_then(|lane| lane.spring(hit, leader.map(host_of_node), &mut turn));
+        let sprung = sprung.and_then(|(armed, host)| Some((armed, node_on(host)?)));
+        let Some((armed, node)) = sprung.filter(|_| now_us < end_us) else {
             return Vec::new();
         };
 
-        let duration_us = self.duration_us(now_us);
         let other = (node.index() + 1 + self.draw.index(context.nodes - 1)) % context.nodes;
-        let round = (strike.plan)(&mut Target {
+        let round = (armed.strike.plan)(&mut Target {
             node,
-            peer: peer.unwrap_or(NodeId::from_index(other)),
-            leader: context.leaders.first().copied().unwrap_or(node),
+            peer: node_on(hit.peer).unwrap_or(NodeId::from_index(other)),
+            leader: leader.unwrap_or(node),
             context,
             losses: &self.losses,
-            duration_us,
+            duration_us: self.limited(armed.duration_us, now_us),
             draw: &mut self.draw,
         });
-        self.aimed[number].due_us =
-            now_us + lead_us + spread(&mut self.draw, self.tempo_us / 8, 2 * self.tempo_us);
-        from(now_us + lead_us, round)
+        from(now_us + armed.lead_us, round)
     }
 }
 
@@ -307,6 +331,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use tribunal_engine::nemesis::{Fault, Progress, Selection};
+    use tribunal_virtual_time::nodes::DISK;
 
     use super::*;
 
@@ -328,6 +353,7 @@ mod tests {
             end_us: 10_000_000,
             has_timed: true,
             has_aimed: true,
+            can_race: false,
         };
         let of_seed = |seed| {
             let (mut mix, mut rounds) = (Mix::new(ingredients.clone(), [seed; 2], 0), Vec::new());
@@ -343,7 +369,17 @@ mod tests {
                 };
                 rounds.extend(mix.timed_rounds(&context));
                 for trap in mix.traps(time_us) {
-                    rounds.push(mix.strike(trap.number, NodeId(0), None, &context));
+                    let hit = Hit {
+                        trap,
+                        host: host_of_node(NodeId(0)),
+                        peer: NOWHERE,
+                        point: 0,
+                        site: DISK,
+                        name: String::new(),
+                        at_us: time_us,
+                        previous_us: 0,
+                    };
+                    rounds.push(mix.strike(&hit, &context));
                 }
             }
             rounds.retain(|round| !round.is_empty());

@@ -7,10 +7,12 @@
 //! |---|---|
 //! | `seeds` | decides what kind of run a seed is |
 //! | `mix` | plans the faults of a mixed run |
+//! | `lanes` | chooses the calls at which they are aimed |
 //! | `strikes` | the faults that can be aimed |
 //!
 //! The engine's [guide](tribunal_engine::guide) chooses the seeds that a search runs.
 
+mod lanes;
 mod mix;
 mod seeds;
 mod strikes;
@@ -24,7 +26,7 @@ use tribunal_engine::script::Hold;
 use tribunal_engine::system::RunLog;
 use tribunal_histories::Digest;
 use tribunal_virtual_time::hosts;
-use tribunal_virtual_time::nodes::{self, Hit, Rule, Trap};
+use tribunal_virtual_time::nodes::{self, Hit, OTHER, Rule, Trap};
 
 use self::mix::Mix;
 pub use self::seeds::{SearchOptions, Technique};
@@ -139,12 +141,14 @@ impl Search {
         }
 
         // Which faults have hit which points is new behaviour too.
-        let round = self.mix.as_mut()?.strike(trap.number, node, peer, context);
+        let round = self.mix.as_mut()?.strike(hit, context);
         let strike = Digest(hit.point).then(&round.first().map(|(_, fault)| fault.kind()));
         self.feedback
             .aimed
             .push(hit.point ^ u64::from(trap.is_after));
-        self.feedback.situations.push((strike.0, context.time_us));
+        if hit.site != OTHER {
+            self.feedback.situations.push((strike.0, context.time_us));
+        }
         Some(round)
     }
 
@@ -164,6 +168,7 @@ fn trap_of(number: usize, hold: &Hold) -> Trap {
             point: hold.point,
             within_us: hold.within_us,
         },
+        spares: hosts::NOWHERE,
         is_after: hold.is_after,
         thread_us: hold.thread_us,
         connection_us: hold.connection_us,

@@ -3,7 +3,7 @@
 use tribunal_engine::nemesis::{Capability, Family, Selection};
 use tribunal_engine::workload;
 use tribunal_protocols::draw::{Domain, Draw};
-use tribunal_virtual_time::nodes::Timing;
+use tribunal_virtual_time::nodes::{Timing, sees_call_sites};
 
 use super::mix::{Ingredients, spread};
 use crate::Time;
@@ -102,6 +102,7 @@ impl Plan {
             end_us: self.options_of(seed).time_limit_us,
             has_timed: self.search.uses(Technique::Overlap),
             has_aimed: self.search.uses(Technique::Aim),
+            can_race: sees_call_sites(seed),
         })
     }
 

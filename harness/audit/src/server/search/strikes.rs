@@ -63,6 +63,13 @@ const fn cut(weight: u32, plan: fn(&mut Target<'_>) -> Round) -> Strike {
     }
 }
 
+pub(super) const ISOLATE: Strike = cut(4, |at| at.isolate(at.node));
+
+pub(super) const HOLD_THREAD: Strike = Strike {
+    held: Held::Thread,
+    ..crash(&["pause"], 2, |_| Vec::new())
+};
+
 pub(super) static STRIKES: [Strike; 14] = [
     crash(&["kill"], 4, |at| at.crash(false, DiskLoss::Nothing)),
     crash(&["kill"], 1, |at| at.crash(true, DiskLoss::Nothing)),
@@ -75,7 +82,7 @@ pub(super) static STRIKES: [Strike; 14] = [
         ..crash(&["disk:torn"], 3, |at| at.crash(false, DiskLoss::Torn))
     },
     crash(&["disk"], 2, |at| at.power_failure(true)),
-    cut(4, |at| at.isolate(at.node)),
+    ISOLATE,
     cut(3, |at| at.isolate(at.peer)),
     cut(2, |at| at.isolate(at.leader)),
     // The node hears the others, but they do not hear it; and the reverse, for the receiver of its message.
@@ -92,10 +99,7 @@ pub(super) static STRIKES: [Strike; 14] = [
             (at.duration_us, Fault::Resume { nodes: nodes() }),
         ]
     }),
-    Strike {
-        held: Held::Thread,
-        ..crash(&["pause"], 2, |_| Vec::new())
-    },
+    HOLD_THREAD,
     Strike {
         families: &["packet", "partition"],
         held: Held::Connection,

@@ -34,7 +34,7 @@ use crate::calls::Call;
 use crate::draw::{Domain, Draws};
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Time};
-use crate::nodes::{Disk, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing};
+use crate::nodes::{Disk, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing, sees_call_sites};
 
 const MICROSECOND: Time = 1000;
 
@@ -54,6 +54,7 @@ pub(crate) struct Nodes {
     /// When the test began, and the pipe for hits.
     begun: Option<(Time, ObjectId)>,
     timing: Timing,
+    sees_call_sites: bool,
     draws: Draws,
     held: Vec<HeldCall>,
     /// The traps that spring at the next call of a thread.
@@ -73,6 +74,16 @@ struct NodeState {
     synced: u64,
     /// True if its last write crossed the boundary of a sector.
     can_tear: bool,
+    activity: Activity,
+}
+
+/// The calls of a node since it was last killed.
+#[derive(Clone, Copy, Debug, Default)]
+struct Activity {
+    /// The first thread that has sent a message. Until then, the node is starting.
+    sender: Option<i32>,
+    /// True if another thread has made a call since then.
+    has_rivals: bool,
 }
 
 /// A call that was looked at once.
@@ -92,6 +103,7 @@ impl Nodes {
             open_disk: world.open_disk,
             begun: None,
             timing: preemption::timing_without_nodes(world),
+            sees_call_sites: sees_call_sites(world.seed),
             draws: Draws::new(world.seed, Domain::Nodes),
             held: Vec::new(),
             springing: Vec::new(),
@@ -129,6 +141,7 @@ impl Supervisor {
                     changes: 0,
                     synced: 0,
                     can_tear: false,
+                    activity: Activity::default(),
                 });
             }
             NodeOrder::Begin(timing, hits) => {
@@ -145,6 +158,11 @@ impl Supervisor {
                 self.nodes.timing.preemption_every = 0;
             }
             NodeOrder::Signal(host, signal) => {
+                if let Some(index) = self.nodes.index_of(host)
+                    && signal == libc::SIGKILL
+                {
+                    self.nodes.nodes[index].activity = Activity::default();
+                }
                 for process in self.processes_on(host) {
                     // A process may have been killed together with its parent.
                     if self.processes.get(&process).is_some_and(|it| !it.has_ended) {
@@ -269,11 +287,14 @@ impl Supervisor {
                 delay = delay.saturating_add(self.duration_of(file_call));
                 file_call.point(&self.nodes.nodes[index])
             }
-            None => self.message_point(call, host),
+            None => self.other_point(call, index),
         };
         if let Some(point) = point
-            && let Some(hit) = self.reach(host, &point, now_us)
+            && let Some(mut hit) = self.reach(host, &point, now_us)
         {
+            if hit.name.is_empty() {
+                hit.name = format!("calling `{}`", call.name());
+            }
             let list = if hit.trap.is_after {
                 &mut self.nodes.springing
             } else {
@@ -287,6 +308,28 @@ impl Supervisor {
             self.tell_hit(&hit);
         }
         delay
+    }
+
+    /// Returns the point of a node's call that does not change its folder.
+    fn other_point(&mut self, call: &Call, index: usize) -> Option<Point> {
+        let message = self.message_point(call, self.nodes.nodes[index].node.host);
+        let activity = &mut self.nodes.nodes[index].activity;
+        if message.is_some() {
+            activity.sender.get_or_insert(call.thread);
+            return message;
+        }
+
+        // A server that logs more must do otherwise the same.
+        let logs = [libc::SYS_write, libc::SYS_writev].contains(&(call.number as i64))
+            && [1, 2].contains(&call.int(0));
+        if logs || !self.nodes.sees_call_sites {
+            return None;
+        }
+        activity.has_rivals |= activity.sender? != call.thread;
+        let stack = self.processes.get(&call.process)?.stack;
+        activity
+            .has_rivals
+            .then(|| Point::of_call_site(call, stack))
     }
 
     /// Records that a host has reached a point. If a trap springs, holds the message's connection.

@@ -6,6 +6,7 @@
 //! | `send` of `Ack term=3 ok=1` to a node | sending `Ack`, with the shape `Ack term # ok #` |
 //! | `send` of `Ack term=4 ok=0` | the same, with the shape `Ack term # ok 0` |
 //! | `send` of 40 binary bytes | sending up to 64 bytes, with the small values among the first bytes as its shape |
+//! | `munmap`, 1,200 bytes deep in the stack | calling `munmap`, at that depth |
 
 use std::path::Path;
 
@@ -15,7 +16,7 @@ use crate::calls::{Buffers, Call};
 use crate::draw::Digest;
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::ObjectId;
-use crate::nodes::{CLIENT, DISK, PEER, TEAR};
+use crate::nodes::{CLIENT, DISK, OTHER, PEER, TEAR};
 use crate::supervisor::Supervisor;
 
 /// The parts of a message that make its shape: the first bytes and words of a text, or the first bytes of anything else.
@@ -26,6 +27,12 @@ const BINARY_BYTES: usize = 24;
 /// The most names of messages, and the most shapes of each. Without limits, random bytes would make every message rare.
 const NAMES_MAX: usize = 64;
 const SHAPES_MAX: usize = 16;
+
+/// The size of a program's first stack.
+const FIRST_STACK: u64 = 8 << 20;
+
+/// The stacks of threads and goroutines begin at multiples of this.
+const STACK_ALIGNMENT: u64 = 2048;
 
 /// The context of a call.
 #[derive(Debug)]
@@ -69,6 +76,22 @@ impl Point {
             name,
             can_tear.into(),
         )
+    }
+
+    /// Returns the point of a call by its call site, in a program whose stack began at `first_stack`. Most calls go through
+    /// one function of libc, so the depth of the stack stands for the callers. The point gets its name only if it is hit.
+    pub(super) fn of_call_site(call: &Call, first_stack: u64) -> Self {
+        let depth = first_stack.wrapping_sub(call.stack);
+        let depth = if depth < FIRST_STACK {
+            depth
+        } else {
+            call.stack % STACK_ALIGNMENT
+        };
+
+        let mut site = Digest(call.number);
+        site.add(call.at);
+        site.add(depth);
+        Self::new(OTHER, String::new(), site.0)
     }
 }
 

@@ -11,7 +11,7 @@ use super::points::Point;
 use crate::draw::{Digest, Draws};
 use crate::hosts::Host;
 use crate::kernel::{SECOND, Time};
-use crate::nodes::{Hit, PEER, Rule, Trap};
+use crate::nodes::{Hit, OTHER, PEER, Rule, Trap};
 
 /// The order of calls is only recorded at points that a node has not reached for this long. In a steady stream of
 /// requests, all orders occur and mean nothing.
@@ -22,8 +22,7 @@ const ACTIVE: Time = 4 * SECOND;
 
 #[derive(Debug, Default)]
 pub(super) struct Traps {
-    /// The traps, each with the number of points that competed for it when it was armed.
-    armed: Vec<(Trap, u64)>,
+    armed: Vec<Armed>,
     /// The points of each host, sorted by point and host.
     seen: Vec<Seen>,
     /// For each host, its last point, and that of the last message to it.
@@ -42,6 +41,56 @@ struct Seen {
     hits: u64,
 }
 
+#[derive(Debug)]
+struct Armed {
+    trap: Trap,
+    /// The number of points that competed for it when it was armed.
+    competing: u64,
+    /// The host whose burst has begun, and the count of its calls at which the trap springs.
+    burst: Option<(Host, u64)>,
+}
+
+impl Armed {
+    /// Returns whether the trap springs at a point that was not reached for `gap_us`.
+    fn springs(&mut self, at: &Seen, (gap_us, now_us): (u64, u64), draws: Draws) -> bool {
+        if at.host == self.trap.spares {
+            return false;
+        }
+
+        let key = u64::from(at.host) << 32 | self.trap.number as u64;
+        let below = |limit| draws.below(limit, draws.of(at.point, key), at.count);
+        match self.trap.rule {
+            Rule::Rare {
+                sites,
+                silence_us,
+                odds,
+            } => at.site & sites != 0 && gap_us >= silence_us && below(odds * (1 + at.hits)) == 0,
+            Rule::Any { sites, mean_us } => {
+                let weight = gap_us.min(now_us).min(ACTIVE / MICROSECOND);
+                at.site & sites != 0 && below(mean_us * self.competing) < weight
+            }
+            Rule::Burst {
+                point,
+                silence_us,
+                repeats,
+            } => {
+                if at.point == point && gap_us >= silence_us {
+                    self.burst = Some((at.host, at.count + repeats));
+                }
+                at.point == point && self.burst == Some((at.host, at.count))
+            }
+            Rule::Exact {
+                host,
+                point,
+                within_us,
+            } => {
+                (host, point) == (at.host, at.point)
+                    && (within_us.0..=within_us.1).contains(&now_us)
+            }
+        }
+    }
+}
+
 impl Traps {
     pub(super) fn arm(&mut self, trap: Trap, now: Time) {
         let competing = match trap.rule {
@@ -51,8 +100,12 @@ impl Traps {
             }
             _ => 0,
         };
-        self.armed.retain(|(other, _)| other.number != trap.number);
-        self.armed.push((trap, competing.max(1)));
+        self.armed.retain(|other| other.trap.number != trap.number);
+        self.armed.push(Armed {
+            trap,
+            competing: competing.max(1),
+            burst: None,
+        });
     }
 
     pub(super) fn disarm(&mut self) {
@@ -97,42 +150,21 @@ impl Traps {
         } else {
             (now - before.last) / MICROSECOND
         };
-        self.note_order(host, point, gap_us, now_us);
+        // Basic blocks say more about other calls.
+        if point.site != OTHER {
+            self.note_order(host, point, gap_us, now_us);
+        }
 
-        let springs = |(trap, competing): &(Trap, u64)| {
-            let key = draws.of(point.id, u64::from(host) << 32 | trap.number as u64);
-            match trap.rule {
-                Rule::Rare {
-                    sites,
-                    silence_us,
-                    odds,
-                } => {
-                    point.site & sites != 0
-                        && gap_us >= silence_us
-                        && draws.below(odds * (1 + before.hits), key, before.count) == 0
-                }
-                Rule::Any { sites, mean_us } => {
-                    let weight = gap_us.min(now_us).min(ACTIVE / MICROSECOND);
-                    point.site & sites != 0
-                        && draws.below(mean_us * competing, key, before.count) < weight
-                }
-                Rule::Exact {
-                    host: wanted,
-                    point: id,
-                    within_us,
-                } => {
-                    (wanted, id) == (host, point.id)
-                        && (within_us.0..=within_us.1).contains(&now_us)
-                }
-            }
-        };
-        let (trap, _) = self.armed.remove(self.armed.iter().position(springs)?);
+        let springs = |armed: &mut Armed| armed.springs(&before, (gap_us, now_us), draws);
+        let sprung = self.armed.iter_mut().position(springs)?;
+        let trap = self.armed.remove(sprung).trap;
         self.seen[index].hits += 1;
         Some(Hit {
             trap,
             host,
             peer: point.peer,
             point: point.id,
+            site: point.site,
             name: point.name.clone(),
             at_us: now_us,
             previous_us: now_us.saturating_sub(gap_us),
@@ -165,6 +197,7 @@ mod tests {
 
     use super::*;
     use crate::draw::Domain;
+    use crate::hosts::NOWHERE;
     use crate::nodes::DISK;
 
     /// Returns how often a trap hits a frequent and a rare point, if it is armed again after each hit.
@@ -174,6 +207,7 @@ mod tests {
         let trap = Trap {
             number: 0,
             rule,
+            spares: NOWHERE,
             is_after: false,
             thread_us: 0,
             connection_us: 0,
@@ -192,6 +226,22 @@ mod tests {
             }
         }
         hits
+    }
+
+    #[test]
+    fn a_burst_begins_after_a_silence() {
+        let point = Point::of_file("writing", Path::new("seldom"), false).id;
+        let burst = |silence_us, repeats| {
+            hits(Rule::Burst {
+                point,
+                silence_us,
+                repeats,
+            })
+        };
+        assert_eq!(burst(300_000, 0), [0, 999]);
+        // Only the first call follows a long silence. After a short one, each call begins a burst anew.
+        assert_eq!(burst(500_000, 3), [0, 1]);
+        assert_eq!(burst(300_000, 3), [0, 0]);
     }
 
     #[test]

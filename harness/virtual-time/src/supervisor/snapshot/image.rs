@@ -258,6 +258,7 @@ pub(super) fn create_children(
     parent: i32,
     all: &[ProcessImage],
     opened: &Opened,
+    world: &crate::World,
 ) -> io::Result<()> {
     let inherited = all
         .iter()
@@ -267,10 +268,10 @@ pub(super) fn create_children(
         let (id, program) = (child.id, child.program());
         fs::write(LAST_ID, (id - 1).to_string())?;
         let created = match program {
-            Some(program) if parent == 1 => start::start(&mut Command::new(format!(
-                "/proc/self/fd/{}",
-                opened.number(program)
-            )))?,
+            Some(program) if parent == 1 => {
+                let path = format!("/proc/self/fd/{}", opened.number(program));
+                start::start(&mut Command::new(path), world)?
+            }
             None if parent == 1 => continue,
             _ => Batch::one(parent, Sysno::fork, &[])? as i32,
         };
@@ -305,9 +306,11 @@ pub(super) fn create_children(
         }
 
         match child.state {
-            State::Running(_) => create_children(id, all, opened)?,
+            State::Running(_) => create_children(id, all, opened, world)?,
             State::Zombie(status) => end(id, status)?,
-            State::Founder(_) => create_children(id, all, opened).and_then(|()| end(id, 0))?,
+            State::Founder(_) => {
+                create_children(id, all, opened, world).and_then(|()| end(id, 0))?
+            }
         }
     }
     Ok(())

@@ -257,7 +257,7 @@ impl Supervisor {
         }
 
         let opened = image.files.open()?;
-        image::create_children(1, &image.processes, &opened)?;
+        image::create_children(1, &image.processes, &opened, world)?;
         for process in &image.processes {
             process.restore(&opened)?;
         }
