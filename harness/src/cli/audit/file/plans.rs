@@ -19,6 +19,9 @@ use super::Args;
 use crate::cli::audit::clock::Clock;
 use crate::cli::{Failure, Resolved};
 
+/// The default number of clients of a small cluster in virtual time. Races inside a server need more than two.
+const CLIENTS_MIN: usize = 6;
+
 /// What to audit: a subject with its parameters, and the faults.
 pub(super) struct Audit {
     pub(super) settings: Arc<Settings>,
@@ -291,6 +294,11 @@ impl Args {
             names => names.iter().map(|name| name.trim()).collect(),
         };
 
+        let mut options = self.load.options(clock, *nodes, self.rate, time_limit);
+        if self.load.clients.is_none() && *clock == Clock::Virtual {
+            options.concurrency = options.concurrency.max(CLIENTS_MIN);
+        }
+
         let plan = |name| {
             let workload = settings.workload(name).map_err(Failure::usage)?;
             let plan = Plan {
@@ -300,7 +308,7 @@ impl Args {
                 time: clock.time(),
                 network,
                 captures: self.pcap,
-                options: self.load.options(clock, *nodes, self.rate, time_limit),
+                options,
                 nemesis: faults.nemesis.clone(),
                 schedule: faults.schedule.clone(),
                 repeated: faults.repeated.clone(),
