@@ -4,6 +4,7 @@
 usage: server.py HOST PORT SYNCHRONOUS
 """
 
+import contextlib
 import json
 import random
 import socketserver
@@ -20,6 +21,13 @@ def connect() -> sqlite3.Connection:
     return database
 
 
+def maybe_checkpoint(database: sqlite3.Connection) -> None:
+    if random.randrange(2):
+        # A checkpoint that is locked out says nothing about the operation before it.
+        with contextlib.suppress(sqlite3.OperationalError):
+            database.execute(f"PRAGMA wal_checkpoint({random.choice(CHECKPOINTS)})").fetchall()
+
+
 class Handler(socketserver.StreamRequestHandler):
     def handle(self) -> None:
         database = None
@@ -27,8 +35,7 @@ class Handler(socketserver.StreamRequestHandler):
             element = json.loads(line)
             try:
                 database = database or connect()
-                if random.randrange(2):
-                    database.execute(f"PRAGMA wal_checkpoint({random.choice(CHECKPOINTS)})").fetchall()
+                maybe_checkpoint(database)
                 if element is None:
                     answer = {"value": [row[0] for row in database.execute("SELECT element FROM elements")]}
                 else:
@@ -36,6 +43,7 @@ class Handler(socketserver.StreamRequestHandler):
                     place = random.getrandbits(62)
                     database.execute("INSERT INTO elements VALUES (?, ?, zeroblob(200))", [place, element])
                     answer = {}
+                maybe_checkpoint(database)
             except sqlite3.OperationalError as error:
                 if "locked" not in str(error):
                     raise
