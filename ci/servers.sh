@@ -54,7 +54,9 @@ etcd() {
         --max-txn-length 1 --consistency-models strong-session-serializable
     audit invalid etcd/lock --nemesis pause --time-limit 20 --seeds 0..5
     audit valid etcd/fenced-lock --nemesis pause --time-limit 20 --seeds 0..2
-    audit valid etcd/watch --set progress=no --seeds 0..2
+    # Debian's etcd is 3.4.23, whose watches have known bugs (docs/findings.md).
+    audit invalid etcd/watch --seeds 0..5
+    audit valid etcd/watch --set watches=none --nemesis partition --time-limit 8
 }
 
 mariadb() {

@@ -44,7 +44,8 @@ case "${2:-} ${3:-}" in
 "known etcd-early-ack") searches "$3" 2m etcd --nodes 1 ;;
 "known etcd-stale-read") searches "$3" 60m etcd ;;
 "known etcd-progress") searches "$3" 20m etcd/watch ;;
-"known etcd-watch") searches "$3" 20m etcd/watch --set progress=no ;;
+"known etcd-delete") searches "$3" 20m etcd/watch --set watches=plain ;;
+"known etcd-revision") searches "$3" 20m etcd/watch --set watches=none --nodes 1 ;;
 "known postgres-index") searches "$3" 10m postgres/maintenance ;;
 "known sqlite-wal-reset") searches "$3" 15m sqlite ;;
 ablation\ ?*) ablation "${@:3}" ;;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes, leases, compacts and watches a few keys. Each result has the revisions that guarantees.py checks.
 
-usage: watcher.py HOST:PORT,HOST:PORT,… FIRST yes|no      FIRST counts from 0; yes: watches ask for their progress
+usage: watcher.py HOST:PORT,HOST:PORT,… FIRST with-progress|plain|none      FIRST counts from 0
 """
 
 import http.client
@@ -16,7 +16,7 @@ from tribunal_client import DidNotHappen, serve
 Json = dict[str, Any]
 
 ETCD = Etcd(sys.argv[1], int(sys.argv[2]), timeout=2)
-ASKS_FOR_PROGRESS = sys.argv[3] == "yes"
+WATCHES = sys.argv[3]
 KEYS = ["a", "b", "c"]
 ALL_KEYS = {"key": encoded("a"), "range_end": encoded("z")}
 # A watch ends when no response has come for this many seconds, or after this many responses.
@@ -47,7 +47,7 @@ def watch() -> Json:
     """Returns the first revision of a watch, and its responses: events, or a revision as progress."""
     start = recent(current_revision() + 2)
     requests: list[Json] = [{"create_request": {**ALL_KEYS, "start_revision": start}}]
-    if ASKS_FOR_PROGRESS and random.randrange(2):
+    if WATCHES == "with-progress" and random.randrange(2):
         requests.append({"progress_request": {}})
 
     responses: list[Json] = []
@@ -74,9 +74,9 @@ def watch() -> Json:
 
 def carry_out(f: str, _key: None, _value: None) -> Json:
     one, other = random.sample(KEYS, 2)
-    if f == "watch":
+    if f == "watch" and WATCHES != "none":
         return watch()
-    if f == "read":
+    if f in ("read", "watch"):
         return {"revision": current_revision(), "changes": []}
     if f == "defragment":
         ETCD.ask("maintenance/defragment", {})
