@@ -9,7 +9,7 @@ use tribunal_virtual_time::hosts::{Host, NOWHERE};
 use tribunal_virtual_time::nodes::{CLIENT, DISK, Hit, OTHER, PEER, Rule, Trap};
 
 use super::mix::spread;
-use super::strikes::{HOLD_THREAD, Held, Strike};
+use super::strikes::{Held, Strike};
 
 /// For how long a thread may be held before its node is hit. The node's other threads continue meanwhile.
 const LEADS_US: [u64; 5] = [1_000, 1_000, 2_000, 8_000, 32_000];
@@ -28,8 +28,8 @@ pub(super) enum Aim {
         point: Option<u64>,
         victim: Host,
     },
-    /// Threads are held for up to `longest_us` at any call, one after another, so that others overtake them.
-    Race { longest_us: u64 },
+    /// Threads are held for up to `longest_us` at any call, about once in `mean_us`, so that others overtake them.
+    Race { longest_us: u64, mean_us: u64 },
 }
 
 #[derive(Debug)]
@@ -61,10 +61,6 @@ impl AimedLane {
         }
     }
 
-    pub(super) fn racing(longest_us: u64, due_us: u64) -> Self {
-        Self::new(vec![&HOLD_THREAD], Aim::Race { longest_us }, due_us)
-    }
-
     /// Draws the current trap anew.
     pub(super) fn rearm(&mut self, now_us: u64) {
         if self.armed.take().is_some() {
@@ -91,8 +87,11 @@ impl AimedLane {
                 self.chase(sites, tempo_us, draw),
                 spread(draw, tempo_us, 4 * tempo_us),
             ),
-            Aim::Race { longest_us } => {
-                let (sites, mean_us) = (OTHER | DISK | PEER | CLIENT, longest_us / 4);
+            Aim::Race {
+                longest_us,
+                mean_us,
+            } => {
+                let sites = OTHER | DISK | PEER | CLIENT;
                 let duration_us = spread(draw, longest_us / 4, longest_us);
                 (Rule::Any { sites, mean_us }, duration_us)
             }

@@ -26,8 +26,8 @@ const AHEAD_US: u64 = 25_000;
 
 const SHORTEST_US: u64 = 1_000;
 
-/// The range of the longest hold in a race.
-const RACES_US: (u64, u64) = (8_000, 512_000);
+/// The most operations that may begin while a thread is held in a race.
+const RACE_OPERATIONS: u64 = 32;
 
 /// The names of the variants of `disk` that are power failures.
 const LOSSES: [(&str, DiskLoss); 4] = [
@@ -48,6 +48,8 @@ pub(crate) struct Ingredients {
     /// The duration of a fault that the server notices, and that of the longest fault.
     pub(crate) scale_us: u64,
     pub(crate) longest_us: u64,
+    /// The mean time between two operations.
+    pub(crate) operation_us: u64,
     /// When the phase with faults ends.
     pub(crate) end_us: u64,
     pub(crate) has_timed: bool,
@@ -151,7 +153,7 @@ impl Mix {
         mix.aimed = mix.aimed_lanes(focus, begin_us, &mut draw);
         mix.gives_up_us = (focus == Focus::Race).then_some(begin_us + mix.tempo_us);
 
-        // Most seeds have few families. In a chase or a race, they wait until the end.
+        // Most seeds have few families. In a chase or a race, they wait for the last quarter.
         let mut families = mix.ingredients.families.clone();
         draw.shuffle(&mut families);
         if !mix.ingredients.needs_all {
@@ -163,7 +165,7 @@ impl Mix {
             let due_us = if focus == Focus::Broad {
                 now_us + mix.calm_us().min(end_us / 4)
             } else {
-                end_us - end_us / 8
+                end_us - end_us / 4
             };
             mix.timed.push(TimedLane { variants, due_us });
         }
@@ -203,7 +205,16 @@ impl Mix {
                 };
                 AimedLane::new(vec![strike], aim, begin_us)
             }
-            Focus::Race => AimedLane::racing(spread(draw, RACES_US.0, RACES_US.1), begin_us),
+            Focus::Race => {
+                let step_us = self.ingredients.operation_us.max(SHORTEST_US);
+                let longest_us = spread(draw, step_us, RACE_OPERATIONS * step_us);
+                let longest_us = longest_us.min(self.ingredients.scale_us);
+                let aim = Aim::Race {
+                    longest_us,
+                    mean_us: longest_us / draw.pick(&[4, 8, 16]),
+                };
+                AimedLane::new(vec![&HOLD_THREAD], aim, begin_us)
+            }
         };
         (0..lanes).map(lane).collect()
     }
@@ -350,6 +361,7 @@ mod tests {
             nodes: 3,
             scale_us: 1_500_000,
             longest_us: 2_000_000,
+            operation_us: 20_000,
             end_us: 10_000_000,
             has_timed: true,
             has_aimed: true,

@@ -99,6 +99,7 @@ impl Plan {
             nodes: self.nodes,
             scale_us,
             longest_us: if is_limited { scale_us } else { u64::MAX },
+            operation_us: 1_000_000 / u64::from(self.options.rate_per_s.max(1)),
             end_us: self.options_of(seed).time_limit_us,
             has_timed: self.search.uses(Technique::Overlap),
             has_aimed: self.search.uses(Technique::Aim),
