@@ -23,4 +23,6 @@ if [ ! -e "$data/PG_VERSION" ]; then
     # Without a connection, a line is a command.
     "${user[@]}" "$programs/postgres" --single -D "$data" postgres >/dev/null <<<"$tables"
 fi
+# A crash right after the server has created its lock file leaves it empty, and an operator has to remove it.
+grep -qs '^[0-9]' "$data/postmaster.pid" || rm -f "$data/postmaster.pid"
 exec "${user[@]}" "$programs/postgres" -D "$data" -p "$1" -h 127.0.0.1 -k '' -B 16MB -c fsync="$2"
