@@ -10,7 +10,7 @@ use std::fmt;
 use clap::ValueEnum;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use tribunal_histories::SortedMap;
+use tribunal_histories::{SortByIndex, SortedMap};
 
 use super::exact::canonical;
 use super::members::{Members, Node};
@@ -158,17 +158,34 @@ impl Message {
     }
 }
 
-/// Returns a body without the numbers that connect requests and replies. What remains does not change if earlier
-/// messages are left out.
+/// Returns a body without the numbers that connect requests and replies, and with its lists sorted. What remains does
+/// not change if earlier messages are left out, or if the program lists the elements of a hash table.
 pub(super) fn gist(body: &str) -> String {
     match serde_json::from_str::<serde_json::Value>(body) {
         Ok(serde_json::Value::Object(mut fields)) => {
             fields.remove("msg_id");
             fields.remove("in_reply_to");
-            serde_json::Value::Object(fields).to_string()
+            unordered(&serde_json::Value::Object(fields))
         }
         _ => body.to_owned(),
     }
+}
+
+/// Returns a text for a value that does not depend on the order of its lists.
+pub(super) fn unordered(value: &serde_json::Value) -> String {
+    let (mut parts, [open, close]): (Vec<_>, _) = match value {
+        serde_json::Value::Array(items) => (items.iter().map(unordered).collect(), ['[', ']']),
+        serde_json::Value::Object(fields) => (
+            fields
+                .iter()
+                .map(|(name, it)| format!("{name:?}:{}", unordered(it)))
+                .collect(),
+            ['{', '}'],
+        ),
+        other => return other.to_string(),
+    };
+    parts.order();
+    format!("{open}{}{close}", parts.join(","))
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use tribunal_simulator::replay::{Replayed, trace_of};
 
 use super::codec::WorkloadCodec;
 use super::judge::judge;
+use super::message::{gist, unordered};
 use super::narrative;
 use super::setup::{Config, WorldSetup};
 use super::step::Step;
@@ -100,11 +101,13 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
     // For each message, the step that sent it.
     let (mut first_difference, mut sent) = (None, SortedMap::new());
     for (number, step) in (1..).zip(&steps) {
-        if let Some(why) = differs(&world, step) {
-            first_difference = Some(format!("step {number}, `{}`: {why}", step.label()));
-            break;
-        }
-        world.take(step);
+        match same_step(&world, step) {
+            Ok(step) => world.take(&step),
+            Err(why) => {
+                first_difference = Some(format!("step {number}, `{}`: {why}", step.label()));
+                break;
+            }
+        };
         let keys = std::mem::take(&mut world.sent);
         sent.extend(keys.into_iter().map(|key| (key, number)));
         if let Some(failure) = world.failure() {
@@ -116,17 +119,21 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
     }
 
     let digest = world.run_log.digest();
-    let timeless = |event: &EventRecord| EventRecord {
-        time_ns: None,
-        ..event.clone()
+    let (history, judged) = judge(&world, &|| false);
+    // If the order of a result matters, the verdict shows it.
+    let result = |event: &EventRecord| {
+        let value = serde_json::to_value(&event.value).unwrap_or_default();
+        (event.process, event.kind, unordered(&value))
     };
-    let events = world.run_log.events().iter().map(timeless);
-    let faithful = trace.events().map(timeless).eq(events) && digest == trace.end.digest;
+    let is_alike = || {
+        let events = world.run_log.events().iter().map(result);
+        trace.events().map(result).eq(events) && judged.violated == trace.end.violated
+    };
+    let faithful = first_difference.is_none() && (digest == trace.end.digest || is_alike());
     if first_difference.is_none() && !faithful {
         first_difference = Some("the clients' results".to_owned());
     }
 
-    let (history, judged) = judge(&world, &|| false);
     Ok(ReplayedAudit {
         run: Replayed {
             digest,
@@ -140,15 +147,21 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
     })
 }
 
-/// Returns why a step cannot be taken in the same way as before. Returns `None` if it can.
-fn differs(world: &MaelstromWorld, step: &Step) -> Option<String> {
-    if let Step::Deliver(recorded) | Step::Duplicate(recorded) | Step::Lose(recorded) = step {
-        let Some(message) = world.in_flight.get(&recorded.key()) else {
-            return Some("the message was not sent in the replay".to_owned());
-        };
-        if message.body != recorded.body {
-            return Some(format!("in the replay, the message was {}", message.body));
+/// Returns the step that does the same in a replay. Its message may list its elements in another order, and have
+/// another number if the program sends in random order. The error says why there is none.
+fn same_step(world: &MaelstromWorld, step: &Step) -> Result<Step, String> {
+    let mut step = step.clone();
+    if let Step::Deliver(recorded) | Step::Duplicate(recorded) | Step::Lose(recorded) = &mut step {
+        let message = world
+            .like(recorded)
+            .ok_or("the message was not sent in the replay")?;
+        if gist(&message.body) != gist(&recorded.body) {
+            return Err(format!("in the replay, the message was {}", message.body));
         }
+        *recorded = message;
     }
-    (!world.is_enabled(step)).then(|| "the step is not possible in the replay".to_owned())
+    world
+        .is_enabled(&step)
+        .then_some(step)
+        .ok_or("the step is not possible in the replay".to_owned())
 }
