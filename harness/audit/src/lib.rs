@@ -26,7 +26,6 @@ mod folder;
 pub mod live;
 #[doc(hidden)]
 pub mod maelstrom;
-mod moment;
 mod output;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/pinned.rs")]
 mod pinned;
@@ -38,6 +37,8 @@ pub mod relay;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/server.rs")]
 pub mod server;
 mod time;
+#[doc(hidden)]
+pub mod timeline;
 #[doc(hidden)]
 pub mod world;
 

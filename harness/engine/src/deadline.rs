@@ -24,6 +24,11 @@ impl Deadline {
 
     /// Returns whether it has passed.
     pub fn is_over(&self) -> bool {
-        self.began.elapsed() > self.after
+        self.elapsed() > self.after
+    }
+
+    /// Returns the time since it was set.
+    pub fn elapsed(&self) -> Duration {
+        self.began.elapsed()
     }
 }

@@ -136,6 +136,8 @@ struct Pending {
 pub struct Unsynced {
     pending: Vec<Pending>,
     sequence: Sequence,
+    /// The changes that the last power failure undid, each with true if it was torn.
+    pub lost: Vec<(Change, bool)>,
 }
 
 impl Unsynced {
@@ -238,15 +240,18 @@ impl Unsynced {
         }
 
         let mut failure = PowerFailure::new(&pending, &written, loss, draw);
-        let mut lost = 0;
+        self.lost.clear();
         for (index, (pending, written)) in pending.iter().zip(&written).enumerate() {
-            lost += usize::from(!failure.redo(files, index, pending, written)?);
+            if !failure.redo(files, index, pending, written)? {
+                let is_torn = std::mem::take(&mut failure.has_torn);
+                self.lost.push((pending.change.clone(), is_torn));
+            }
         }
 
         for pending in pending[failure.reached..].iter().rev() {
             files.restore(pending.change.entries())?;
         }
-        Ok(lost)
+        Ok(self.lost.len())
     }
 }
 
@@ -302,6 +307,8 @@ struct PowerFailure<'a> {
     frozen: Vec<FileId>,
     /// The blocks that have lost a write, and with it their later ones.
     stale: Vec<(FileId, u64)>,
+    /// True if a write was torn.
+    has_torn: bool,
 }
 
 /// Returns the number of sector boundaries inside a write.
@@ -329,6 +336,7 @@ impl<'a> PowerFailure<'a> {
             reached,
             frozen: Vec::new(),
             stale: Vec::new(),
+            has_torn: false,
         }
     }
 
@@ -358,6 +366,7 @@ impl<'a> PowerFailure<'a> {
                 if self.loss == DiskLoss::Torn && index == self.reached && count > 0 {
                     let end = (offset / SECTOR + 1 + self.draw.below(count)) * SECTOR;
                     files.write(file, offset, &written[..(end - offset) as usize])?;
+                    self.has_torn = true;
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! A finding: a failure as data. Only `tribunal-report` turns it into sentences.
 
 use tribunal_checkers::Verdict;
-use tribunal_histories::{Digest, History, NodeId, SortedMap, Trace};
+use tribunal_histories::{Digest, History, NodeId, SortedMap, SortedSet, Trace};
 
 use crate::anomaly::Anomaly;
 use crate::fault_spans::{FaultSpan, fault_spans};
@@ -10,6 +10,10 @@ pub use crate::shrinking::{LesserRun, Shrinking, SmallerRun};
 pub use crate::steps::Replay;
 use crate::story::Story;
 use crate::subject::{Artifacts, Description};
+use crate::timeline::{Kind, Timeline, shape};
+
+/// How many faults a fingerprint depends on: the last ones before the run went wrong.
+const DECISIVE_FAULTS: usize = 3;
 
 /// A failure, as one representative run shows it.
 #[derive(Clone, Debug)]
@@ -30,6 +34,8 @@ pub struct Finding {
     pub trace: Option<Trace>,
     /// Its steps with the states of the nodes, if they are known.
     pub story: Option<Story>,
+    /// Its events, if it is a run of real programs.
+    pub timeline: Option<Timeline>,
     /// The node of each client, by name, if clients stay with their nodes.
     pub client_nodes: SortedMap<u32, String>,
     /// How the run was shrunk, if it was.
@@ -47,7 +53,52 @@ pub struct Finding {
 impl Finding {
     /// Returns the name of this kind of failure.
     pub fn fingerprint(&self) -> String {
-        fingerprint(self.subject.name, &self.run.violated)
+        let traits = self.timeline.as_ref().map(|timeline| self.traits(timeline));
+        let traits = traits.unwrap_or_default().join(" ");
+        fingerprint(self.subject.name, &(self.run.violated.clone() + &traits))
+    }
+
+    /// Returns what the failures of one bug tend to have in common, whatever the nodes, the values and the times are:
+    /// a node's last words, or else the symptom and the kinds of the decisive faults.
+    fn traits(&self, timeline: &Timeline) -> Vec<String> {
+        let mut events = timeline.events.iter();
+        if let Some(line) = events.rfind(|event| event.is_culprit && event.kind == Kind::Log) {
+            return vec![shape(&line.text).replace("0 ", "# ")];
+        }
+
+        let mut traits = SortedSet::from_iter([self.symptom().to_owned()]);
+        if let Some([_, after]) = timeline.jump() {
+            let mut left = DECISIVE_FAULTS;
+            let before = &timeline.events[..timeline.index_at(1_000 * after.at_us as i64 + 1_000)];
+            for event in before.iter().rev() {
+                if event.kind.is_loss() && left > 0 {
+                    traits.insert(event.kind.name());
+                }
+                let fault = event
+                    .position
+                    .filter(|_| event.kind == Kind::Fault && left > 0);
+                // A hold often only aims another fault.
+                if let Some(kind) = fault
+                    .map(|at| self.history.record(at).function)
+                    .filter(|it| &**it != "hold")
+                {
+                    traits.insert(kind.to_string());
+                    left -= 1;
+                }
+            }
+        }
+        traits.into_iter().collect()
+    }
+
+    /// Returns the kind of the anomaly. Those that only depend on which operations came next count as one.
+    fn symptom(&self) -> &'static str {
+        match self.anomaly {
+            Anomaly::StaleRead { .. }
+            | Anomaly::LostWrite { .. }
+            | Anomaly::ContradictoryReads { .. }
+            | Anomaly::Contradiction { .. } => "missed-write",
+            ref other => other.kind(),
+        }
     }
 
     /// Returns the faults in the smallest failing run.
@@ -61,6 +112,10 @@ impl Finding {
             && !nodes.is_empty()
         {
             return nodes.clone();
+        }
+
+        if let Some(node) = self.timeline.as_ref().and_then(Timeline::answering_node) {
+            return vec![NodeId::from_index(node)];
         }
 
         let answered = self.anomaly.wrong_operation();

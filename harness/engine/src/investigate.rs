@@ -14,10 +14,11 @@ use tribunal_histories::{History, Process, SortedMap};
 use crate::anomaly::Anomaly;
 use crate::finding::Finding;
 use crate::judge::Outcomes;
-use crate::script::{self, Scripted, ShrinkProgress};
+use crate::script::{self, Odds, Scripted, ShrinkProgress};
 pub use crate::steps::Effort;
 use crate::steps::{Replay, Steps};
-use crate::subject::{Repeat, Subject};
+use crate::subject::{Artifacts, Repeat, Subject};
+use crate::timeline::Timeline;
 
 /// Investigates failing runs.
 #[derive(Clone, Copy)]
@@ -51,21 +52,27 @@ impl Investigator<'_> {
             verdict: run.verdict.clone(),
             trace: None,
             story: None,
+            timeline: None,
             client_nodes: SortedMap::new(),
             shrinking: None,
             smaller: None,
             replay: Replay::NotTried,
-            artifacts: subject.artifacts(&run),
+            artifacts: Artifacts::default(),
             command: subject.command(run.seed),
             run,
         };
 
+        let mut odds = Vec::new();
         match subject.repeat() {
             Repeat::Steps(steps) => self.shrink_steps(subject, steps, &mut finding)?,
-            Repeat::Script(scripted) => self.shrink_script(scripted, &mut finding),
+            Repeat::Script(scripted) => odds = self.shrink_script(scripted, &mut finding),
             Repeat::Seed => {}
             Repeat::Never => finding.replay = Replay::Impossible,
         }
+
+        finding.artifacts = subject.artifacts(&finding.run);
+        let timeline = subject.timeline(&finding.run, self.interrupted);
+        finding.timeline = timeline.map(|timeline| Timeline { odds, ..timeline });
 
         // Shrinking removes the later reads, so only the original run can show that a write is lost.
         let anomaly = classify(&finding.history, &finding.verdict)?;
@@ -128,19 +135,24 @@ impl Investigator<'_> {
         Ok(())
     }
 
-    fn shrink_script(self, scripted: &dyn Scripted, finding: &mut Finding) {
-        let shrunk = if self.effort == Effort::Off {
-            None
-        } else {
-            script::shrink(scripted, &finding.run, self.stop, self.progress)
-        };
+    /// Returns how often continuations of the shrunk run fail.
+    fn shrink_script(self, scripted: &dyn Scripted, finding: &mut Finding) -> Vec<Odds> {
+        if self.effort == Effort::Off {
+            return Vec::new();
+        }
 
-        let run = shrunk.as_ref().map_or(&finding.run, |(run, _)| run);
-        finding.story = scripted.story(run, self.interrupted);
-        if let Some((run, shrinking)) = shrunk {
+        let shrunk = script::shrink(
+            scripted,
+            &finding.run,
+            self.stop,
+            self.interrupted,
+            self.progress,
+        );
+        if let Some((run, shrinking)) = shrunk.smaller {
             (finding.history, finding.verdict) = (run.history, run.verdict);
             finding.shrinking = Some(shrinking);
         }
+        shrunk.odds
     }
 }
 

@@ -56,6 +56,8 @@ pub mod subject;
 pub mod sweep;
 pub mod system;
 #[doc(hidden)]
+pub mod timeline;
+#[doc(hidden)]
 pub mod totals;
 #[doc(hidden)]
 pub mod verdict;

@@ -9,18 +9,23 @@
 //! 10.2 s  client 3 reads
 //! ```
 
+mod cuts;
+mod odds;
+mod parts;
 mod shrink;
+mod trials;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, Value};
 
-pub use shrink::{ShrinkProgress, shrink};
+pub use odds::Odds;
+pub use shrink::{ShrinkProgress, Shrunk, shrink};
 
 use crate::judge::Outcomes;
 use crate::nemesis::Fault;
-use crate::story::Story;
+use crate::subject::Affinity;
 
 /// A subject that can repeat a run from a script.
 pub trait Scripted: Sync {
@@ -52,8 +57,9 @@ pub trait Scripted: Sync {
         None
     }
 
-    /// Returns the messages and operations that led to the failure of the kept run.
-    fn story(&self, _run: &Outcomes, _stop: &dyn Fn() -> bool) -> Option<Story> {
+    /// Returns the clients and nodes, if they are real programs. Such a subject applies a variation only from
+    /// [`Attempt::shared_us`] on.
+    fn cluster(&self) -> Option<Affinity> {
         None
     }
 }
@@ -65,6 +71,8 @@ pub struct Attempt {
     pub number: usize,
     /// Selects the random choices that the script leaves open. The original run is variation 0.
     pub variation: u64,
+    /// Until this time, the run is the same as others. So it can begin with a snapshot.
+    pub shared_us: u64,
 }
 
 /// The operations and faults of a run. Recorded worlds store it as JSON.
@@ -77,15 +85,27 @@ pub struct Script {
     /// The threads and connections that are held at a call.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,
+    /// When all faults had ended. If that is earlier in another run, so are the final operations. 0 if they stay.
+    #[serde(default)]
+    pub healed_us: u64,
+    /// If this is only the first part of a script: when the second begins, and the index of the branch that has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continues: Option<(u64, usize)>,
 }
 
-/// Holds a thread or a connection when a node first makes a certain call within a period. An aimed fault strikes while
-/// the thread is held, so it hits the same call even if a shrunk run makes that call a little earlier or later.
+/// Waits until a node first makes a certain call within a period, and may then hold the thread or the connection. A fault
+/// that is aimed at the call follows it, even if a shrunk run makes the call earlier or later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hold {
     pub node: NodeId,
     /// The digest of the call's context.
     pub point: u64,
+    /// When the call was made in the original run.
+    #[serde(default)]
+    pub at_us: u64,
+    /// When the fault that is aimed at it began there.
+    #[serde(default)]
+    pub strikes_us: Option<u64>,
     /// The period, in microseconds.
     pub within_us: (u64, u64),
     /// True if the thread is held after the call, and not before it.
@@ -117,14 +137,6 @@ impl ScriptedOperation {
     }
 }
 
-/// Something that can be removed from a script, by its index. A fault takes its end with it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Part {
-    Operation(usize),
-    Fault(usize),
-    Hold(usize),
-}
-
 impl Script {
     /// Splits each crash or pause of several nodes into one for each node, so that they can be removed separately.
     #[must_use]
@@ -149,56 +161,6 @@ impl Script {
         self.faults = self.faults.into_iter().flat_map(split).collect();
         self
     }
-
-    fn parts(&self) -> Vec<Part> {
-        let operations = (0..self.operations.len()).map(Part::Operation);
-        operations
-            .chain(self.fault_starts().map(Part::Fault))
-            .chain((0..self.holds.len()).map(Part::Hold))
-            .collect()
-    }
-
-    /// Returns the indexes of the faults, without the events that end them.
-    fn fault_starts(&self) -> impl Iterator<Item = usize> {
-        (0..self.faults.len()).filter(|index| !self.faults[*index].1.is_end())
-    }
-
-    /// Returns the indexes of the events that end a fault. The nodes of a crash may restart one by one.
-    fn ends_of(&self, start: usize) -> Vec<usize> {
-        let (_, fault) = &self.faults[start];
-        let mut ends =
-            (start + 1..self.faults.len()).filter(|index| self.faults[*index].1.ends(fault));
-        let Some(nodes) = nodes_of(fault) else {
-            return ends.next().into_iter().collect();
-        };
-
-        let end_for = |node: &NodeId| {
-            let has_node = |index: &usize| {
-                nodes_of(&self.faults[*index].1).is_some_and(|nodes| nodes.contains(node))
-            };
-            ends.clone().find(has_node)
-        };
-        nodes.iter().filter_map(end_for).collect()
-    }
-
-    /// Returns the script that has only these parts.
-    fn with(&self, parts: &[Part]) -> Self {
-        let (mut operations, mut faults, mut holds) = (Vec::new(), BTreeSet::new(), Vec::new());
-        for part in parts {
-            match *part {
-                Part::Operation(index) => operations.push(self.operations[index].clone()),
-                Part::Fault(start) => faults.extend(self.ends_of(start).into_iter().chain([start])),
-                Part::Hold(index) => holds.push(self.holds[index]),
-            }
-        }
-
-        let faults = faults.into_iter().map(|index| self.faults[index].clone());
-        Self {
-            operations,
-            faults: faults.collect(),
-            holds,
-        }
-    }
 }
 
 /// Returns the nodes of a crash, a pause, or the end of one.
@@ -209,41 +171,5 @@ fn nodes_of(fault: &Fault) -> Option<&BTreeSet<NodeId>> {
         | Fault::Pause { nodes }
         | Fault::Resume { nodes } => Some(nodes),
         _ => None,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_fault_keeps_the_end_of_its_own_node() {
-        let nodes = |indexes: &[usize]| indexes.iter().copied().map(NodeId::from_index).collect();
-        let script = Script {
-            operations: Vec::new(),
-            holds: Vec::new(),
-            faults: vec![
-                (
-                    1,
-                    Fault::Pause {
-                        nodes: nodes(&[0, 1]),
-                    },
-                ),
-                (
-                    2,
-                    Fault::Resume {
-                        nodes: nodes(&[0, 1]),
-                    },
-                ),
-            ],
-        };
-
-        let second = script.split_by_node().with(&[Part::Fault(1)]);
-
-        let expected = [
-            (1, Fault::Pause { nodes: nodes(&[1]) }),
-            (2, Fault::Resume { nodes: nodes(&[1]) }),
-        ];
-        assert_eq!(second.faults, expected);
     }
 }

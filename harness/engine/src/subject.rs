@@ -20,6 +20,7 @@ use crate::guide::{Corpus, Situations};
 use crate::judge::Outcomes;
 use crate::script::Scripted;
 use crate::steps::Steps;
+use crate::timeline::Timeline;
 use crate::workload;
 
 /// A system under test with its workload and faults: everything that determines a run, except the seed.
@@ -67,9 +68,14 @@ pub trait Subject: Send + Sync {
         (node.to_string(), format!("see seed {seed}"))
     }
 
-    /// Returns what a run has left behind, apart from its outcomes.
+    /// Returns what a run has left behind, apart from its outcomes. Once it was shrunk, this is about the shrunk run.
     fn artifacts(&self, _run: &Outcomes) -> Artifacts {
         Artifacts::default()
+    }
+
+    /// Returns the events of the run that the [artifacts](Self::artifacts) belong to, if it is one of real programs.
+    fn timeline(&self, _run: &Outcomes, _stop: &dyn Fn() -> bool) -> Option<Timeline> {
+        None
     }
 }
 

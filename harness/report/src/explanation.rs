@@ -10,9 +10,10 @@ use tribunal_engine::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::story::Story;
 use tribunal_engine::subject::PlantedBug;
+use tribunal_engine::timeline::Timeline;
 use tribunal_histories::History;
 
-use crate::explain::Glance;
+use crate::explain::{Difference, Glance};
 use crate::report::Fact;
 use crate::table;
 
@@ -50,6 +51,10 @@ pub struct Explanation<'a> {
     pub verdict: &'a Verdict,
     /// The steps, if they are known.
     pub story: Option<&'a Story>,
+    /// The events of a run of real programs, and the indexes of those that tell the story.
+    pub timeline: Option<(&'a Timeline, Vec<usize>)>,
+    /// Where the values of the counterexample differ.
+    pub difference: Option<Difference>,
     /// For each event of the history, its line in a file. Empty if there is no file.
     pub lines: &'a [u32],
     /// How the history was checked, if not with the defaults of its model.
@@ -125,6 +130,8 @@ impl<'a> Explanation<'a> {
             history,
             verdict,
             story,
+            timeline: None,
+            difference: Difference::of(history, verdict),
             lines: &[],
             request: None,
         }
@@ -169,6 +176,9 @@ impl<'a> Explanation<'a> {
             .details
             .extend(finding.smaller.as_ref().map(smaller));
         explanation.table = table::last_rows(table::of_finding(finding), ROWS_MAX);
+        if let Some(timeline) = &finding.timeline {
+            explanation.add_timeline(timeline);
+        }
 
         let logs = finding.artifacts.logs.iter();
         explanation
@@ -186,6 +196,15 @@ impl<'a> Explanation<'a> {
             .more_links
             .extend(commands.map(|command| Fact::new("shrunk", command)));
         explanation
+    }
+
+    /// Tells the failure by the events of its run.
+    pub fn add_timeline(&mut self, timeline: &'a Timeline) {
+        let difference = self.difference.as_ref();
+        let key = self
+            .glance
+            .show_timeline(timeline, self.history, self.verdict, difference);
+        self.timeline = Some((timeline, key));
     }
 
     /// Numbers the operations by their lines in a file. `lines` has the line of each event.

@@ -101,6 +101,7 @@ pub fn finding(finding: &Finding, explanation: &Explanation<'_>, folder: &Path) 
         "seeds": finding.seeds,
         "shrinking": finding.shrinking,
         "smaller": finding.smaller,
+        "odds": finding.timeline.as_ref().map(|timeline| &timeline.odds),
         "stderr": finding.artifacts.logs.as_deref().map(Path::to_string_lossy),
         "replays": replays,
         "table": crate::table::of_finding(finding),

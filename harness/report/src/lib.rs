@@ -46,6 +46,8 @@ pub mod summary;
 pub mod table;
 #[doc(hidden)]
 pub mod terminal;
+#[doc(hidden)]
+pub mod timeline;
 
 #[doc(hidden)]
-pub use report::{Checked, Fact, Report};
+pub use report::{Checked, Fact, Report, Tested};

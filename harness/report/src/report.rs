@@ -37,6 +37,8 @@ pub struct Report<'a> {
     pub facts: Vec<Fact>,
     /// Further figures, which a terminal shows only with `--verbose`.
     pub statistics: Vec<Fact>,
+    /// The counts among them as tables, which a page shows instead.
+    pub tested: Vec<Tested>,
     /// Paths and commands, which are never wrapped or shortened.
     pub links: Vec<Fact>,
     /// The properties that were checked. JUnit has a test case for each.
@@ -66,6 +68,19 @@ impl Fact {
     }
 }
 
+/// A table of how often things of one kind were tested.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Tested {
+    /// The label of the statistic that has the same counts.
+    pub label: &'static str,
+    /// The heading of the names.
+    pub heading: &'static str,
+    /// The heading of the counts.
+    pub unit: &'static str,
+    /// The names with their counts.
+    pub rows: Vec<(String, u64)>,
+}
+
 /// A property that was checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checked {
@@ -91,6 +106,7 @@ impl<'a> Report<'a> {
             failures: Vec::new(),
             facts: Vec::new(),
             statistics: Vec::new(),
+            tested: Vec::new(),
             links: Vec::new(),
             checked: Vec::new(),
             command: None,

@@ -61,6 +61,7 @@ impl<'a> Report<'a> {
             }
         }
         report.statistics.extend(statistics::of(conclusion));
+        report.tested = statistics::tested(conclusion);
         report.checked = checked_properties(conclusion);
         report.elapsed = conclusion.elapsed;
         report.failures = failures;

@@ -21,6 +21,7 @@ use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::story::{DOWN, NO_RETURN, Story, listed};
+use tribunal_engine::timeline::Timeline;
 use tribunal_histories::{History, Outcome, Process, SortByIndex};
 
 use crate::columns::column_of;
@@ -41,9 +42,26 @@ pub fn of_finding(finding: &Finding) -> Vec<String> {
         (None, _) if is_short => of_history(&finding.history, &finding.verdict, &|client| {
             finding.client_nodes.get(&client).cloned()
         }),
-        (None, Some(story)) => of_story(story),
-        (None, None) => Vec::new(),
+        (None, _) => finding.timeline.as_ref().map(of_causes).unwrap_or_default(),
     }
+}
+
+/// Lays out the last events that led to a failure.
+fn of_causes(timeline: &Timeline) -> Vec<String> {
+    let causes = (0..timeline.events.len()).filter(|index| timeline.events[*index].is_cause);
+    let causes: Vec<_> = causes.collect();
+    let rows = crate::timeline::rows(
+        timeline,
+        &causes[causes.len().saturating_sub(OPERATIONS_MAX)..],
+        true,
+    );
+    let rows = rows
+        .iter()
+        .map(|row| format!("  {}", shortened(row, 3 * NAME_MAX)));
+    ["  the last steps of the causal past:".to_owned()]
+        .into_iter()
+        .chain(rows)
+        .collect()
 }
 
 /// Keeps the heading and the last rows.

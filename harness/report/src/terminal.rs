@@ -142,8 +142,15 @@ impl Writer {
         for note in notes.iter().chain(&failure.glance.because) {
             self.paragraph(note);
         }
-        self.moments(&failure.glance);
+        self.moments(&failure.glance, failure.timeline.is_some());
         self.gap();
+        if let Some(difference) = failure.difference.as_ref().filter(|it| it.is_hidden) {
+            difference
+                .lines()
+                .iter()
+                .for_each(|line| self.lines.push(format!("  {}", escape::line(line))));
+            self.gap();
+        }
         failure
             .reasons
             .iter()
@@ -223,7 +230,7 @@ impl Writer {
     }
 
     /// Writes the important steps of a failure, and how many there are in all.
-    fn moments(&mut self, glance: &Glance) {
+    fn moments(&mut self, glance: &Glance, has_timeline: bool) {
         let moments = &glance.moments;
         if moments.is_empty() {
             return;
@@ -258,16 +265,16 @@ impl Writer {
         if moments.len() < glance.all {
             let all = counted(
                 glance.all as u64,
-                if glance.has_steps {
+                if glance.has_steps || has_timeline {
                     "step"
                 } else {
                     "operation"
                 },
             );
-            let hint = if self.options.mentions_flags {
-                "; -v shows more"
-            } else {
-                ""
+            let hint = match (self.options.mentions_flags, has_timeline) {
+                (false, _) => "",
+                (true, false) => "; -v shows more",
+                (true, true) => "; `tribunal logs` shows all",
             };
             self.lines
                 .push(format!("  {} of {all}{hint}", moments.len()));

@@ -122,7 +122,7 @@ pub(crate) struct AnswerArgs {
     #[arg(env = "TRIBUNAL_SHRINK")]
     pub(super) shrink: Effort,
 
-    /// Stop shrinking a failure after this time [default: 20s; 60s for real programs in virtual time]
+    /// Stop shrinking a failure after this time [default: 20s; 45s for real programs in virtual time]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
     shrink_budget: Option<Duration>,
 }
@@ -137,8 +137,9 @@ impl Deref for AnswerArgs {
 
 /// The default budget for removing steps from a trace.
 const SHRINK_STEPS: Duration = Duration::from_secs(20);
-/// The default budget for shrinking a run of real programs, where every attempt takes seconds.
-const SHRINK_RUNS: Duration = Duration::from_secs(60);
+/// The default budget for shrinking a run of real programs, where every attempt takes seconds. Measuring when it went
+/// wrong takes a third longer.
+const SHRINK_RUNS: Duration = Duration::from_secs(45);
 
 impl AnswerArgs {
     /// Returns the time at which shrinking a failure must end.

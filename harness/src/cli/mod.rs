@@ -22,6 +22,7 @@ mod histories;
 mod init;
 mod interrupt;
 mod list;
+mod logs;
 mod memory;
 #[doc(hidden)]
 pub mod mutation;
@@ -100,6 +101,7 @@ enum CliCommand {
     Convert(convert::Args),
     Generate(generate::Args),
     Replay(replay::Args),
+    Logs(logs::Args),
     Shrink(shrink::Args),
     Explore(explore::Args),
     Bugs(bugs::Args),
@@ -178,6 +180,7 @@ fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
         CliCommand::Spread(args) => spread::run(args, &resolved),
         CliCommand::Campaign(args) => campaign::run(args, &resolved),
         CliCommand::Serve(args) => serve::run(args),
+        CliCommand::Logs(args) => logs::run(args),
         CliCommand::Clean(args) => clean::run(args),
         CliCommand::Completions(args) => completions::run(args, command()),
         CliCommand::Manual(args) => completions::manual(args, command()),

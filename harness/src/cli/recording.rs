@@ -3,7 +3,7 @@
 //! | argument | recording |
 //! |---|---|
 //! | `trace.jsonl`, `S-R6` | that trace or scenario |
-//! | `latest/failures/705ee0` | its `trace.jsonl`, the world of its seed, or its checked history |
+//! | `latest/failures/705ee0` | its `trace.jsonl`, the world of its shrunk run, or its checked history |
 //! | `latest/nodes/7` | the world in it |
 //! | `latest` | its first failure, or else the run that it kept |
 
@@ -20,6 +20,9 @@ pub(super) const CHECK_FILE: &str = "check.json";
 /// The file that says how a run in virtual time is repeated.
 pub(super) const WORLD_FILE: &str = "world.json";
 pub(super) const TRACE_FILE: &str = "trace.jsonl";
+
+/// The end of the name of a shrunk run's folder.
+const SHRUNK: &str = "-smaller";
 
 /// Something that can be repeated.
 #[derive(Debug, PartialEq, Eq)]
@@ -51,20 +54,25 @@ impl Recording {
     }
 }
 
-fn in_run(folder: &Path) -> Result<Recording, Failure> {
+/// Returns the folder of the failure with which the report of a run begins.
+fn first_failure(folder: &Path) -> Option<PathBuf> {
     let mut failures = subfolders(&folder.join("failures"));
     let verdict = read_json(&folder.join("verdict.json"));
     let first = verdict["findings"][0]["fingerprint"].as_str();
     failures.sort_by_key(|failure| !first.is_some_and(|first| failure.ends_with(first)));
-    if let [failure, others @ ..] = &failures[..] {
-        if !others.is_empty() {
-            note(&format!(
-                "note: the run has {} failures; using {}",
-                failures.len(),
-                failure.display()
-            ));
-        }
-        return in_folder(failure).ok_or_else(|| not_recorded(failure));
+    if let [failure, _, ..] = &failures[..] {
+        note(&format!(
+            "note: the run has {} failures; using {}",
+            failures.len(),
+            failure.display()
+        ));
+    }
+    failures.into_iter().next()
+}
+
+fn in_run(folder: &Path) -> Result<Recording, Failure> {
+    if let Some(failure) = first_failure(folder) {
+        return in_folder(&failure).ok_or_else(|| not_recorded(&failure));
     }
 
     let mut seeds = subfolders(&folder.join("nodes")).into_iter();
@@ -76,9 +84,7 @@ fn in_run(folder: &Path) -> Result<Recording, Failure> {
 /// Returns the recording of a failure's folder, or one that is directly in any other folder.
 fn in_folder(folder: &Path) -> Option<Recording> {
     let has = |folder: &Path, name: &str| folder.join(name).is_file();
-    let seed = read_json(&folder.join("counterexample.json"))[0]["seed"].as_u64();
-    let world =
-        seed.and_then(|seed| fs::canonicalize(folder.join(format!("../../nodes/{seed}"))).ok());
+    let world = nodes_of_failure(folder);
 
     if has(folder, WORLD_FILE) {
         Some(Recording::World(folder.to_owned()))
@@ -89,6 +95,48 @@ fn in_folder(folder: &Path) -> Option<Recording> {
     } else {
         has(folder, CHECK_FILE).then(|| Recording::Check(folder.to_owned()))
     }
+}
+
+/// Returns the folder of the run that the report on a failure shows, if that is a run of real programs.
+fn nodes_of_failure(failure: &Path) -> Option<PathBuf> {
+    let seed = read_json(&failure.join("counterexample.json"))[0]["seed"].as_u64()?;
+    let folder =
+        |suffix| fs::canonicalize(failure.join(format!("../../nodes/{seed}{suffix}"))).ok();
+    folder(SHRUNK).or_else(|| folder(""))
+}
+
+/// Returns the folder of the run from which that of a shrunk run was made, or else the same folder.
+pub(super) fn before_shrinking(folder: &Path) -> PathBuf {
+    let name = folder
+        .file_name()
+        .and_then(|name| name.to_str()?.strip_suffix(SHRUNK));
+    name.map_or(folder.to_owned(), |name| folder.with_file_name(name))
+}
+
+/// Finds the folder of an audit's run that has a timeline, or a world from which one can be made.
+pub(super) fn folder_of_nodes(path: &Path) -> Result<PathBuf, Failure> {
+    let failure = first_failure(path).unwrap_or(path.to_owned());
+    let mut folders = nodes_of_failure(&failure)
+        .into_iter()
+        .chain(subfolders(&path.join("nodes")))
+        .chain([failure]);
+    let has_timeline = |folder: &PathBuf| {
+        [WORLD_FILE, tribunal_audit::timeline::FILE]
+            .iter()
+            .any(|name| folder.join(name).is_file())
+    };
+    folders.find(has_timeline).ok_or_else(|| {
+        let why = if path.is_dir() {
+            "only audits of servers and audits in virtual time have a timeline"
+        } else {
+            "there is no such folder"
+        };
+        Failure::usage(format!(
+            "{}: {why}; name the run folder of such an audit, or see a trace with `{} replay -v`",
+            path.display(),
+            program()
+        ))
+    })
 }
 
 /// Explains why a folder has no recording, and what to do instead.
@@ -163,15 +211,20 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_in_virtual_time_stands_for_the_world_of_its_seed() {
+    fn a_failure_in_virtual_time_stands_for_the_world_that_its_report_shows() {
         let (_out, run) = run_with(&[
             ("failures/a/counterexample.json", r#"[{"seed": 7}]"#),
             ("nodes/0/world.json", ""),
             ("nodes/7/world.json", ""),
+            ("nodes/7-smaller/world.json", ""),
         ]);
         for path in [run.clone(), run.join("failures/a")] {
             let found = Recording::find(Some(&path), &run).unwrap();
-            assert_eq!(found, Recording::World(run.join("nodes/7")));
+            assert_eq!(found, Recording::World(run.join("nodes/7-smaller")));
+            assert_eq!(
+                before_shrinking(&folder_of_nodes(&path).unwrap()),
+                run.join("nodes/7")
+            );
         }
     }
 

@@ -105,6 +105,7 @@ pub(crate) enum Order {
         from: Host,
         to: Host,
         bytes: Vec<u8>,
+        is_blocked: bool,
     },
     Mount(PathBuf),
     Unmount(PathBuf),
@@ -219,8 +220,25 @@ pub fn branch_note(index: usize) -> Option<String> {
 ///
 /// If this program is not in a world.
 pub fn carried(from: Host, to: Host, bytes: impl Into<Vec<u8>>) -> io::Result<()> {
-    let bytes = bytes.into();
-    order(&Order::Carried { from, to, bytes })
+    record((from, to), bytes.into(), false)
+}
+
+/// Records a message that this program itself has dropped because of a cut.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn blocked(from: Host, to: Host, bytes: impl Into<Vec<u8>>) -> io::Result<()> {
+    record((from, to), bytes.into(), true)
+}
+
+fn record((from, to): (Host, Host), bytes: Vec<u8>, is_blocked: bool) -> io::Result<()> {
+    order(&Order::Carried {
+        from,
+        to,
+        bytes,
+        is_blocked,
+    })
 }
 
 /// Replaces a folder by a disk, which has the folder's content. The disk is served by the function that the world was

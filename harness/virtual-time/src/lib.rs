@@ -45,6 +45,8 @@ mod supervisor;
 #[doc(hidden)]
 pub mod hosts;
 #[doc(hidden)]
+pub mod journal;
+#[doc(hidden)]
 pub mod nodes;
 mod outcome;
 mod snapshot;

@@ -75,6 +75,9 @@ pub trait Disk: Debug {
 
     /// Carries out an [order](order_disk) of the watching program, and returns the reply.
     fn obey(&mut self, order: &str) -> io::Result<String>;
+
+    /// Returns what was lost since the last call: for each change, a kind of loss, its bytes and its file.
+    fn take_losses(&mut self) -> Vec<(crate::journal::Kind, u64, PathBuf)>;
 }
 
 /// A function that returns the disk of a folder. It is called in the supervisor.

@@ -62,6 +62,7 @@ impl World {
             && (&self.files, &self.shown, &self.expected)
                 == (&other.files, &other.shown, &other.expected)
             && (self.first_watches, self.listens) == (other.first_watches, other.listens)
+            && self.journal == other.journal
             && (&self.checksums, &self.blocks) == (&other.checksums, &other.blocks)
             && (&self.trace, &other.trace) == (&None, &None)
             && earlier(self) == earlier(other)

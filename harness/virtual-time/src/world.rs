@@ -67,6 +67,7 @@ pub struct World {
     pub(crate) trace: Option<PathBuf>,
     pub(crate) first_watches: bool,
     pub(crate) listens: bool,
+    pub(crate) journal: Option<String>,
     pub(crate) files: Vec<(String, Vec<u8>)>,
     pub(crate) late_files: Vec<(String, Vec<u8>)>,
     pub(crate) branches: Vec<Branch>,
@@ -96,6 +97,7 @@ impl World {
             trace: None,
             first_watches: false,
             listens: false,
+            journal: None,
             files: Vec::new(),
             late_files: Vec::new(),
             branches: Vec::new(),
@@ -168,6 +170,14 @@ impl World {
     #[must_use]
     pub fn listens(mut self) -> Self {
         self.listens = true;
+        self
+    }
+
+    /// Writes a [journal](crate::journal) to a file with this name in [`FOLDER`]. The run itself does not change.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn journal(mut self, name: impl Into<String>) -> Self {
+        self.journal = Some(name.into());
         self
     }
 

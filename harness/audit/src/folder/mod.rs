@@ -18,6 +18,7 @@ use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Unsynced};
 use tribunal_engine::nemesis::DiskLoss;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
+use tribunal_virtual_time::journal::Kind;
 use tribunal_virtual_time::nodes::{Disk, DiskCall};
 
 use self::corruption::Corruption;
@@ -47,6 +48,8 @@ pub(crate) struct Folder {
     fails_next_sync: bool,
     corruption: Option<Corruption>,
     report: DiskReport,
+    /// The losses of power failures that the journal does not have yet.
+    losses: Vec<(Kind, u64, PathBuf)>,
 }
 
 /// Returns the folder for the files that a node has removed.
@@ -75,6 +78,7 @@ impl Folder {
             fails_next_sync: false,
             corruption: None,
             report: DiskReport::default(),
+            losses: Vec::new(),
         }
     }
 
@@ -308,7 +312,9 @@ impl Folder {
     fn power_failure(&mut self, loss: DiskLoss, seed: u64) -> io::Result<()> {
         self.compare_all_mapped()?;
         let (mut tree, mut draw) = (self.tree()?, Draw::keyed(seed, Domain::Disk, 0, 0));
+        let before = tree.clone();
         self.report.lost = self.unsynced.power_failure(&mut tree, loss, &mut draw)?;
+        self.losses = before.losses(&std::mem::take(&mut self.unsynced.lost));
 
         self.mapped.clear();
         self.in_trash.clear();
@@ -389,6 +395,10 @@ impl Disk for Folder {
             DiskOrder::Report => {}
         }
         Ok(serde_json::to_string(&self.report)?)
+    }
+
+    fn take_losses(&mut self) -> Vec<(Kind, u64, PathBuf)> {
+        std::mem::take(&mut self.losses)
     }
 }
 

@@ -7,8 +7,9 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{SeekFrom, seek};
-use tribunal_engine::disk::{Entry, FileId, Files};
+use tribunal_engine::disk::{Change, Entry, FileId, Files};
 use tribunal_histories::{SortByIndex, SortedSet};
+use tribunal_virtual_time::journal::Kind;
 
 /// Gives files their ids. An id is the number of the inode, unless that belonged to a folder that was removed.
 #[derive(Debug, Default)]
@@ -31,6 +32,7 @@ impl Ids {
 }
 
 /// The files in a folder. Those without a name are in the trash.
+#[derive(Clone)]
 pub(crate) struct Tree {
     root: (FileId, PathBuf),
     trash: PathBuf,
@@ -66,6 +68,37 @@ impl Tree {
             None if file == self.root.0 => self.root.1.clone(),
             None => self.trashed(file),
         }
+    }
+
+    /// Names the files of the changes that a power failure has undone. The lost writes of one file are added up.
+    pub(crate) fn losses(&self, lost: &[(Change, bool)]) -> Vec<(Kind, u64, PathBuf)> {
+        let mut losses: Vec<(Kind, u64, PathBuf)> = Vec::new();
+        for (change, is_torn) in lost {
+            let (kind, count, path) = match change {
+                Change::Write { file, count, .. } if *is_torn => {
+                    (Kind::TornWrite, *count, self.path(*file))
+                }
+                Change::Write { file, count, .. } => (Kind::LostWrite, *count, self.path(*file)),
+                Change::Names(entries) => {
+                    // Only the last name of a rename matters.
+                    let Some(entry) = entries.last() else {
+                        continue;
+                    };
+                    (Kind::LostName, 0, self.path(entry.folder).join(&entry.name))
+                }
+                Change::Resize { .. } => continue,
+            };
+
+            // A file in the trash was removed anyway.
+            let Ok(path) = path.strip_prefix(&self.root.1) else {
+                continue;
+            };
+            match losses.iter_mut().find(|it| it.0 == kind && it.2 == path) {
+                Some(earlier) => earlier.1 += count,
+                None => losses.push((kind, count, path.to_owned())),
+            }
+        }
+        losses
     }
 
     fn trashed(&self, file: FileId) -> PathBuf {

@@ -199,7 +199,11 @@ impl Cluster {
     fn arrive(&mut self, key: MessageKey) -> Option<Completion> {
         let message = self.world.in_flight.get(&key)?.clone();
         if let Endpoint::Node(node) = message.to {
-            if self.network.is_cut(message.from, message.to) || !self.world.is_up(node) {
+            let is_cut = self.network.is_cut(message.from, message.to);
+            if is_cut {
+                self.world.record_in_journal(&message, true);
+            }
+            if is_cut || !self.world.is_up(node) {
                 return self.take(&Step::Lose(message));
             }
             // The answer to a node's own request is delivered even before the node has answered `init`.
@@ -309,6 +313,10 @@ impl SystemUnderTest for Cluster {
 
     fn is_broken(&self) -> bool {
         self.world.is_over() || self.is_out_of_events()
+    }
+
+    fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
+        crate::world::scripted_faults(self.now_us())
     }
 
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {

@@ -18,6 +18,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal, kill_process_group};
+use tribunal_virtual_time::hosts::{self, Host};
 
 use super::violation::NodeProblem;
 use crate::quiescence::{ProgramActivity, QuiescenceProbe};
@@ -78,6 +79,7 @@ impl NodeProcess {
         folder: &Path,
         stderr: &Path,
         is_watched: bool,
+        host: Option<Host>,
     ) -> io::Result<Self> {
         let no_program = || io::Error::new(io::ErrorKind::NotFound, "the command is empty");
         let (program, arguments) = command.split_first().ok_or_else(no_program)?;
@@ -106,6 +108,10 @@ impl NodeProcess {
             return Err(io::Error::other("the child process has no pipes"));
         };
         let id = child.id();
+        if let Some(host) = host {
+            // Without a host, the timeline only lacks the node's log.
+            let _ = hosts::place(id, host);
+        }
         let node = Self {
             child,
             stdin,

@@ -190,13 +190,17 @@ impl MaelstromWorld {
     }
 
     /// Records a message between nodes for the world that this process is in, if there is one.
-    fn record_for_listeners(&self, message: &Message) {
+    pub(super) fn record_in_journal(&self, message: &Message, is_blocked: bool) {
         if let (Time::Virtual, Endpoint::Node(from), Endpoint::Node(to)) =
             (self.setup.time, message.from, message.to)
         {
             let [from, to] = [from, to].map(|node| host_of_node(node.id));
             // This fails only if the world does not record messages.
-            let _ = hosts::carried(from, to, &*message.body);
+            let _ = if is_blocked {
+                hosts::blocked(from, to, &*message.body)
+            } else {
+                hosts::carried(from, to, &*message.body)
+            };
         }
     }
 
@@ -204,7 +208,7 @@ impl MaelstromWorld {
         self.tally.packets += 1;
         match message.to {
             Endpoint::Node(node) => {
-                self.record_for_listeners(&message);
+                self.record_in_journal(&message, false);
                 self.give(node, message.line());
             }
             Endpoint::Service(service) => {

@@ -13,7 +13,7 @@ use tribunal_histories::EventRecord;
 
 use super::cluster::Cluster;
 use super::earlier_faults;
-use super::logs::excerpt::LogLengths;
+use super::logs::lines::LogLengths;
 use super::network::addresses::Addresses;
 use super::plan::Plan;
 use super::process::failure::{Crash, failed};

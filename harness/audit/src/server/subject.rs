@@ -5,6 +5,7 @@ use tribunal_engine::coverage::Demands;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
 use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, Repeat, Subject};
+use tribunal_engine::timeline::Timeline;
 use tribunal_histories::NodeId;
 
 use super::judge::judge;
@@ -83,6 +84,10 @@ impl Subject for Plan {
             recording: None,
             check: (is_built_in && !run.violated.starts_with(PROCESSES)).then_some(check),
         }
+    }
+
+    fn timeline(&self, run: &Outcomes, _: &dyn Fn() -> bool) -> Option<Timeline> {
+        crate::timeline::read(&self.directory.join(run.seed.to_string())).ok()
     }
 }
 

@@ -12,8 +12,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::subject::Subject;
+use tribunal_virtual_time::journal;
 
 use super::outcomes;
+use crate::timeline;
 
 /// The variable that says which run this process makes or judges: the position of its plan and its seed. A process that
 /// judges also gets the folder of the ended world.
@@ -83,6 +85,9 @@ impl InnerRun {
 
         let run = plan.judge(self.seed, taken(left)?, &|| false);
         fs::create_dir_all(left)?;
+        if let Ok(file) = fs::read(left.join(timeline::JOURNAL)) {
+            timeline::write(left, plan, &run, &journal::read(&file), true)?;
+        }
         Ok(outcomes::write(left, &run)?)
     }
 }

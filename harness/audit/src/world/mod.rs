@@ -6,7 +6,6 @@
 //! a few real seconds for 30 virtual ones. It can be repeated exactly: the world's [`Recipe`] is kept, and `tribunal
 //! replay` uses it.
 
-mod describe;
 mod environment;
 mod feedback;
 mod inner;
@@ -19,7 +18,6 @@ mod recipe;
 mod replay;
 mod script;
 mod snapshots;
-mod story;
 mod trial;
 
 use std::fs;
@@ -31,8 +29,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::guide::{Corpus, Lineage, Situations, Timeline};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::script::{Attempt, Script, Scripted};
-use tribunal_engine::story::Story;
-use tribunal_engine::subject::{Artifacts, Description, Repeat, Sampling, Subject};
+use tribunal_engine::subject::{Affinity, Artifacts, Description, Repeat, Sampling, Subject};
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
@@ -45,10 +42,12 @@ pub use processes::can_run_worlds;
 use processes::live;
 use recipe::Recipe;
 pub use recipe::{ARGUMENTS, probe_here, recorded_world};
-pub use replay::replay;
-use replay::{messages, replay_command};
+use replay::replay_command;
+pub use replay::{replay, timeline};
 use script::take_script;
-pub(crate) use script::{as_scripted, given_script, keep_script};
+pub(crate) use script::{
+    as_scripted, given_script, keep_script, scripted_faults, scripted_hit, scripted_holds,
+};
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::{Branch, Outcome};
 
@@ -73,7 +72,7 @@ pub struct InVirtualTime<E> {
 /// How a run differs from the plain run of its seed.
 #[derive(Default)]
 struct Extras<'a> {
-    script: Option<&'a Script>,
+    script: Option<(&'a Script, Attempt)>,
     patience: Option<Duration>,
     /// The basic blocks to watch.
     blocks: Option<Vec<u64>>,
@@ -120,7 +119,30 @@ fn branches_of(lineage: &Lineage) -> Vec<Branch> {
     lineage.branches().into_iter().map(branch).collect()
 }
 
+/// Returns the script that the world of an attempt begins with, and adds the attempt's branches.
+fn of_attempt(script: &Script, attempt: Attempt, branches: &mut Vec<Branch>) -> Script {
+    if attempt.variation > 0 {
+        let after = Duration::from_micros(attempt.shared_us);
+        branches.retain(|branch| branch.after < after);
+        branches.push(Branch {
+            after,
+            seed: Some(attempt.variation),
+            note: String::new(),
+        });
+    }
+
+    let mut script = script.clone();
+    script::split(&mut script, attempt.shared_us, branches);
+    script
+}
+
 impl<E: Subject> InVirtualTime<E> {
+    /// Returns the folder of the run that a report shows.
+    fn shown_folder(&self, seed: u64) -> PathBuf {
+        let shrunk = Some(self.shrunk_folder(seed)).filter(|folder| folder.exists());
+        shrunk.unwrap_or_else(|| self.folder.join(seed.to_string()))
+    }
+
     /// Returns the folder for the attempts to shrink a run.
     fn attempts_folder(&self, seed: u64) -> PathBuf {
         self.folder.join(format!("{seed}-tries"))
@@ -143,8 +165,10 @@ impl<E: Subject> InVirtualTime<E> {
         let root = lineage.root;
         let recipe = Recipe::of_this_command(format!("{}:{root}", self.place), root, self.limit);
         let mut recipe = recipe.map_err(|error| error.to_string())?;
-        recipe.script = extras.script.cloned();
         recipe.branches = branches_of(&lineage);
+        recipe.script = extras
+            .script
+            .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
         (recipe.patience, recipe.blocks, recipe.is_replay) =
             (extras.patience, extras.blocks, extras.is_from_start);
 
@@ -266,10 +290,24 @@ impl<E: Subject> Subject for InVirtualTime<E> {
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
+        let folder = self.shown_folder(run.seed);
         Artifacts {
-            recording: Some(self.folder.join(run.seed.to_string())),
+            logs: Some(folder.clone()).filter(|folder| folder.exists()),
+            recording: Some(folder),
             ..self.plan.artifacts(run)
         }
+    }
+
+    fn timeline(
+        &self,
+        run: &Outcomes,
+        stop: &dyn Fn() -> bool,
+    ) -> Option<tribunal_engine::timeline::Timeline> {
+        let made = timeline(&self.shown_folder(run.seed), stop);
+        if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {
+            note(&format!("warning: {failure}"));
+        }
+        made.ok()
     }
 }
 
@@ -289,7 +327,7 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
             .attempts_folder(original.seed)
             .join(attempt.number.to_string());
         let extras = Extras {
-            script: Some(script),
+            script: Some((script, attempt)),
             ..Extras::default()
         };
         Some(self.live(original.seed, extras, &parent, stop).ok()?.0)
@@ -309,20 +347,7 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         is_kept.then(|| replay_command(&shrunk))
     }
 
-    fn story(&self, run: &Outcomes, stop: &dyn Fn() -> bool) -> Option<Story> {
-        let folders = [
-            self.shrunk_folder(run.seed),
-            self.folder.join(run.seed.to_string()),
-        ];
-        let messages = messages(folders.iter().find(|folder| folder.exists())?, stop).ok()?;
-
-        let hosts = messages
-            .iter()
-            .flat_map(|message| [message.from, message.to]);
-        let nodes = NodeId::all(hosts.filter_map(node_on).max()?.index() + 1);
-        let names: Vec<_> = nodes
-            .map(|node| self.describe_node(run.seed, node).0)
-            .collect();
-        story::story(&run.history, &run.verdict, &messages, &names)
+    fn cluster(&self) -> Option<Affinity> {
+        self.plan.describe().affinity
     }
 }

@@ -12,6 +12,7 @@ use tribunal_virtual_time::{Ending, Outcome};
 
 use super::inner::INSIDE;
 use super::recipe::Recipe;
+use super::script::second_part_after;
 use super::{outcomes, snapshots};
 use crate::embedded;
 use crate::pinned::Pinned;
@@ -69,8 +70,8 @@ pub(super) fn run_world(
     let ran = match (&recipe.script, recipe.branches.last()) {
         // A replay shows that the run does not depend on a snapshot.
         _ if recipe.is_replay => world.run_until(stop),
-        (Some(_), _) => snapshots::run(&world, Duration::ZERO, true, stop),
-        (None, Some(branch)) => snapshots::run(&world, branch.after, false, stop),
+        (Some(script), _) => snapshots::run_scripted(&world, second_part_after(script), stop),
+        (None, Some(branch)) => snapshots::run(&world, branch.after, stop),
         (None, None) => world.run_until(stop),
     };
     drop(pinned);

@@ -19,6 +19,7 @@ use super::inputs;
 use super::moved::Moved;
 use super::script::GIVEN;
 use crate::folder::open_disk;
+use crate::timeline::JOURNAL;
 use tribunal_engine::script::Script;
 
 /// The name of the recipe's file in the folder of a world.
@@ -67,7 +68,7 @@ pub(crate) struct Recipe {
     /// The moments from which the run continues differently.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) branches: Vec<Branch>,
-    /// True if the world records the messages between nodes.
+    /// True if the world keeps a journal.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) listens: bool,
     /// The [`VERSION`] that recorded the run.
@@ -318,7 +319,11 @@ impl Recipe {
         let world = self.branches.iter().cloned().fold(world, World::branch);
         let world = self.blocks.iter().cloned().fold(world, World::blocks);
         let world = self.patience.into_iter().fold(world, World::patience);
-        let world = if self.listens { world.listens() } else { world };
+        let world = if self.listens {
+            world.journal(format!("{}/{JOURNAL}", self.seed))
+        } else {
+            world
+        };
         script.fold(world, |world, script| world.late_file(GIVEN, script))
     }
 }

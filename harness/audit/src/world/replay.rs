@@ -5,15 +5,16 @@ use std::path::Path;
 
 use tribunal_engine::command;
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::timeline::Timeline;
 use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::hosts::Message;
 use tribunal_virtual_time::{Difference, FIRST_DIFFERENCE};
 
 use super::outcomes;
 use super::places::node_on;
-use super::processes::{live, run_world};
+use super::processes::live;
 use super::recipe::Recipe;
+use crate::timeline;
 
 /// A run that was repeated.
 #[derive(Debug)]
@@ -62,12 +63,36 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
     })
 }
 
-/// Repeats the run whose recipe is in a folder, and returns the messages between its hosts.
-pub(super) fn messages(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Vec<Message>, String> {
-    let mut listening = Recipe::read(folder).map_err(|error| error.to_string())?;
-    listening.listens = true;
-    let outcome = in_scratch(&listening, |scratch| run_world(&listening, scratch, stop));
-    outcome.map(|outcome| outcome.messages)
+/// Returns the timeline of the run whose recipe is in a folder. The first time, this repeats the run with a journal.
+pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Failure> {
+    if let Ok(stored) = timeline::read(folder) {
+        return Ok(stored);
+    }
+
+    let recipe = Recipe::read(folder)?;
+    let mut again = recipe.clone();
+    again.listens = true;
+    let made = in_scratch(&recipe, |scratch| {
+        again.hide_foreign_home(&scratch.with_file_name("home"));
+        live(&mut again, scratch, stop)?;
+        let digest = |recipe: &Recipe| recipe.outcome.as_ref().map(|it| it.digest.clone());
+        if digest(&recipe).is_some() && digest(&recipe) != digest(&again) {
+            return Err(format!(
+                "the replay differs from the recorded run; `{}` says where",
+                replay_command(folder)
+            ));
+        }
+
+        // In a folder that is read-only, the run is repeated each time.
+        let _ = fs::copy(scratch.join(timeline::FILE), folder.join(timeline::FILE));
+        timeline::read(scratch).map_err(|error| error.to_string())
+    });
+    made.map_err(|why| {
+        Failure::unavailable(format!(
+            "cannot build the timeline of {}: {why}",
+            folder.display()
+        ))
+    })
 }
 
 /// Repeats a run in a temporary folder.

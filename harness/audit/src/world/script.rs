@@ -1,15 +1,21 @@
-//! Passes scripts into and out of a world, as files.
+//! Passes scripts into and out of a world, as files, and follows the script inside a world.
+//!
+//! A script may come in two parts. Runs whose first parts are equal can begin with one snapshot, because the second part
+//! arrives as the note of a branch, shortly before it is needed.
 
 use std::fs;
 use std::io;
 use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use tribunal_engine::generator::{Call, scripted};
-use tribunal_engine::nemesis::Nemesis;
-use tribunal_engine::script::{Script, ScriptedOperation};
+use tribunal_engine::generator::{Call, Context, Generator, Next, deferred, scripted};
+use tribunal_engine::nemesis::{Fault, Nemesis};
+use tribunal_engine::script::{Hold, Script, ScriptedOperation};
 use tribunal_engine::system::RunLog;
 use tribunal_engine::system::drive::{Driven, Options};
 use tribunal_histories::{EventRecord, Kind, Process};
+use tribunal_virtual_time::{Branch, hosts};
 
 use super::inner::inner_folder;
 use crate::Time;
@@ -19,6 +25,182 @@ pub(super) const GIVEN: &str = "script.json";
 
 /// The file to which a run writes its own script, in its folder.
 const DONE: &str = "done.json";
+
+/// Scripts are split at multiples of this time, so that many attempts share a snapshot.
+const SPLIT_US: u64 = 1_000_000;
+
+/// How long before its time the second part arrives, and how long before it is read. A branch may be 100 ms late.
+const ARRIVES_US: u64 = 200_000;
+const READ_US: u64 = 60_000;
+
+type Round = Vec<(u64, Fault)>;
+
+/// Splits a script whose run is like others until `shared_us`, and adds its second part to the branches of a world.
+pub(super) fn split(script: &mut Script, shared_us: u64, branches: &mut Vec<Branch>) {
+    // The run must last until then anyway.
+    let last = script.operations.iter().rfind(|it| !it.is_last);
+    let at_us = shared_us.min(last.map_or(0, |it| it.at_us)) / SPLIT_US * SPLIT_US;
+    if at_us == 0 {
+        return;
+    }
+
+    let note = serde_json::to_string(&script.split_off(at_us)).unwrap_or_default();
+    let after = Duration::from_micros(at_us - ARRIVES_US);
+    let index = branches.partition_point(|branch| branch.after < after);
+    branches.insert(
+        index,
+        Branch {
+            after,
+            seed: None,
+            note,
+        },
+    );
+    script.continues = Some((at_us, index));
+}
+
+/// Returns the moment at which the second part of a script arrives, if there is one.
+pub(super) fn second_part_after(script: &Script) -> Option<Duration> {
+    let (at_us, _) = script.continues?;
+    Some(Duration::from_micros(at_us - ARRIVES_US))
+}
+
+/// What is left of the script of this world. The clients, the nemesis and the traps each take their share.
+struct Left {
+    /// The time of the second part and the index of its branch, until it is read.
+    continues: Option<(u64, usize)>,
+    operations: Vec<ScriptedOperation>,
+    last_operations: Vec<ScriptedOperation>,
+    rounds: Vec<Round>,
+    /// The holds, each with the faults that wait for its call. An index is the number of a trap.
+    holds: Vec<(Hold, Round)>,
+    armed: usize,
+    /// When the last fault begins that does not wait for a call.
+    last_fault_us: u64,
+}
+
+fn left() -> MutexGuard<'static, Left> {
+    static LEFT: Mutex<Left> = Mutex::new(Left {
+        continues: None,
+        operations: Vec::new(),
+        last_operations: Vec::new(),
+        rounds: Vec::new(),
+        holds: Vec::new(),
+        armed: 0,
+        last_fault_us: 0,
+    });
+    LEFT.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Left {
+    fn add(&mut self, mut script: Script) {
+        self.continues = script.continues;
+        self.holds.extend(script.take_holds());
+        self.add_round(script.faults);
+        for operation in script.operations {
+            let list = if operation.is_last {
+                &mut self.last_operations
+            } else {
+                &mut self.operations
+            };
+            list.push(operation);
+        }
+    }
+
+    fn add_round(&mut self, round: Round) {
+        let last = round.iter().rfind(|(_, fault)| !fault.is_end());
+        self.last_fault_us = self.last_fault_us.max(last.map_or(0, |it| it.0 + 1));
+        // A round that began with a partition would cancel the ends of all later ones. This fault does nothing.
+        let nothing = (
+            0,
+            Fault::Restart {
+                nodes: Default::default(),
+            },
+        );
+        self.rounds
+            .push([nothing].into_iter().chain(round).collect());
+    }
+
+    /// Releases the faults of a hold, so that they are as far from now as they were from its call.
+    fn release(&mut self, number: usize, now_us: u64) {
+        if let Some((hold, round)) = self.holds.get_mut(number) {
+            let mut round = std::mem::take(round);
+            for (at_us, _) in &mut round {
+                *at_us = (*at_us + now_us).saturating_sub(hold.at_us);
+            }
+            self.add_round(round);
+        }
+    }
+
+    /// Reads the second part when it is time, and gives up on calls that were not made.
+    fn catch_up(&mut self, now_us: u64) {
+        if let Some((_, index)) = self.continues.take_if(|it| it.0 <= now_us + READ_US) {
+            let note = hosts::branch_note(index).expect("the branch is due");
+            self.add(serde_json::from_str(&note).expect("the note is a script"));
+        }
+        for number in 0..self.holds.len() {
+            if matches!(&self.holds[number], (hold, round) if hold.within_us.1 < now_us && !round.is_empty())
+            {
+                self.release(number, now_us);
+            }
+        }
+    }
+
+    /// Returns until when there may be more to come.
+    fn end_us(&self) -> u64 {
+        let waiting = self.holds.iter().filter(|(_, round)| !round.is_empty());
+        let ends = waiting.map(|(hold, _)| hold.within_us.1 + 1);
+        ends.chain(self.continues.map(|it| it.0))
+            .fold(self.last_fault_us, u64::max)
+    }
+}
+
+/// The operations of each part of the script. It is not done before the last fault has begun.
+#[derive(Clone)]
+struct Clients(Vec<Box<dyn Generator>>);
+
+impl Generator for Clients {
+    fn op(&mut self, context: &mut Context) -> Next {
+        let mut left = left();
+        left.catch_up(context.time_us);
+        if !left.operations.is_empty() {
+            self.0.push(scripted(left.operations.drain(..).map(call)));
+        }
+
+        let end_us = Some(left.end_us()).filter(|end_us| *end_us > context.time_us);
+        let mut pending = end_us.map(Some);
+        for part in &mut self.0 {
+            match part.op(context) {
+                Next::Done => {}
+                Next::Pending { until_us } => {
+                    pending = Some(pending.flatten().into_iter().chain(until_us).min())
+                }
+                operation => return operation,
+            }
+        }
+        pending.map_or(Next::Done, |until_us| Next::Pending { until_us })
+    }
+}
+
+/// Returns the faults of this world's script that have become known since the last call.
+pub(crate) fn scripted_faults(now_us: u64) -> Vec<Round> {
+    let mut left = left();
+    left.catch_up(now_us);
+    std::mem::take(&mut left.rounds)
+}
+
+/// Returns the same for holds, each with a number for its trap.
+pub(crate) fn scripted_holds(now_us: u64) -> Vec<(usize, Hold)> {
+    let mut left = left();
+    left.catch_up(now_us);
+    let all = left.holds.len();
+    let new = std::mem::replace(&mut left.armed, all)..all;
+    new.map(|number| (number, left.holds[number].0)).collect()
+}
+
+/// Records that the trap of a scripted hold has sprung.
+pub(crate) fn scripted_hit(number: usize, now_us: u64) {
+    left().release(number, now_us);
+}
 
 /// Returns the script of a run.
 fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
@@ -46,13 +228,15 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
             .collect(),
         faults: log.faults().to_vec(),
         holds: log.holds().to_vec(),
+        healed_us: driven.healed_us,
+        continues: None,
     }
 }
 
 /// Returns an operation as a timed call. Its name is never freed, but a world has only one script.
-fn call(operation: &ScriptedOperation) -> (u64, usize, Call) {
-    let function = operation.function.clone().leak();
-    let call = Call::new(function, operation.key.clone(), operation.value.clone());
+fn call(operation: ScriptedOperation) -> (u64, usize, Call) {
+    let function = operation.function.leak();
+    let call = Call::new(function, operation.key, operation.value);
     (operation.at_us, operation.thread, call)
 }
 
@@ -77,16 +261,22 @@ pub(crate) fn as_scripted(time: Time, options: Options) -> Options {
         return options;
     };
 
-    // The final operations wait until everything else is over, whatever their times are.
-    let (last, first): (Vec<_>, Vec<_>) = script
-        .operations
-        .iter()
-        .partition(|operation| operation.is_last);
-    let calls = |operations: Vec<&ScriptedOperation>| scripted(operations.into_iter().map(call));
+    let healed_us = script.healed_us;
+    left().add(script);
+    // The final operations are as far from the end of all faults as they were.
+    let last = move |context: &Context| {
+        let now_us = if healed_us == 0 { 0 } else { context.time_us };
+        let calls = std::mem::take(&mut left().last_operations)
+            .into_iter()
+            .map(call);
+        scripted(calls.map(|(at_us, thread, call)| {
+            ((at_us + now_us).saturating_sub(healed_us), thread, call)
+        }))
+    };
     Options {
-        generator: calls(first),
-        final_generator: calls(last),
-        nemesis: Nemesis::scripted(script.faults),
+        generator: Clients(Vec::new()).boxed(),
+        final_generator: deferred(last),
+        nemesis: Nemesis::scripted([]),
         ..options
     }
 }

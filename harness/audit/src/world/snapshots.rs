@@ -27,14 +27,34 @@ fn beginnings() -> MutexGuard<'static, Vec<Arc<Beginning>>> {
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Runs a world that other runs may share up to this long `after` the beginning of the test. The snapshot is taken for
-/// the second of them, or for the first if the caller `is_sure` that more will follow.
+/// Runs a world that other runs may share up to this long `after` the beginning of the test.
 pub(super) fn run(
+    world: &World,
+    after: Duration,
+    stop: &dyn Fn() -> bool,
+) -> Result<Option<Outcome>, Error> {
+    resume(world, after, false, stop).map_or_else(|| world.run_until(stop), Ok)
+}
+
+/// Runs a world with a script, whose second part may arrive later.
+pub(super) fn run_scripted(
+    world: &World,
+    second_part: Option<Duration>,
+    stop: &dyn Fn() -> bool,
+) -> Result<Option<Outcome>, Error> {
+    let resumed = second_part.and_then(|after| resume(world, after, false, stop));
+    let resumed = resumed.or_else(|| resume(world, Duration::ZERO, true, stop));
+    resumed.map_or_else(|| world.run_until(stop), Ok)
+}
+
+/// Runs a world from a snapshot, if there is one. It is taken for the second run with this beginning, or for the first if
+/// the caller `is_sure` that more will follow. A run that was stopped has no outcome.
+fn resume(
     world: &World,
     after: Duration,
     is_sure: bool,
     stop: &dyn Fn() -> bool,
-) -> Result<Option<Outcome>, Error> {
+) -> Option<Option<Outcome>> {
     let mut known = beginnings();
     let place = known
         .iter()
@@ -59,11 +79,11 @@ pub(super) fn run(
             .get_or_init(|| world.snapshot(after, stop).ok())
     {
         match snapshot.resume(world, stop) {
-            Ok(outcome) => return Ok(outcome),
+            Ok(outcome) => return Some(outcome),
             Err(_) => beginning.has_failed.store(true, Ordering::Relaxed),
         }
     }
-    world.run_until(stop)
+    None
 }
 
 /// Returns the number of processors. The calling thread may be pinned to one of them.

@@ -4,29 +4,30 @@
 //! reads. The first guess is these three operations with the last partition, and it fails too.
 //! [Delta debugging](crate::delta) then removes the first read, which leaves two operations and one fault.
 //!
+//! Runs of real servers are too slow for delta debugging alone, so they are first [cut](super::cuts) in larger pieces.
 //! Candidates run on all cores. The result does not depend on the number of cores.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::thread;
+use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use tribunal_checkers::Answer;
-use tribunal_checkers::transactions::level::Isolation;
+use tribunal_histories::{Digest, Process, SortByIndex, SortedSet};
 
-use super::{Attempt, Part, Script, Scripted};
+use super::parts::Part;
+use super::trials::{Trials, cores, in_parallel};
+use super::{Attempt, Odds, Scripted, odds};
 use crate::anomaly::involved;
+use crate::deadline::Deadline;
 use crate::delta::DeltaDebugging;
-use crate::judge::{Outcomes, broken_isolation};
+use crate::judge::Outcomes;
 use crate::shrinking::{LesserRun, Shrinking};
-
-/// How often the calling thread checks whether to stop.
-const TICK: Duration = Duration::from_millis(50);
 
 /// For each first guess: how many of the last updates it keeps, and whether it keeps only the last fault. A value that
 /// was wrongly read was usually written shortly before.
 const GUESSES: [(usize, bool); 5] = [(0, true), (0, false), (8, true), (8, false), (32, false)];
+
+/// Measuring the [odds](super::odds) may take a third as long as shrinking did, and at least this long.
+const MEASURING_MIN: Duration = Duration::from_secs(5);
 
 /// The state of shrinking a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,10 +40,19 @@ pub struct ShrinkProgress {
     pub tried: usize,
 }
 
-struct Shrinker<'a> {
-    subject: &'a dyn Scripted,
-    script: &'a Script,
-    original: &'a Outcomes,
+/// The results of [`shrink`].
+#[derive(Debug, Default)]
+pub struct Shrunk {
+    /// The smallest run that fails, unless that is the original one.
+    pub smaller: Option<(Outcomes, Shrinking)>,
+    /// How often continuations of that run fail.
+    pub odds: Vec<Odds>,
+}
+
+pub(super) struct Shrinker<'a> {
+    pub(super) trials: &'a Trials<'a>,
+    /// The parts that every candidate has, in addition to its own.
+    pub(super) fixed: Vec<Part>,
     /// True if the failure is about operations, so that a script without any need not be tried.
     needs_operations: bool,
     stop: &'a dyn Fn() -> bool,
@@ -50,32 +60,50 @@ struct Shrinker<'a> {
     state: ShrinkProgress,
     /// The variation that failed last. It is tried first.
     variation: u64,
-    /// How many attempts have begun.
-    attempts: AtomicUsize,
+    /// The digests of the candidates that did not fail, if there is only one variation.
+    passed: SortedSet<Digest>,
 }
 
-struct Failing {
-    parts: Vec<Part>,
+pub(super) struct Failing {
+    /// The operations come first, in order.
+    pub(super) parts: Vec<Part>,
     /// `None` for the original run.
     run: Option<(Attempt, Outcomes)>,
 }
 
-/// Shrinks a failing run until it is minimal or `stop` returns true. Returns `None` if no smaller run failed.
+/// The operations that show a failure.
+pub(super) struct Culprits {
+    /// Their indexes among the parts, in order.
+    pub(super) indexes: Vec<usize>,
+    /// When the last of them ended.
+    pub(super) end_us: Option<u64>,
+}
+
+/// Shrinks a failing run until it is minimal or `stop` returns true. Then measures when it went wrong, unless the user has
+/// `interrupted` the investigation.
 pub fn shrink(
     subject: &dyn Scripted,
     original: &Outcomes,
     stop: &dyn Fn() -> bool,
+    interrupted: &dyn Fn() -> bool,
     progress: &dyn Fn(ShrinkProgress),
-) -> Option<(Outcomes, Shrinking)> {
-    let script = subject.script(original)?;
+) -> Shrunk {
+    let Some(script) = subject.script(original) else {
+        return Shrunk::default();
+    };
+    let began = Deadline::in_time(Duration::ZERO);
     let parts = script.parts();
     let (operations, faults) = count(&parts);
-    let culprits = culprits(original);
-    let mut shrinker = Shrinker {
+    let trials = Trials {
         subject,
-        script: &script,
+        script,
         original,
-        needs_operations: !culprits.is_empty(),
+        attempts: AtomicUsize::new(0),
+    };
+    let mut shrinker = Shrinker {
+        trials: &trials,
+        fixed: Vec::new(),
+        needs_operations: !involved(&original.history, &original.verdict).is_empty(),
         stop,
         progress,
         state: ShrinkProgress {
@@ -84,18 +112,26 @@ pub fn shrink(
             tried: 0,
         },
         variation: 0,
-        attempts: AtomicUsize::new(0),
+        passed: SortedSet::new(),
     };
 
     let mut best = Failing { parts, run: None };
-    shrinker.attempt_first(&mut best, &guesses(&script, &culprits));
+    match subject.cluster() {
+        Some(affinity) => shrinker.cut(&mut best, affinity),
+        None => shrinker.guess(&mut best),
+    }
     let minimal = shrinker.without_runs(&mut best);
 
-    let command = subject.keep(
-        original.seed,
-        best.run.as_ref().map(|(attempt, _)| *attempt),
-    );
-    let (_, run) = best.run?;
+    let mut shrunk = Shrunk::default();
+    if subject.cluster().is_some() {
+        let deadline = Deadline::in_time(MEASURING_MIN.max(began.elapsed() / 3));
+        let end_us = shrinker.culprits(&best).end_us;
+        let end_us = end_us.unwrap_or(shrinker.run_of(&best).simulated_us);
+        let stop = || interrupted() || deadline.is_over();
+        shrunk.odds = odds::measure(&trials, &best.parts, end_us, &stop);
+    }
+
+    let command = subject.keep(original.seed, best.run.as_ref().map(|run| run.0));
     let (operations_left, faults_left) = count(&best.parts);
     let shrinking = Shrinking {
         from: operations,
@@ -107,7 +143,8 @@ pub fn shrink(
             command: command.unwrap_or_default(),
         }),
     };
-    Some((run, shrinking))
+    shrunk.smaller = best.run.map(|(_, run)| (run, shrinking));
+    shrunk
 }
 
 impl DeltaDebugging for Shrinker<'_> {
@@ -119,7 +156,7 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn is_stopped(&self) -> bool {
-        self.state.tried >= self.subject.attempts_max() || (self.stop)()
+        self.state.tried >= self.trials.subject.attempts_max() || (self.stop)()
     }
 
     fn batch_size(&self) -> usize {
@@ -128,53 +165,70 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn fails(&mut self, parts: &[Part]) -> Option<Failing> {
-        self.first_failing(&[parts.to_vec()])
-            .map(|(_, failing)| failing)
+        let found = self.first_failing(&[], &[parts.to_vec()]);
+        found.map(|(_, failing)| failing)
     }
 
     fn attempt_first(&mut self, best: &mut Failing, candidates: &[Vec<Part>]) -> Option<usize> {
-        let found = self.first_failing(candidates).map(|(index, failing)| {
-            *best = failing;
-            index
-        });
+        let found = self
+            .first_failing(&best.parts, candidates)
+            .map(|(index, failing)| {
+                *best = failing;
+                index
+            });
 
-        (self.state.operations, self.state.faults) = count(&best.parts);
+        (self.state.operations, self.state.faults) =
+            count(&[&self.fixed[..], &best.parts].concat());
         (self.progress)(self.state);
         found
     }
 }
 
 impl Shrinker<'_> {
-    /// Runs candidates in parallel, and returns the first one that fails. Runs of later candidates are cancelled.
-    fn first_failing(&mut self, candidates: &[Vec<Part>]) -> Option<(usize, Failing)> {
-        let others = (0..self.subject.variations()).filter(|other| *other != self.variation);
+    /// Runs variants of `best` in parallel, and returns the first one that fails. Runs of later ones are cancelled.
+    fn first_failing(
+        &mut self,
+        best: &[Part],
+        candidates: &[Vec<Part>],
+    ) -> Option<(usize, Failing)> {
+        let (trials, subject) = (self.trials, self.trials.subject);
+        let others = (0..subject.variations()).filter(|other| *other != self.variation);
         let variations: Vec<_> = [self.variation].into_iter().chain(others).collect();
-        let is_useful = |index: &usize| !self.needs_operations || count(&candidates[*index]).0 > 0;
-        let trials = (0..candidates.len()).filter(is_useful);
-        let trials =
-            trials.flat_map(|index| variations.iter().map(move |variation| (index, *variation)));
-        let left = self.subject.attempts_max() - self.state.tried;
-        let trials: Vec<_> = trials.take(left).collect();
+        let wholes: Vec<_> = candidates
+            .iter()
+            .map(|parts| [&self.fixed[..], parts].concat())
+            .collect();
+        let digests: Vec<_> = wholes.iter().map(|parts| digest(parts)).collect();
 
-        let (subject, script, original, attempts) =
-            (self.subject, self.script, self.original, &self.attempts);
-        let found = first_in_parallel(trials.len(), self.stop, &|trial, cancelled| {
-            let (index, variation) = trials[trial];
-            let number = attempts.fetch_add(1, Ordering::Relaxed);
-            let attempt = Attempt { number, variation };
-            let run = subject.run_script(
-                original,
-                &script.with(&candidates[index]),
-                attempt,
-                cancelled,
-            )?;
-            fails_like(&run, original).then_some((attempt, run))
+        let mut chosen = Vec::new();
+        for (index, parts) in wholes.iter().enumerate() {
+            let is_new = !self.passed.contains(&digests[index])
+                && !digests[..index].contains(&digests[index]);
+            if is_new && (!self.needs_operations || count(parts).0 > 0) {
+                chosen.extend(variations.iter().map(|variation| (index, *variation)));
+            }
+        }
+        chosen.truncate(subject.attempts_max() - self.state.tried);
+
+        let found = in_parallel(chosen.len(), self.stop, &|trial, cancelled| {
+            let (index, variation) = chosen[trial];
+            let shared_us = shared_us(best, &candidates[index]);
+            let run = trials.run(&wholes[index], variation, shared_us, cancelled);
+            run.filter(|(_, run)| trials.fails_alike(run))
         });
 
         // Cancelled runs are not counted, so the count is the same on every machine.
-        self.state.tried += found.as_ref().map_or(trials.len(), |(trial, _)| trial + 1);
+        let passed = found.as_ref().map_or(chosen.len(), |(trial, _)| *trial);
+        if found.is_some() || !(self.stop)() {
+            self.state.tried += passed + usize::from(found.is_some());
+        }
+        if variations.len() == 1 {
+            self.passed
+                .extend(chosen[..passed].iter().map(|(index, _)| digests[*index]));
+        }
+
         let (trial, run) = found?;
-        let (index, variation) = trials[trial];
+        let (index, variation) = chosen[trial];
         self.variation = variation;
         let parts = candidates[index].clone();
         Some((
@@ -185,141 +239,124 @@ impl Shrinker<'_> {
             },
         ))
     }
-}
 
-/// Runs a numbered trial unless it is cancelled, and returns the run if it fails.
-type Trial<'a> = dyn Fn(usize, &dyn Fn() -> bool) -> Option<(Attempt, Outcomes)> + Sync + 'a;
+    fn run_of<'b>(&'b self, failing: &'b Failing) -> &'b Outcomes {
+        failing
+            .run
+            .as_ref()
+            .map_or(self.trials.original, |run| &run.1)
+    }
 
-/// Runs `count` trials on all cores, and returns the lowest one that has a result.
-fn first_in_parallel(
-    count: usize,
-    stop: &dyn Fn() -> bool,
-    run: &Trial<'_>,
-) -> Option<(usize, (Attempt, Outcomes))> {
-    let (next, lowest) = (&AtomicUsize::new(0), &AtomicUsize::new(count));
-    let is_stopped = &AtomicBool::new(stop());
+    pub(super) fn culprits(&self, failing: &Failing) -> Culprits {
+        let Outcomes {
+            history, verdict, ..
+        } = self.run_of(failing);
+        let involved = involved(history, verdict);
+        let ends = involved
+            .iter()
+            .filter_map(|invoked| history.events()[history.pair(*invoked)?].time_ns());
 
-    thread::scope(|scope| {
-        let (sender, receiver) = channel();
-        for _ in 0..cores().min(count) {
-            let sender = sender.clone();
-            scope.spawn(move || {
-                loop {
-                    let trial = next.fetch_add(1, Ordering::Relaxed);
-                    let is_cancelled = || {
-                        is_stopped.load(Ordering::Relaxed)
-                            || lowest.load(Ordering::Relaxed) <= trial
-                    };
-                    if is_cancelled() {
-                        return;
-                    }
-                    if let Some(result) = run(trial, &is_cancelled) {
-                        lowest.fetch_min(trial, Ordering::Relaxed);
-                        // The receiver outlives the workers.
-                        let _ = sender.send((trial, result));
-                    }
-                }
-            });
-        }
-        drop(sender);
-
-        let mut results = Vec::new();
-        loop {
-            match receiver.recv_timeout(TICK) {
-                Ok(result) => results.push(result),
-                Err(RecvTimeoutError::Timeout) => is_stopped.store(stop(), Ordering::Relaxed),
-                Err(RecvTimeoutError::Disconnected) => {
-                    return results.into_iter().min_by_key(|(trial, _)| *trial);
-                }
+        // A busy client invokes its operations late, but in their order.
+        let threads = self.trials.subject.cluster().map_or(1, |it| it.clients);
+        let (mut next, mut indexes) = (vec![0; threads], Vec::new());
+        for operation in history.operations() {
+            let Process::Client(client) = operation.process else {
+                continue;
+            };
+            let thread = client as usize % threads;
+            let is_own = |part: &Part| {
+                part.operation()
+                    .is_some_and(|it| it.thread % threads == thread)
+            };
+            if let Some(skipped) = failing.parts[next[thread]..].iter().position(is_own) {
+                next[thread] += skipped + 1;
+                indexes.extend(
+                    involved
+                        .contains(&operation.invoked)
+                        .then_some(next[thread] - 1),
+                );
             }
         }
-    })
+
+        indexes.order();
+        Culprits {
+            indexes,
+            end_us: ends.max().map(|ns| ns / 1_000),
+        }
+    }
+
+    /// Tries candidates that are likely to fail, smallest first. Each has the operations of the counterexample, and some
+    /// of the updates and faults before them. The last one has everything up to that point.
+    pub(super) fn guess(&mut self, best: &mut Failing) {
+        let (Culprits { indexes, end_us }, parts) = (self.culprits(best), &best.parts);
+        let Some(&last) = indexes.last() else {
+            return;
+        };
+        let until_us = if parts[last].is_last() {
+            u64::MAX
+        } else {
+            end_us.unwrap_or_default().max(parts[last].at_us())
+        };
+        let is_fault = |part: &&Part| matches!(part, Part::Fault(..)) && part.at_us() <= until_us;
+        let faults: Vec<_> = parts.iter().filter(is_fault).collect();
+        let guess = |operations: BTreeSet<usize>, faults: &[&Part]| {
+            let since_us = faults.first().map_or(0, |first| first.at_us());
+            let overlaps = |part: &&Part| matches!(part, Part::Hold(hold) if hold.at_us <= until_us && since_us <= hold.at_us + hold.thread_us + hold.connection_us);
+            let operations = operations.into_iter().map(|index| &parts[index]);
+            let all = operations
+                .chain(faults.iter().copied())
+                .chain(parts.iter().filter(overlaps));
+            all.cloned().collect()
+        };
+
+        let mut guesses: Vec<Vec<Part>> = Vec::new();
+        for (count, only_last_fault) in GUESSES {
+            let is_update =
+                |index: &usize| parts[*index].operation().is_some_and(|it| it.is_update());
+            let updates = (0..last).rev().filter(is_update).take(count);
+            let first_fault = if only_last_fault {
+                faults.len().saturating_sub(1)
+            } else {
+                0
+            };
+            guesses.push(guess(
+                updates.chain(indexes.iter().copied()).collect(),
+                &faults[first_fault..],
+            ));
+        }
+        guesses.push(guess((0..=last).collect(), &faults));
+
+        guesses.retain(|guess| guess.len() < parts.len());
+        self.attempt_first(best, &guesses);
+    }
 }
 
-fn cores() -> usize {
-    thread::available_parallelism().map_or(1, usize::from)
+fn digest(parts: &[Part]) -> Digest {
+    let add = |digest: Digest, part: &Part| match part {
+        Part::Operation(operation) => {
+            digest.then(&(operation.at_us, operation.thread, &operation.value))
+        }
+        other => digest.then(&format!("{other:?}")),
+    };
+    parts.iter().fold(Digest::default(), add)
+}
+
+/// Returns for how long the run of a candidate is the same as that of `best`, of whose parts it has some.
+fn shared_us(best: &[Part], candidate: &[Part]) -> u64 {
+    let mut kept = candidate.iter().peekable();
+    let removed = best.iter().filter(|part| kept.next_if_eq(part).is_none());
+    removed
+        .map(Part::earliest_us)
+        .min()
+        .filter(|_| kept.peek().is_none())
+        .unwrap_or_default()
 }
 
 /// Counts the operations and the faults.
 fn count(parts: &[Part]) -> (usize, usize) {
-    let operations = parts
-        .iter()
-        .filter(|part| matches!(part, Part::Operation(_)))
-        .count();
-    let faults = parts.iter().filter(|part| matches!(part, Part::Fault(_)));
-    (operations, faults.count())
-}
-
-/// Returns whether a run fails for the same reason as the original one.
-fn fails_like(run: &Outcomes, original: &Outcomes) -> bool {
-    fn isolation(run: &Outcomes) -> Option<Isolation> {
-        run.verdict
-            .parts
-            .iter()
-            .chain([&run.verdict])
-            .find_map(broken_isolation)
-    }
-
-    run.verdict.answer() == Answer::Invalid
-        && run.violated == original.violated
-        && isolation(run) == isolation(original)
-}
-
-/// Returns the indexes of the operations in the counterexample, among all operations of the run.
-fn culprits(run: &Outcomes) -> Vec<usize> {
-    let involved = involved(&run.history, &run.verdict);
-    let invocations = run.history.invocations().enumerate();
-    let culprits = invocations.filter(|(_, invoked)| involved.contains(invoked));
-    culprits.map(|(index, _)| index).collect()
-}
-
-/// Returns candidates that are likely to fail, smallest first. Each has the operations of the counterexample, and some
-/// of the updates and faults before them. The last one has everything up to that point.
-fn guesses(script: &Script, culprits: &[usize]) -> Vec<Vec<Part>> {
-    let Some(&last) = culprits
-        .last()
-        .filter(|last| **last < script.operations.len())
-    else {
-        return Vec::new();
-    };
-    let until_us = script.operations[last].at_us;
-    let faults: Vec<_> = script
-        .fault_starts()
-        .filter(|start| script.faults[*start].0 <= until_us)
-        .collect();
-    let guess = |operations: BTreeSet<usize>, faults: &[usize]| {
-        let operations = operations.into_iter().map(Part::Operation);
-        let since_us = faults.first().map_or(0, |first| script.faults[*first].0);
-        let holds = (0..script.holds.len()).filter(|index| {
-            let hold = &script.holds[*index];
-            let end_us = hold.within_us.1 + hold.thread_us.max(hold.connection_us);
-            hold.within_us.0 <= until_us && since_us <= end_us
-        });
-        operations
-            .chain(faults.iter().copied().map(Part::Fault))
-            .chain(holds.map(Part::Hold))
-            .collect()
-    };
-
-    let mut guesses: Vec<Vec<Part>> = Vec::new();
-    for (count, only_last_fault) in GUESSES {
-        let updates = (0..last)
-            .rev()
-            .filter(|index| script.operations[*index].is_update());
-        let operations = updates.take(count).chain(culprits.iter().copied());
-        let first_fault = if only_last_fault {
-            faults.len().saturating_sub(1)
-        } else {
-            0
-        };
-        guesses.push(guess(operations.collect(), &faults[first_fault..]));
-    }
-    guesses.push(guess((0..=last).collect(), &faults));
-
-    let whole = script.parts().len();
-    guesses.retain(|guess| guess.len() < whole);
-    guesses.dedup();
-    guesses
+    let operations = parts.iter().filter_map(Part::operation);
+    let faults = parts.iter().filter(|part| matches!(part, Part::Fault(..)));
+    (operations.count(), faults.count())
 }
 
 #[cfg(test)]
@@ -330,11 +367,13 @@ mod tests {
     use tribunal_histories::{History, Value};
 
     use super::*;
+    use crate::judge::holds;
     use crate::nemesis::{Fault, Grudge};
-    use crate::script::ScriptedOperation;
+    use crate::script::{Script, ScriptedOperation};
+    use crate::subject::Affinity;
 
     /// Forty writes and three partitions. A run fails if the function says so.
-    struct Fake(fn(&Script, u64) -> bool);
+    struct Fake(fn(&Script, u64) -> bool, Option<Affinity>);
 
     fn failing_run() -> Outcomes {
         let counterexample = Counterexample::Cluster {
@@ -344,6 +383,7 @@ mod tests {
         let verdict = Verdict::new("stale", Judgement::Invalid { counterexample }, Vec::new());
         Outcomes {
             violated: "stale".to_owned(),
+            simulated_us: 40_000,
             ..Outcomes::new(7, History::default(), verdict)
         }
     }
@@ -366,11 +406,11 @@ mod tests {
             };
             Some(Script {
                 operations: (0..40).map(write).collect(),
-                holds: Vec::new(),
                 faults: [1_000, 11_000, 21_000]
                     .into_iter()
                     .flat_map(partition)
                     .collect(),
+                ..Script::default()
             })
         }
 
@@ -381,33 +421,46 @@ mod tests {
             attempt: Attempt,
             _: &dyn Fn() -> bool,
         ) -> Option<Outcomes> {
-            self.0(script, attempt.variation).then(failing_run)
+            let valid = || Outcomes::new(7, History::default(), holds("stale", "", 1));
+            Some(if self.0(script, attempt.variation) {
+                failing_run()
+            } else {
+                valid()
+            })
         }
 
         fn variations(&self) -> u64 {
-            3
+            if self.1.is_some() { 1 } else { 3 }
+        }
+
+        fn cluster(&self) -> Option<Affinity> {
+            self.1
         }
     }
 
     #[test]
     fn only_the_needed_operations_and_faults_remain() {
-        let subject = Fake(|script, variation| {
-            let has = |number: i64| {
-                script
-                    .operations
-                    .iter()
-                    .any(|operation| operation.value == Value::Int(number))
-            };
-            let times: Vec<_> = script.faults.iter().map(|(at_us, _)| *at_us).collect();
-            has(5)
-                && has(17)
-                && times.contains(&11_000)
-                && times.contains(&20_000)
-                && variation == 2
-        });
+        let subject = Fake(
+            |script, variation| {
+                let has = |number: i64| {
+                    script
+                        .operations
+                        .iter()
+                        .any(|operation| operation.value == Value::Int(number))
+                };
+                let times: Vec<_> = script.faults.iter().map(|(at_us, _)| *at_us).collect();
+                has(5)
+                    && has(17)
+                    && times.contains(&11_000)
+                    && times.contains(&20_000)
+                    && variation == 2
+            },
+            None,
+        );
 
-        let (_, shrinking) = shrink(&subject, &failing_run(), &|| false, &|_| {}).unwrap();
+        let shrunk = shrink(&subject, &failing_run(), &|| false, &|| false, &|_| {});
 
+        let (_, shrinking) = shrunk.smaller.unwrap();
         assert!(shrinking.minimal);
         assert_eq!((shrinking.from, shrinking.to), (40, 2));
         assert_eq!(shrinking.run.unwrap().faults, (3, 1));
@@ -415,17 +468,40 @@ mod tests {
 
     #[test]
     fn stopping_keeps_the_smallest_run_so_far() {
-        let subject = Fake(|script, _| script.operations.len() >= 10);
+        let subject = Fake(|script, _| script.operations.len() >= 10, None);
         let left = Cell::new(40);
 
-        let shrunk = shrink(&subject, &failing_run(), &|| left.get() < 40, &|progress| {
-            left.set(progress.operations)
-        });
+        let shrunk = shrink(
+            &subject,
+            &failing_run(),
+            &|| left.get() < 40,
+            &|| false,
+            &|progress| left.set(progress.operations),
+        );
 
-        let (_, shrinking) = shrunk.unwrap();
+        let (_, shrinking) = shrunk.smaller.unwrap();
         assert!(
             !shrinking.minimal && (11..40).contains(&shrinking.to),
             "{shrinking:?}"
         );
+    }
+
+    #[test]
+    fn the_odds_of_a_failure_jump_at_the_fault_that_it_needs() {
+        let cluster = Some(Affinity {
+            clients: 4,
+            nodes: 2,
+        });
+        let subject = Fake(
+            |script, _| script.faults.iter().any(|it| it.0 == 11_000),
+            cluster,
+        );
+
+        let shrunk = shrink(&subject, &failing_run(), &|| false, &|| false, &|_| {});
+
+        assert_eq!(shrunk.smaller.unwrap().1.run.unwrap().faults, (3, 1));
+        let jump = Odds::jump(&shrunk.odds).unwrap();
+        let jump = jump.map(|odds| (odds.at_us, odds.failing, odds.runs));
+        assert_eq!(jump, [(11_000, 0, 8), (11_001, 8, 8)]);
     }
 }

@@ -79,13 +79,15 @@ impl RunLog {
         self.faults.push((now_us, fault.clone()));
     }
 
-    /// Adds that a thread or a connection is held, with a description for people.
+    /// Adds that a node has made a call that was waited for. If something is held there, the history gets this text.
     #[doc(hidden)]
     pub fn hold(&mut self, hold: Hold, text: &str) {
         let (nemesis, what) = (Process::Nemesis, Value::text(text));
         let mut event = EventRecord::new(nemesis, Kind::Info, "hold", Value::Nil, what);
         event.time_ns = self.now_ns;
-        self.events.push(event);
+        if hold.thread_us + hold.connection_us > 0 {
+            self.events.push(event);
+        }
         self.holds.push(hold);
     }
 

@@ -16,7 +16,7 @@ const WORDS_MAX: usize = 64;
 const WITHOUT_RESULT: [&str; 5] = ["acquire", "release", "lock", "unlock", "delete"];
 
 /// Describes what a client asked for.
-pub(super) fn asked(history: &History, operation: &Operation) -> String {
+pub fn asked(history: &History, operation: &Operation) -> String {
     let input = history.value(operation.input);
     if let Some(steps) = steps(&input) {
         return steps;

@@ -14,7 +14,7 @@ use super::{DOWN, Story, StoryStep};
 
 /// The height of a step, which is also the distance between two lines.
 const ROW: usize = 24;
-const LINE: usize = 46;
+const LINE: usize = 56;
 
 /// The most steps that are drawn. The last ones show what is wrong.
 const STEPS_MAX: usize = 400;
@@ -59,6 +59,7 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Markup {
             }
             div.with-details {
                 div.steps tabindex="0" role="group" aria-label="steps: use the arrow keys to move between them" {
+                    (names(story, &shown))
                     (svg(story, &shown))
                     ol {
                         @for one in &shown {
@@ -100,8 +101,18 @@ fn states<'a>(story: &'a Story, shown: &ShownSteps<'a>) -> DiagramData<'a> {
 fn svg(story: &Story, shown: &ShownSteps<'_>) -> Markup {
     let (width, height) = size(story, shown);
     html! {
-        svg width=(width) height=(height) viewBox={ "0 0 " (width) " " (height) } aria-hidden="true" {
+        svg width=(width) height=(height - ROW) viewBox={ "0 " (ROW) " " (width) " " (height - ROW) } aria-hidden="true" {
             (drawing(story, shown))
+        }
+    }
+}
+
+/// Returns the names of the lines, which stay in view while the steps scroll.
+fn names(story: &Story, shown: &ShownSteps<'_>) -> Markup {
+    let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
+    html! {
+        div.lane-names aria-hidden="true" {
+            div { @for line in lines(story, &steps) { span style={ "width:" (LINE) "px" } { (story.lines[line]) } } }
         }
     }
 }

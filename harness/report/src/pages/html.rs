@@ -5,17 +5,19 @@ use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::story::Story;
 use tribunal_histories::{History, Trace};
 
-use super::diagram;
 use super::page::{because, page};
 use super::picture::{self, JudgedHistory};
 use super::scene::{self, capitalised};
-use crate::explain::Glance;
+use super::{diagram, tested, timeline};
+use crate::explain::{Difference, Glance};
 use crate::explanation::Explanation;
 use crate::report::{Fact, Report};
 
 /// Renders a report. `extra` comes between the failures and the statistics.
 pub fn render(report: &Report<'_>, extra: &Markup) -> String {
-    let facts: Vec<_> = report.facts.iter().chain(&report.statistics).collect();
+    let is_table = |fact: &Fact| report.tested.iter().any(|table| table.label == fact.label);
+    let statistics = report.statistics.iter().filter(|fact| !is_table(fact));
+    let facts: Vec<_> = report.facts.iter().chain(statistics).collect();
     let ran = facts
         .iter()
         .find(|fact| fact.label == "ran")
@@ -31,6 +33,7 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
         @for each in &report.failures { (failure(each)) }
         @if !report.table.is_empty() { pre { (report.table.join("\n")) } }
         (extra)
+        (tested::tables(&report.tested))
         @if !facts.is_empty() {
             section {
                 h2 { "Statistics" }
@@ -68,7 +71,9 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
             p.facts.of-one { (failure.context_line()) }
             (scene::part(&glance.scene, headline))
             @if let Some(node) = &glance.because { p.because { (capitalised(node)) } }
+            @if let Some(values) = failure.difference.as_ref().filter(|it| it.is_hidden) { (difference(values)) }
             (because(&[&failure.reasons[..], &failure.details].concat()))
+            @if let Some((events, key)) = &failure.timeline { (timeline::part(events, key)) (timeline::odds(events)) }
             @if !commands.is_empty() || !failure.files.is_empty() {
                 section.again {
                     h3 { "Reproduce" }
@@ -122,6 +127,17 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
         &context,
         &failure(&explanation),
     )
+}
+
+fn difference(difference: &Difference) -> Markup {
+    html! {
+        div.because {
+            p { (difference.heading) }
+            dl.difference {
+                @for (who, [before, at, after]) in &difference.rows { dt { (who) } dd { code { (before) mark { (at) } (after) } } }
+            }
+        }
+    }
 }
 
 fn to_copy(link: &Fact) -> Markup {

@@ -87,9 +87,9 @@ pub fn spans(history: &History, end_ns: u64) -> Vec<Span> {
     spans
 }
 
-/// Returns two charts over the same time, as a part of a page: the rates, and the latencies. Empty if there are no
-/// times.
-pub fn charts(history: &History) -> Markup {
+/// Returns two charts over the same time, as a part of a page: the rates, and the latencies. `of` ends their heading.
+/// Empty if there are no times.
+pub fn charts(history: &History, of: &str) -> Markup {
     let Some(load) = Load::of(history) else {
         return Markup::default();
     };
@@ -113,20 +113,38 @@ pub fn charts(history: &History) -> Markup {
     let times = [("p50", took(50)), ("p95", took(95)), ("p99", took(99))];
     html! {
         section.load {
-            h2 { "Rate and latency" }
-            (chart("operations per second", &load, &rates))
-            (chart("latency (ms)", &load, &times))
+            h2 { "Rate and latency" (of) }
+            (chart("operations per second", &load, &rates, false))
+            (chart("latency (ms, logarithmic)", &load, &times, true))
         }
     }
 }
 
 /// Returns a chart with a line for each series, and with the faults as bands.
-fn chart(what: &str, load: &Load, series: &[(&str, Vec<Option<f64>>)]) -> Markup {
+fn chart(
+    what: &str,
+    load: &Load,
+    series: &[(&str, Vec<Option<f64>>)],
+    is_logarithmic: bool,
+) -> Markup {
     let values = series.iter().flat_map(|(_, values)| values);
-    let values = values.flatten();
-    let most = nice(values.copied().fold(0.0, f64::max));
+    let values: Vec<f64> = values.flatten().copied().collect();
+    let most = nice(values.iter().copied().fold(0.0, f64::max));
+    let ticks = if is_logarithmic {
+        decades(&values)
+    } else {
+        vec![0.0, most / 2.0, most]
+    };
+    let scaled = |value: f64| {
+        if is_logarithmic {
+            value.max(ticks[0]).log10()
+        } else {
+            value
+        }
+    };
+    let (low, high) = (scaled(ticks[0]), scaled(ticks[ticks.len() - 1]));
     let x = |fraction: f64| MARGIN + fraction * (WIDTH - MARGIN);
-    let y = |value: f64| HEIGHT * (1.0 - value / most);
+    let y = |value: f64| HEIGHT * (high - scaled(value)) / (high - low);
     let at = |ns: u64| x(ns as f64 / load.end_ns as f64);
     let short = |number: f64| format!("{number:.1}");
 
@@ -138,7 +156,7 @@ fn chart(what: &str, load: &Load, series: &[(&str, Vec<Option<f64>>)]) -> Markup
                     @let width = (at(*to) - at(*from)).max(1.5);
                     rect.fault x=(short(at(*from))) y="0" width=(short(width)) height=(HEIGHT) { title { (name) } }
                 }
-                @for value in [0.0, 0.5, 1.0].map(|part| part * most) {
+                @for value in ticks.iter().copied() {
                     @let height = short(y(value));
                     line.rule x1=(MARGIN) x2=(WIDTH) y1=(height) y2=(height) {}
                     text x=(MARGIN - 8.0) y=(short(y(value) + 4.0)) text-anchor="end" { (value) }
@@ -167,10 +185,22 @@ fn path(values: &[Option<f64>], x: impl Fn(f64) -> f64, y: impl Fn(f64) -> f64) 
             continue;
         };
         let across = x((index as f64 + 0.5) / values.len() as f64);
-        let _ = write!(path, "{pen}{across:.1},{:.1}", y(*value));
+        // A value between two gaps is a dot.
+        let dot = if pen == 'M' { "h.1" } else { "" };
+        let _ = write!(path, "{pen}{across:.1},{:.1}{dot}", y(*value));
         pen = 'L';
     }
     path
+}
+
+/// Returns at least two powers of ten that enclose these values, from a thousandth on.
+fn decades(values: &[f64]) -> Vec<f64> {
+    let powers = || values.iter().map(|value| value.max(1e-3).log10());
+    let low = powers().reduce(f64::min).unwrap_or_default().floor() as i32;
+    let high = powers().reduce(f64::max).unwrap_or_default().ceil() as i32;
+    (low..=high.max(low + 1))
+        .map(|power| 10_f64.powi(power + 3) / 1e3)
+        .collect()
 }
 
 /// Returns the smallest number that is at least `most` and has the form 1, 2 or 5 followed by zeros.
@@ -220,7 +250,8 @@ mod tests {
         let partition = (3_100_000_000, 6_100_000_000, "partition".to_owned());
         assert_eq!(load.spans, [partition]);
         assert_eq!([nice(0.3), nice(120.0), nice(500.0)], [0.5, 200.0, 500.0]);
-        let charts = charts(&history).into_string();
+        assert_eq!(decades(&[0.4, 30.0]), [0.1, 1.0, 10.0, 100.0]);
+        let charts = charts(&history, "").into_string();
         assert!(charts.contains("<title>partition</title>"), "{charts}");
     }
 }

@@ -7,6 +7,8 @@ pub mod page;
 pub mod picture;
 pub mod run;
 pub mod scene;
+mod tested;
+pub mod timeline;
 
 pub use maud::Markup;
 

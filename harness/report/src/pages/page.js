@@ -413,7 +413,7 @@ function drawStory(root, chosenStep) {
     states.hidden = false;
     // Within its own box: the page stays where it is.
     const [top, height] = [steps[number].offsetTop, steps[number].offsetHeight];
-    if (top < box.scrollTop + height || top + 2 * height > box.scrollTop + box.clientHeight) {
+    if (top < box.scrollTop + 2 * height || top + 2 * height > box.scrollTop + box.clientHeight) {
       box.scrollTop = top - box.clientHeight / 2;
     }
     const [first, end] = eventsOf(steps[number]);

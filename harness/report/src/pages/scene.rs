@@ -190,6 +190,7 @@ impl Drawing<'_> {
             .partition(|bar| matches!(bar.look, BarLook::Leads | BarLook::Fault));
         let mut arrows: Vec<_> = arrows.iter().collect();
         arrows.order_by_key(|arrow| arrow.look);
+        let mut taken = Vec::new();
         html! {
             @for lane in 0..lanes.len() {
                 line.lane x1=(round(self.x(0))) x2=(self.layout.width - MARGIN) y1=(self.y(lane)) y2=(self.y(lane)) {}
@@ -205,7 +206,7 @@ impl Drawing<'_> {
                 }
             }
             @if self.layout.names.is_some() {
-                @for bar in bars { (self.label(bar)) }
+                @for bar in bars { (self.label(bar, &mut taken)) }
             }
             @if let Some(mark) = mark { (self.mark(mark)) }
         }
@@ -223,15 +224,23 @@ impl Drawing<'_> {
         }
     }
 
-    /// Returns the label of a bar. It is in the bar if it fits, and otherwise on the side with more room.
-    fn label(&self, bar: &Bar) -> Markup {
+    /// Returns the label of a bar. It is in the bar if it fits, and otherwise on the side with more room. `taken` has the
+    /// lane and the edges of each label so far.
+    fn label(&self, bar: &Bar, taken: &mut Vec<(usize, (f64, f64))>) -> Markup {
         let (left, right) = self.edges(bar);
         let others = self
             .scene
             .bars
             .iter()
             .filter(|other| other.lane == bar.lane && *other != bar);
-        let others: Vec<_> = others.map(|other| self.edges(other)).collect();
+        let labels = taken
+            .iter()
+            .filter(|(lane, _)| *lane == bar.lane)
+            .map(|(_, edges)| *edges);
+        let others: Vec<_> = others
+            .map(|other| self.edges(other))
+            .chain(labels)
+            .collect();
         let after = others
             .iter()
             .map(|(from, _)| *from)
@@ -269,6 +278,20 @@ impl Drawing<'_> {
             1 => (right + MARGIN - 2.0, "start"),
             _ => (left - MARGIN + 2.0, "end"),
         };
+        let width = self.width_of(&text) + self.width_of(mark);
+        let edges = if place == 2 {
+            (x - width, x)
+        } else {
+            (x, x + width)
+        };
+        if taken
+            .iter()
+            .any(|(lane, other)| *lane == bar.lane && other.0 < edges.1 && edges.0 < other.1)
+        {
+            return Markup::default();
+        }
+        taken.push((bar.lane, edges));
+
         let beside = if place == 0 { "" } else { " beside" };
         html! {
             text class={ "label " (class_of(bar.look)) (beside) } x=(round(x)) y=(self.y(bar.lane) + 5.0)
@@ -334,6 +357,11 @@ impl Drawing<'_> {
         let (from, to) = (arrow.from, arrow.to);
         let (x1, x2) = (self.x(from.1), self.x(to.1));
         let (y1, y2) = (self.edge(from.0, to.0), self.edge(to.0, from.0));
+        if arrow.look == ArrowLook::Blocked {
+            let stop = y2 - (y2 - y1).signum() * self.layout.lane / 2.0;
+            return html! { g.arrow.blocked { path d={ "M" (round(x1)) " " (round(y1)) "V" (round(stop)) "m-5 0h10" } {} } };
+        }
+
         let length = (x2 - x1).hypot(y2 - y1).max(1.0);
         let (along, across) = ((x2 - x1) / length, (y2 - y1) / length);
         // The head of the arrow: how far it extends back from the tip and to both sides.
@@ -352,7 +380,7 @@ impl Drawing<'_> {
             back_y - side_y,
         );
         let look = match arrow.look {
-            ArrowLook::Plain => "plain",
+            ArrowLook::Plain | ArrowLook::Blocked => "plain",
             ArrowLook::Matters => "matters",
             ArrowLook::Wrong => "wrong",
         };
@@ -424,6 +452,7 @@ const STYLE: &str = "\
 .scene .label.beside.fault, .scene .label.beside.wrong { fill: var(--fault-ink, #b3201f); }
 .scene .arrow path { fill: none; stroke: var(--arrow, #a9b2bf); stroke-width: 1.4; }
 .scene .arrow .head { fill: var(--arrow, #a9b2bf); stroke: none; }
+.scene .arrow.blocked path { stroke: #d93636; stroke-dasharray: 4 2; }
 .scene .arrow.matters path { stroke: #3f83cc; stroke-width: 2; }
 .scene .arrow.matters .head { fill: #3f83cc; stroke: none; }
 .scene .arrow.wrong path { stroke: #d93636; stroke-width: 2.6; }

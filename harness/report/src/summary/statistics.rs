@@ -8,13 +8,13 @@ use tribunal_engine::totals::Totals;
 
 use super::untested;
 use crate::explain::labelled;
-use crate::report::Fact;
+use crate::report::{Fact, Tested};
 
-/// Lists the figures. Those that do not apply to the subject are left out.
-pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
+/// Returns the counts of what was tested. Empty tables are left out.
+pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
     let totals = &conclusion.totals;
     let Operations { ok, fail, info } = totals.operations;
-    let [ok, fail, info] = [ok, fail, info].map(grouped);
+    let operations = [("ok", ok), ("failed", fail), ("indeterminate", info)];
     let losses = [
         ("unsynced writes lost", totals.writes_lost),
         ("steps cut short by a crash", totals.steps_cut),
@@ -34,6 +34,58 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
             *totals.exercised.get(info.id)?,
         ))
     });
+    let probes = totals
+        .probes
+        .iter()
+        .map(|((workload, probe), runs)| (format!("{probe} ({workload})"), *runs));
+
+    let table = |label, heading, unit, rows| Tested {
+        label,
+        heading,
+        unit,
+        rows,
+    };
+    let mut tables = vec![
+        table("properties", "Property", "checks", properties.collect()),
+        table("operations", "Operations", "count", named(operations)),
+        table("faults", "Fault", "injected", named(faults)),
+        table(
+            "probes",
+            "Situation that clients saw",
+            "runs",
+            probes.collect(),
+        ),
+        table(
+            "reached",
+            "Situation in the nodes",
+            "count",
+            named(totals.notes.clone()),
+        ),
+    ];
+    tables.retain(|table| !table.rows.is_empty());
+    tables
+}
+
+fn named<N: AsRef<str>>(counts: impl IntoIterator<Item = (N, u64)>) -> Vec<(String, u64)> {
+    counts
+        .into_iter()
+        .map(|(name, count)| (name.as_ref().to_owned(), count))
+        .collect()
+}
+
+/// Lists the figures. Those that do not apply to the subject are left out.
+pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
+    let (totals, tested) = (&conclusion.totals, tested(conclusion));
+    let Operations { ok, fail, info } = totals.operations;
+    let [ok, fail, info] = [ok, fail, info].map(grouped);
+    let listed = |label| {
+        let rows = tested
+            .iter()
+            .filter(|table| table.label == label)
+            .flat_map(|table| &table.rows);
+        let counts = rows.map(|(name, count)| format!("{name} {}", grouped(*count)));
+        (label, counts.collect::<Vec<_>>().join(", "))
+    };
     // Missing coverage does not matter once there is a failure.
     let missing = conclusion
         .untested
@@ -45,10 +97,10 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
             "operations",
             format!("{ok} ok, {fail} failed, {info} indeterminate"),
         ),
-        ("faults", listed(faults)),
+        listed("faults"),
         ("probes", probes(totals)),
-        ("reached", listed(totals.notes.clone())),
-        ("properties", listed(properties)),
+        listed("reached"),
+        listed("properties"),
         ("example", example(totals)),
         ("determinism", determinism(conclusion)),
         (
@@ -60,13 +112,6 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
     ];
     let facts = facts.into_iter().filter(|(_, text)| !text.is_empty());
     facts.map(|(label, text)| Fact::new(label, text)).collect()
-}
-
-fn listed<N: AsRef<str>>(counts: impl IntoIterator<Item = (N, u64)>) -> String {
-    let counts = counts
-        .into_iter()
-        .map(|(name, count)| format!("{} {}", name.as_ref(), grouped(count)));
-    counts.collect::<Vec<_>>().join(", ")
 }
 
 fn probes(totals: &Totals) -> String {

@@ -109,7 +109,13 @@ impl<'a> Observer<'a> {
             return if finding.trace.is_some() {
                 Markup::default()
             } else {
-                charts(&finding.run.history)
+                charts(
+                    &finding.run.history,
+                    finding
+                        .shrinking
+                        .as_ref()
+                        .map_or("", |_| " before shrinking"),
+                )
             };
         }
         let Some((run, mut outcomes)) = self.busiest else {
@@ -128,7 +134,7 @@ impl<'a> Observer<'a> {
         };
         html! {
             @if let Some(picture) = picture { (picture.part(&format!("seed {}", run.seed))) }
-            @if !has_steps { (charts(&outcomes.history)) }
+            @if !has_steps { (charts(&outcomes.history, "")) }
         }
     }
 

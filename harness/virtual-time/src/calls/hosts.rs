@@ -44,15 +44,24 @@ impl Supervisor {
                 self.kernel.clocks.insert(host, clock);
             }
             Order::Begin => {
-                self.kernel.message_log.since = Some(self.kernel.now);
+                self.kernel.journal.since = Some(self.kernel.now);
                 if let Some(wait) = self.begin_test(call.thread) {
                     return Ok(Reply::Wait(wait));
                 }
             }
-            Order::Carried { from, to, bytes } => {
-                self.kernel
-                    .message_log
-                    .note(self.kernel.now, (from, to), false, &bytes);
+            Order::Carried {
+                from,
+                to,
+                bytes,
+                is_blocked,
+            } => {
+                let (now, journal) = (self.kernel.now, &mut self.kernel.journal);
+                let ticket = journal.sent(now, [(from, 0), (to, 0)], &bytes);
+                if is_blocked {
+                    journal.blocked(ticket);
+                } else {
+                    journal.arrived(ticket, now);
+                }
             }
             Order::Nodes(order) => self.obey_nodes(order)?,
             Order::Mount(folder) => self.disks()?.mount(&folder)?,

@@ -44,6 +44,7 @@ pub(super) struct InTransit {
     hops: Option<i32>,
     class: Option<i32>,
     bytes: Vec<u8>,
+    ticket: super::Ticket,
 }
 
 impl Kernel {
@@ -167,7 +168,7 @@ impl Kernel {
         let socket = self.socket(id)?;
         let [hops, class] =
             names.map(|name| socket.option(level, name).filter(|value| *value >= 0));
-        let datagram = InTransit {
+        let mut datagram = InTransit {
             hops: message.hops.or(hops),
             class: message.class.or(class),
             sender: id,
@@ -175,9 +176,12 @@ impl Kernel {
             from,
             to,
             bytes: message.bytes.clone(),
+            ticket: None,
         };
 
-        let (link, _) = self.route(&datagram);
+        let (link, receiver) = self.route(&datagram);
+        let ends = [self.owner_of(Some(id)), (link.1, self.owner_of(receiver).1)];
+        datagram.ticket = self.journal.sent(self.now, ends, &message.bytes);
         let datagrams = self.datagrams_mut(id)?;
         datagrams.sent += 1;
         let sent = datagrams.sent;
@@ -186,10 +190,12 @@ impl Kernel {
         let (least, spread) = if link.0 == link.1 { NEAR } else { FAR };
         // All datagrams of a socket have one latency, so that only a fault reorders them.
         let latency = least + self.latencies.below(spread, flow, 0);
-        for late in self
-            .network
-            .copies(link, self.latencies, self.latencies.of(flow, sent))
-        {
+        let key = self.latencies.of(flow, sent);
+        let copies = self.network.copies(link, self.latencies, key);
+        for (copy, late) in copies.into_iter().enumerate() {
+            if copy > 0 {
+                datagram.ticket = self.journal.sent(self.now, ends, &message.bytes);
+            }
             self.plan(self.now + latency + late, Event::Datagram(datagram.clone()));
         }
         Ok(message.bytes.len())
@@ -207,9 +213,8 @@ impl Kernel {
     pub(super) fn deliver(&mut self, datagram: InTransit) {
         let (link, receiver) = self.route(&datagram);
         let is_cut = self.network.is_cut(link);
-        self.message_log
-            .note(self.now, link, is_cut, &datagram.bytes);
         if is_cut {
+            self.journal.blocked(datagram.ticket);
             self.network.count(link, |traffic| traffic.held += 1);
             return;
         }
@@ -218,6 +223,7 @@ impl Kernel {
         match receiver {
             Some(receiver) if self.is_full(receiver) => {}
             Some(receiver) => {
+                self.journal.arrived(datagram.ticket, self.now);
                 let message = Message {
                     from: Some(datagram.from),
                     to: Some(datagram.to),

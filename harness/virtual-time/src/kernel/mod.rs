@@ -13,8 +13,8 @@ mod datagram;
 mod epoll;
 mod futex;
 mod hold;
+mod journal;
 mod message;
-mod message_log;
 mod network;
 mod object_id;
 mod packet;
@@ -38,8 +38,8 @@ pub(crate) use clock::{BEGINNING, HostClock, UPTIME};
 pub(crate) use datagram::Datagrams;
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use futex::{Futexes, Waiter, Word};
+use journal::{Journal, Ticket};
 pub(crate) use message::{Message, Passed};
-use message_log::MessageLog;
 pub(crate) use network::Network;
 pub(crate) use object_id::ObjectId;
 pub(crate) use packet::Packet;
@@ -152,7 +152,7 @@ pub(crate) struct Kernel {
     pipes: Map<PipeId, pipe::Pipe>,
     latencies: Draws,
     pub(crate) network: Network,
-    pub(crate) message_log: MessageLog,
+    pub(crate) journal: Journal,
     /// The clocks of hosts whose clocks were set.
     pub(crate) clocks: Map<Host, HostClock>,
     /// For each host, how much longer each sync of a file takes.
@@ -172,7 +172,7 @@ impl Kernel {
             pipes: Map::new(),
             latencies: Draws::new(seed, draw::Domain::Latency),
             network: Network::default(),
-            message_log: MessageLog::default(),
+            journal: Journal::default(),
             clocks: Map::new(),
             sync_delays: Map::new(),
         }

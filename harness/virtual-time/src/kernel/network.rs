@@ -197,10 +197,10 @@ impl Kernel {
     pub(super) fn carry(&mut self, id: ObjectId, packet: Packet) {
         let link = self.link_of(id, &packet);
         let is_cut = self.network.is_cut(link);
-        if let Packet::Bytes(bytes) = &packet {
-            self.message_log.note(self.now, link, is_cut, bytes);
-        }
         if is_cut {
+            if let Packet::Bytes(_, ticket) = packet {
+                self.journal.blocked(ticket);
+            }
             self.network.count(link, |traffic| traffic.held += 1);
             self.network.held.push((link, id, packet));
             self.check_timeouts(id);

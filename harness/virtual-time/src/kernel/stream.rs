@@ -265,7 +265,9 @@ impl Kernel {
         if was_idle {
             stream.last_progress = now;
         }
-        self.send(id, Packet::Bytes(message.bytes[..length].to_vec()));
+        let bytes = &message.bytes[..length];
+        let ticket = self.note_sent(id, bytes);
+        self.send(id, Packet::Bytes(bytes.to_vec(), ticket));
         self.check_timeouts(id);
         Ok(length)
     }

@@ -98,7 +98,7 @@ impl Kernel {
         }
 
         let now = self.now;
-        if let Packet::Bytes(bytes) = &packet
+        if let Packet::Bytes(bytes, _) = &packet
             && let Some(sender) = self.stream(id).and_then(|stream| stream.peer)
         {
             let was_blocked = self.ready(sender) & super::ready::WRITE == 0;
@@ -119,7 +119,7 @@ impl Kernel {
         };
         let Some(stream) = self.stream_mut(id) else {
             // The receiver is gone. Its host answers with a reset.
-            if matches!(packet, Packet::Bytes(_)) {
+            if matches!(packet, Packet::Bytes(..)) {
                 self.refuse_bytes(id);
             }
             return;
@@ -142,8 +142,11 @@ impl Kernel {
                 self.set_error(id, Errno::ECONNREFUSED);
             }
             // Bytes that were in flight when the connection was reset are lost.
-            Packet::Bytes(_) if stream.link == Link::Reset => {}
-            Packet::Bytes(bytes) => stream.incoming.extend(bytes),
+            Packet::Bytes(..) if stream.link == Link::Reset => {}
+            Packet::Bytes(bytes, ticket) => {
+                stream.incoming.extend(bytes);
+                self.journal.arrived(ticket, now);
+            }
             Packet::End => stream.ended = true,
             Packet::Reset if stream.link == Link::Reset => {}
             Packet::Reset => {

@@ -60,6 +60,7 @@ impl Supervisor {
             self.calls += 1;
             self.expect_calls_after(&call);
             self.note_writing(&call);
+            self.journal_call(&call);
             if !self.watches(call.thread) {
                 self.kernel.now += CALL;
             }

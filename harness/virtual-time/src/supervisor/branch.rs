@@ -80,6 +80,7 @@ impl Supervisor {
                 let _ = fs::write(Path::new(FOLDER).join(name), text);
             }
             if let Some(thread) = self.branches.waiting.take() {
+                self.kernel.journal.since = Some(self.kernel.now);
                 self.end_wait(thread);
             }
         }

@@ -276,6 +276,13 @@ impl Supervisor {
             let _ = fs::write(Path::new(FOLDER).join(REFUSED_CALLS), lines);
         }
         let _ = self.checksums.write(world);
+        let messages = world.listens.then(|| self.kernel.journal.messages());
+        if let Some(name) = &world.journal {
+            let _ = fs::write(
+                Path::new(FOLDER).join(name),
+                self.kernel.journal.take_file(),
+            );
+        }
         // A report is JSON, which has no other paths.
         self.files.retain(|path| path.to_str().is_some());
         Some(Outcome {
@@ -284,7 +291,7 @@ impl Supervisor {
             calls: self.calls,
             time: Duration::from_nanos(self.kernel.now),
             files: std::mem::take(&mut self.files),
-            messages: std::mem::take(&mut self.kernel.message_log.messages),
+            messages: messages.unwrap_or_default(),
             stdout: Vec::new(),
             stderr: Vec::new(),
         })

@@ -10,6 +10,7 @@ mod checksums;
 mod clock_page;
 mod disks;
 mod exec;
+mod journal;
 mod launch;
 mod link;
 pub(crate) mod memory;
@@ -121,7 +122,7 @@ impl Supervisor {
         first: i32,
     ) -> Self {
         let mut kernel = Kernel::new(world.seed);
-        kernel.message_log.listens = world.listens;
+        kernel.journal.is_on = world.listens || world.journal.is_some();
         let mut branches = branch::Branches::default();
         branches.pending = world.changes();
         Self {

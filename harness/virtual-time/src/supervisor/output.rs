@@ -11,6 +11,7 @@ use nix::libc;
 use super::system::{self, Status, Until};
 use super::{CALL, Supervisor, memory};
 use crate::calls::{Buffers, Call};
+use crate::journal::Kind;
 
 /// After this many lines in one turn, a line counts as a call, so that a loop which only logs lets others run.
 const FREE_LINES: u32 = 1000;
@@ -74,6 +75,9 @@ impl Supervisor {
         self.calls += 1;
         self.note_writing(call);
         self.add_to_trace(call, 0);
+        if let Some(bytes) = &bytes {
+            self.journal(call.process, Kind::Output, 0, bytes);
+        }
         if bytes.as_deref().is_some_and(has_timestamp) {
             self.clock.refund_reading();
         }

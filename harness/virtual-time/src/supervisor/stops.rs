@@ -310,6 +310,7 @@ impl Supervisor {
             }
         }
 
+        self.journal_exit(process, code, signal);
         let known = self.processes.entry(process).or_default();
         known.has_ended = true;
         let parent = known.parent;

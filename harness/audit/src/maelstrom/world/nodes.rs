@@ -14,7 +14,9 @@ use super::super::process::{NodeProcess, START};
 use super::super::service;
 use super::super::violation::NodeProblem;
 use super::{EarlyEnd, MaelstromWorld};
+use crate::Time;
 use crate::output::{cannot_start, end_of_log, shown};
+use crate::world::host_of_node;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Progress {
@@ -83,7 +85,8 @@ impl MaelstromWorld {
         let stderr = self.stderr_path(node);
         let (command, is_stepped) = (&self.setup.config.command, self.setup.is_stepped());
         // Every language can read a number of 31 bits.
-        let started = NodeProcess::start(command, draw >> 33, &folder, &stderr, is_stepped);
+        let host = (self.setup.time == Time::Virtual).then(|| host_of_node(node.id));
+        let started = NodeProcess::start(command, draw >> 33, &folder, &stderr, is_stepped, host);
         let program = &mut self.programs[node.index()];
         program.progress = Progress::Starting;
         match started {

@@ -31,7 +31,7 @@ use super::config::claims::needs_disks;
 use super::config::error::Text;
 use super::config::template::TemplateVars;
 use super::disk::NodeDisk;
-use super::logs::excerpt::LogLengths;
+use super::logs::lines::LogLengths;
 use super::network::{Network, NetworkKind, NetworkSetup};
 use super::plan::Plan;
 use super::plugins;

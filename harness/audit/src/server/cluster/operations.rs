@@ -268,8 +268,9 @@ impl SystemUnderTest for Cluster {
             self.poll_nodes();
         }
         self.note_begun();
-        let left_us = until_us.map(|until_us| until_us.saturating_sub(self.now_us()));
-        let left = left_us.map_or(TICK, Duration::from_micros).min(TICK);
+        // The wait ends at a whole microsecond, so that a script repeats the run exactly.
+        let until = until_us.map_or(Duration::MAX, Duration::from_micros);
+        let left = until.saturating_sub(self.start.elapsed()).min(TICK);
         let first = self.receiver.recv_timeout(left).ok();
         let receiver: Vec<_> = first.into_iter().chain(self.receiver.try_iter()).collect();
         let completions = receiver

@@ -28,7 +28,7 @@ use super::process::program::ProgramStart;
 use super::run::EndedRun;
 use crate::embedded;
 use crate::ending::judge_availability;
-use crate::moment::moment_of;
+use crate::{Time, timeline};
 
 /// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
 const JUDGED_AT_THE_END: [&str; 4] = ["kafka", "pn-counter", "set-full", "total-queue"];
@@ -56,11 +56,8 @@ pub(super) fn judge(
         folder: folder.canonicalize().unwrap_or(folder),
         run: &run,
     };
-    let output = output::judge(
-        &plan.settings.output,
-        &run.log_lengths.lines(),
-        run.had_disk_errors,
-    );
+    let lines = run.log_lengths.lines();
+    let output = output::judge(&plan.settings.output, &lines, run.had_disk_errors);
     let (verdict, violated, exercised) = judge.verdict(&history, output.violation, stop);
     if let Some(mut feedback) = run.feedback.clone() {
         feedback.situations.extend(output.situations);
@@ -71,14 +68,22 @@ pub(super) fn judge(
     tidy(&judge.folder, verdict.answer() != Answer::Valid);
     let mut outcomes = unjudged(plan, seed, verdict, history);
     outcomes.probes.extend(output.probes);
-    Outcomes {
+    let folder = judge.folder;
+    let outcomes = Outcomes {
         violated,
         exercised,
         tally: run.traffic,
         faults: run.faults,
         simulated_us: run.took_us,
         ..outcomes
+    };
+
+    if plan.time != Time::Virtual && folder.exists() {
+        let journal: Vec<_> = lines.iter().map(|line| line.entry()).collect();
+        // Without the file, the report only lacks its timeline.
+        let _ = timeline::write(&folder, plan, &outcomes, &journal, false);
     }
+    outcomes
 }
 
 /// Returns the outcomes of a run, as far as they follow from its history.
@@ -172,8 +177,6 @@ impl Judge<'_> {
             verdict.sentences.append(&mut remarks);
         }
         self.add_context(&mut verdict, is_wrong, &violated);
-        let written = moment_of(&verdict, history).and_then(|us| self.run.log_lengths.excerpt(us));
-        verdict.sentences.extend(written);
         (verdict, violated, exercised)
     }
 

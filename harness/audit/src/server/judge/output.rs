@@ -6,7 +6,7 @@ use tribunal_histories::{Digest, NodeId, SortedMap};
 use crate::ending::invalid;
 use crate::output::shown;
 use crate::server::config::output::OutputProperties;
-use crate::server::logs::excerpt::Line;
+use crate::server::logs::lines::Line;
 use crate::server::logs::reports::{signature, template};
 use crate::server::process::failure::{PROCESSES, violated_by_report};
 

@@ -1,8 +1,8 @@
 //! Checks the logs of real servers against the properties that judge our own protocols.
 
 mod etcd;
-pub(super) mod excerpt;
 pub(super) mod format;
+pub(super) mod lines;
 mod redis_cluster;
 pub(super) mod reports;
 mod zookeeper;

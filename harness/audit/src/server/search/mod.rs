@@ -32,10 +32,13 @@ use self::mix::Mix;
 pub use self::seeds::{SearchOptions, Technique};
 use self::strikes::Round;
 use super::plan::Plan;
-use crate::world::{Feedback, given_script, host_of_node, node_on};
+use crate::world::{
+    Feedback, given_script, host_of_node, node_on, scripted_faults, scripted_hit, scripted_holds,
+};
 
-/// The largest shift from its time in the original run at which a call of a shrunk run is still held.
-const TOLERANCE_US: u64 = 5_000;
+/// A shrunk run waits for a call from the previous one of its kind on, and equally long after its time, within these limits.
+const EARLY_MAX_US: u64 = 3_000_000;
+const LATE_US: (u64, u64) = (50_000, 1_000_000);
 
 /// Plans the faults of a run in a world, while it runs.
 pub(super) struct Search {
@@ -67,9 +70,6 @@ impl Search {
         });
 
         let script = given_script(plan.time);
-        for (number, hold) in script.iter().flat_map(|script| &script.holds).enumerate() {
-            nodes::arm(trap_of(number, hold))?;
-        }
         let ingredients = plan.ingredients(seed).filter(|_| script.is_none());
         let can_branch = plan.is_mixed(seed) && plan.search.uses(Technique::Feedback);
         Ok(Self {
@@ -98,6 +98,10 @@ impl Search {
             rounds.extend(self.strike(&hit, context, log));
         }
         let Some(mix) = &mut self.mix else {
+            for (number, hold) in scripted_holds(now_us) {
+                nodes::arm(trap_of(number, &hold))?;
+            }
+            rounds.extend(scripted_faults(now_us));
             return Ok(rounds);
         };
 
@@ -113,35 +117,39 @@ impl Search {
     fn strike(&mut self, hit: &Hit, context: &NemesisContext, log: &mut RunLog) -> Option<Round> {
         let (node, trap) = (node_on(hit.host)?, hit.trap);
         let peer = node_on(hit.peer);
-        if trap.thread_us + trap.connection_us > 0 {
-            let earliest_us = hit
-                .at_us
-                .saturating_sub(TOLERANCE_US)
-                .max(hit.previous_us + 1);
-            let hold = Hold {
-                node,
-                point: hit.point,
-                within_us: (earliest_us.min(hit.at_us), hit.at_us + TOLERANCE_US),
-                is_after: trap.is_after,
-                thread_us: trap.thread_us,
-                connection_us: trap.connection_us,
-            };
-            let what = if trap.thread_us > 0 {
-                "a thread"
-            } else {
-                "a connection"
-            };
-            let when = if trap.is_after { "after" } else { "before" };
-            let to = peer.map(|peer| format!(" to {peer}")).unwrap_or_default();
-            let (name, time_ms) = (&hit.name, (trap.thread_us + trap.connection_us) / 1_000);
-            log.hold(
-                hold,
-                &format!("hold {what} of {node} for {time_ms} ms, {when} {name}{to}"),
-            );
-        }
+        let round = self.mix.as_mut().map(|mix| mix.strike(hit, context));
+        let gap_us = (hit.at_us - hit.previous_us).saturating_sub(1);
+        let hold = Hold {
+            node,
+            point: hit.point,
+            at_us: context.time_us,
+            strikes_us: round.iter().flatten().next().map(|(at_us, _)| *at_us),
+            within_us: (
+                hit.at_us - gap_us.min(EARLY_MAX_US),
+                context.time_us + gap_us.clamp(LATE_US.0, LATE_US.1),
+            ),
+            is_after: trap.is_after,
+            thread_us: trap.thread_us,
+            connection_us: trap.connection_us,
+        };
+        let what = if trap.thread_us > 0 {
+            "a thread"
+        } else {
+            "a connection"
+        };
+        let when = if trap.is_after { "after" } else { "before" };
+        let to = peer.map(|peer| format!(" to {peer}")).unwrap_or_default();
+        let (name, time_ms) = (&hit.name, (trap.thread_us + trap.connection_us) / 1_000);
+        log.hold(
+            hold,
+            &format!("hold {what} of {node} for {time_ms} ms, {when} {name}{to}"),
+        );
 
+        let Some(round) = round else {
+            scripted_hit(trap.number, context.time_us);
+            return None;
+        };
         // Which faults have hit which points is new behaviour too.
-        let round = self.mix.as_mut()?.strike(hit, context);
         let strike = Digest(hit.point).then(&round.first().map(|(_, fault)| fault.kind()));
         self.feedback
             .aimed

@@ -19,6 +19,7 @@ mod because;
 mod failure;
 mod marked;
 mod moments;
+mod of_timeline;
 mod parts;
 mod scene;
 mod staging;

@@ -74,6 +74,8 @@ pub struct Arrow {
 /// How important a message is, least important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ArrowLook {
+    /// It did not arrive.
+    Blocked,
     /// It only had to arrive.
     Plain,
     /// It belongs to an operation that contradicts the wrong one.

@@ -15,6 +15,7 @@ use nix::libc;
 use super::points::Point;
 use super::{MICROSECOND, NodeState, errno};
 use crate::calls::{Buffers, Call, seen_by};
+use crate::journal::Kind;
 use crate::kernel::Time;
 use crate::nodes::DiskCall;
 use crate::supervisor::{Supervisor, memory, system};
@@ -242,6 +243,35 @@ impl Supervisor {
             file,
             action,
         })
+    }
+
+    /// Adds a call that is made now to the journal.
+    pub(super) fn journal_disk(&mut self, call: &Call, file_call: &FileCall) {
+        if !self.kernel.journal.is_on {
+            return;
+        }
+
+        let folder = &self.nodes.nodes[file_call.node].node.folder;
+        let name = |path: &Path| {
+            let path = path.strip_prefix(folder).unwrap_or(path);
+            path.as_os_str().as_bytes().to_vec()
+        };
+        let mut bytes = name(&file_call.name);
+        let (kind, length) = match &file_call.action {
+            Action::Write { count, .. } => (Kind::Write, *count),
+            Action::Resize(end) | Action::Allocate { end, .. } => (Kind::Resize, *end),
+            Action::Sync | Action::SyncAll => (Kind::Sync, 0),
+            Action::Names {
+                from: Some(from), ..
+            } => {
+                bytes = [name(from), bytes].join(&0);
+                (Kind::Rename, 0)
+            }
+            Action::Names { removes: true, .. } => (Kind::Remove, 0),
+            Action::Names { .. } => (Kind::Create, 0),
+            Action::Map => return,
+        };
+        self.journal(call.process, kind, length, &bytes);
     }
 
     /// Returns how long a call takes. A sync with nothing to write takes no time.

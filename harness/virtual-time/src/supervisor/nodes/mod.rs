@@ -174,6 +174,10 @@ impl Supervisor {
                 let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
                 let disk = self.nodes.nodes[index].disk.as_mut().ok_or(Errno::ENODEV)?;
                 let reply = disk.obey(&order).map_err(errno)?;
+                for (kind, length, file) in disk.take_losses() {
+                    let (now, file) = (self.kernel.now, file.as_os_str().as_encoded_bytes());
+                    self.kernel.journal.note(now, (host, 0), kind, length, file);
+                }
                 fs::write(REPLY, reply).map_err(errno)?;
             }
             NodeOrder::Report(file) => {
@@ -257,10 +261,13 @@ impl Supervisor {
             }
         };
 
-        match file_call.map_or(Ok(()), |it| self.tell_disk(call, &it, covers)) {
-            Ok(()) => Intercept::Answer,
-            Err(error) => Intercept::Fail(error),
+        if let Some(file_call) = file_call {
+            if let Err(error) = self.tell_disk(call, &file_call, covers) {
+                return Intercept::Fail(error);
+            }
+            self.journal_disk(call, &file_call);
         }
+        Intercept::Answer
     }
 
     /// Lets traps spring and sets breakpoints. Returns how long the thread is held.

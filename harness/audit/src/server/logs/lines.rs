@@ -1,5 +1,5 @@
-//! Finds the lines that nodes wrote to their logs around a certain moment. The lines may have any format, because the
-//! lengths of the logs are recorded during the run.
+//! Finds out when nodes wrote the lines of their logs. The lines may have any format, because the lengths of the logs are
+//! recorded during the run.
 
 use std::fs;
 use std::path::PathBuf;
@@ -7,22 +7,9 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, SortedMap};
 
-use crate::output::shown;
+use tribunal_virtual_time::journal::{Entry, Kind};
 
-/// A line counts if it was written at most this long before or after the moment.
-const AROUND_US: u64 = 500_000;
-
-/// The most lines that are shown for each node, and the most characters of each line.
-const LINES_MAX: usize = 3;
-const COLUMNS_MAX: usize = 200;
-
-/// A line that occurs this often, apart from its numbers, says nothing about the moment.
-const NOISE_COUNT: usize = 20;
-
-/// Returns a line without its numbers.
-fn shape(line: &str) -> String {
-    line.replace(|letter: char| letter.is_ascii_hexdigit(), "")
-}
+use crate::world::host_of_node;
 
 /// The lengths of the nodes' logs at several moments.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -82,37 +69,18 @@ impl LogLengths {
         }
         lines
     }
+}
 
-    /// Returns the last lines that nodes wrote around a moment, with an introduction. Returns `None` if they wrote
-    /// none.
-    pub(crate) fn excerpt(&self, at_us: u64) -> Option<String> {
-        let noted = |until_us: u64| self.lengths.range(..=until_us).next_back();
-        let (_, before) = noted(at_us.saturating_sub(AROUND_US))?;
-        let (_, after) = noted(at_us + AROUND_US)?;
-        let mut excerpt = String::new();
-
-        for (node, log) in NodeId::all(self.logs.len()).zip(&self.logs) {
-            let text = fs::read(log).unwrap_or_default();
-            let to = after[node.index()].min(text.len());
-            let from = before[node.index()].min(to);
-            // How often the node wrote each line, apart from its numbers.
-            let mut often: SortedMap<String, usize> = SortedMap::new();
-            for line in String::from_utf8_lossy(&text).lines() {
-                *often.entry(shape(line)).or_default() += 1;
-            }
-            let is_rare = |line: &&str| {
-                often
-                    .get(&shape(line))
-                    .is_none_or(|count| *count < NOISE_COUNT)
-            };
-            let written = String::from_utf8_lossy(&text[from..to]);
-            let written: Vec<_> = written.lines().filter(is_rare).collect();
-            for line in &written[written.len().saturating_sub(LINES_MAX)..] {
-                let short: String = line.chars().take(COLUMNS_MAX).collect();
-                excerpt += &format!("\n    {node}: {}", shown(&short));
-            }
+impl Line {
+    /// Returns it as it would be in the journal of a world.
+    pub(crate) fn entry(&self) -> Entry {
+        Entry {
+            kind: Kind::Output,
+            at_ns: 1_000 * self.at_us as i64,
+            by: (host_of_node(self.node), 0),
+            bytes: format!("{}\n", self.text).into_bytes(),
+            ..Entry::default()
         }
-        (!excerpt.is_empty()).then(|| format!("Node logs around that time:{excerpt}"))
     }
 }
 
@@ -131,8 +99,7 @@ mod tests {
             fs::write(&log, &text).unwrap();
             lengths.note(second * 1_000_000);
         }
-        let message = lengths.excerpt(3_000_000).unwrap();
-        let expected = "Node logs around that time:\n    n1: second 3";
-        assert_eq!(message, expected);
+        let last = lengths.lines().pop().unwrap();
+        assert_eq!((last.at_us, &*last.text), (3_000_000, "second 4"));
     }
 }

@@ -1,0 +1,92 @@
+//! Finds the events of a counterexample on a timeline: wrong operations, an exit, or the log lines that it quotes.
+
+use tribunal_engine::anomaly::{Anomaly, decisive, involved};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::timeline::{Event, Kind, Timeline};
+use tribunal_histories::SortedSet;
+
+/// A shorter line may be part of a verdict by chance.
+const QUOTE_MIN: usize = 6;
+
+/// Marks the counterexample, and the event at which the failure became visible.
+pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
+    let Some(anomaly) = Anomaly::of(&run.history, &run.verdict) else {
+        return;
+    };
+    let events = &timeline.events;
+    let (mut culprits, mut failure) = (Vec::new(), None);
+
+    if let Anomaly::Property { nodes, .. } | Anomaly::Stuck { nodes } = &anomaly {
+        let is_blamed = |event: &Event| nodes.iter().any(|node| event.lane == Some(node.index()));
+        culprits = quoted_lines(events, &decisive(&run.verdict).sentences.join("\n"));
+        if let Some((line, exit)) =
+            fatal_exit(events, &is_blamed).filter(|_| run.violated.starts_with("processes"))
+        {
+            (culprits, failure) = (Vec::from_iter(line), Some(exit));
+        }
+        let end = timeline.index_at(1_000 * run.simulated_us as i64);
+        let last = events[..end]
+            .iter()
+            .rposition(|it| nodes.is_empty() || is_blamed(it));
+        failure = failure.or(culprits.last().copied()).or(last);
+    } else {
+        let operations = SortedSet::from_iter(involved(&run.history, &run.verdict));
+        for (index, event) in events.iter().enumerate() {
+            let request = match event.kind {
+                Kind::Request => event.position,
+                Kind::Response => event.began.and_then(|began| events[began].position),
+                _ => None,
+            };
+            if request.is_some_and(|invoked| operations.contains(&invoked)) {
+                culprits.push(index);
+                failure = if request == anomaly.wrong_operation() {
+                    Some(index)
+                } else {
+                    failure
+                };
+            }
+        }
+        failure = failure
+            .or(culprits.last().copied())
+            .or(events.iter().rposition(|it| it.position.is_some()));
+    }
+
+    for index in culprits {
+        timeline.events[index].is_culprit = true;
+    }
+    timeline.failure = failure;
+}
+
+/// Returns the first occurrence of each log line that is part of a text.
+fn quoted_lines(events: &[Event], text: &str) -> Vec<usize> {
+    let mut lines: Vec<usize> = Vec::new();
+    for (index, event) in events.iter().enumerate() {
+        let is_quoted =
+            event.kind == Kind::Log && event.text.len() >= QUOTE_MIN && text.contains(&event.text);
+        if is_quoted && lines.iter().all(|line| events[*line].text != event.text) {
+            lines.push(index);
+        }
+    }
+    lines
+}
+
+/// Returns the last line of a node that has exited, and the exit. A node that cannot start exits again and again, so this
+/// is the first exit with the same last words as the final one.
+fn fatal_exit(
+    events: &[Event],
+    is_blamed: &dyn Fn(&Event) -> bool,
+) -> Option<(Option<usize>, usize)> {
+    let (mut line, mut exits) = (None, Vec::new());
+    for (index, event) in events.iter().enumerate().filter(|it| is_blamed(it.1)) {
+        match event.kind {
+            Kind::Log => line = Some(index),
+            Kind::Exit => exits.push((line.take(), index)),
+            _ => {}
+        }
+    }
+
+    let words =
+        |line: Option<usize>| line.map(|line| tribunal_engine::timeline::shape(&events[line].text));
+    let last = words(exits.last()?.0);
+    exits.into_iter().find(|(line, _)| words(*line) == last)
+}

@@ -1,0 +1,116 @@
+//! Builds the [`Timeline`] of a run from its history and from the journal of its world, and stores it.
+//!
+//! | module | job |
+//! |---|---|
+//! | `events` | turns the history and the journal into events |
+//! | `describe`, `http2` | put messages into words |
+//! | `heartbeats` | finds the messages that only repeat |
+//! | `failure` | finds the events of the counterexample |
+
+mod describe;
+mod events;
+mod failure;
+mod heartbeats;
+mod http2;
+
+use std::fs;
+use std::io;
+use std::path::Path;
+
+use regex_lite::Regex;
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::moment::Moment;
+use tribunal_engine::subject::Subject;
+use tribunal_engine::timeline::{Kind, Timeline};
+use tribunal_histories::NodeId;
+use tribunal_virtual_time::journal::Entry;
+
+/// The file with the timeline, in the folder of a run.
+pub const FILE: &str = "timeline.json";
+
+/// The file with the journal of a world, until the timeline is built.
+pub(crate) const JOURNAL: &str = "journal.bin";
+
+/// Writes the timeline of a judged run to its folder. In real time, the journal has only log lines, and is not exact.
+pub(crate) fn write(
+    folder: &Path,
+    subject: &dyn Subject,
+    run: &Outcomes,
+    journal: &[Entry],
+    is_exact: bool,
+) -> io::Result<()> {
+    let Some(affinity) = subject.describe().affinity else {
+        return Ok(());
+    };
+    let names = NodeId::all(affinity.nodes).map(|node| subject.describe_node(run.seed, node).0);
+    let mut timeline = events::timeline(names.collect(), affinity, run, journal);
+    timeline.is_exact = is_exact;
+    failure::mark(&mut timeline, run);
+    timeline.mark_causes();
+
+    fs::create_dir_all(folder)?;
+    fs::write(folder.join(FILE), serde_json::to_vec(&timeline)?)
+}
+
+/// Reads the timeline in the folder of a run.
+pub fn read(folder: &Path) -> io::Result<Timeline> {
+    let timeline: Timeline = serde_json::from_slice(&fs::read(folder.join(FILE))?)?;
+    let is_below = |index: Option<usize>, count: usize| index.is_none_or(|index| index < count);
+    let (lanes, count) = (timeline.lanes.len(), timeline.events.len());
+    let is_whole = timeline.nodes <= lanes
+        && is_below(timeline.failure, count)
+        && timeline
+            .events
+            .iter()
+            .all(|event| is_below(event.lane.max(event.to), lanes) && is_below(event.began, count));
+    is_whole
+        .then_some(timeline)
+        .ok_or(io::ErrorKind::InvalidData.into())
+}
+
+/// Returns the lane of a node or a client. The error lists the nodes.
+pub fn lane(timeline: &Timeline, name: &str) -> Result<usize, String> {
+    let lane = timeline.lanes.iter().position(|lane| lane == name);
+    lane.ok_or_else(|| {
+        format!(
+            "the run has no node {name}; its nodes are {}",
+            timeline.lanes[..timeline.nodes].join(", ")
+        )
+    })
+}
+
+/// Returns the index of the event at a moment. The error says why there is none.
+pub fn find(timeline: &Timeline, moment: &Moment) -> Result<usize, String> {
+    let count = timeline.events.len();
+    match moment {
+        Moment::Step(step) if (1..=count).contains(step) => Ok(step - 1),
+        Moment::Step(step) => Err(format!(
+            "there is no event {step}; the run has events 1 to {count}"
+        )),
+        Moment::Time(time) => {
+            let index = timeline.index_at(i64::try_from(time.as_nanos()).unwrap_or(i64::MAX));
+            let last_s = timeline
+                .events
+                .last()
+                .map_or(0.0, |last| last.at_ns as f64 / 1e9);
+            (index < count)
+                .then_some(index)
+                .ok_or(format!("the run ends after {last_s:.3} s"))
+        }
+        Moment::Failure => timeline.failure.ok_or("the run did not fail".to_owned()),
+        Moment::Line { node, pattern } => {
+            let lane = node
+                .as_deref()
+                .map(|name| lane(timeline, name))
+                .transpose()?;
+            let regex = Regex::new(pattern)
+                .map_err(|error| format!("/{pattern}/ is not a regular expression: {error}"))?;
+            let index = timeline.events.iter().position(|event| {
+                event.kind == Kind::Log
+                    && (lane.is_none() || event.lane == lane)
+                    && regex.is_match(&event.text)
+            });
+            index.ok_or(format!("no log line matches {moment}"))
+        }
+    }
+}

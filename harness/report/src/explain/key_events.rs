@@ -1,0 +1,298 @@
+//! Selects the few events of a timeline that tell the story of a failure, without knowing the protocol.
+//!
+//! With heartbeats, nearly everything is in the causal past of a wrong answer. So each event there gets a weight: for
+//! what it is, for how rare it is, and for how close it is to a moment that matters. The heaviest is selected, events
+//! like it become lighter, and so on.
+
+use tribunal_engine::timeline::{Event, Kind, Timeline, shape};
+use tribunal_histories::{Digest, SortByIndex, SortedMap};
+
+use crate::timeline::{gist, turning_events};
+
+/// The most events that are selected.
+const KEY_EVENTS_MAX: usize = 25;
+
+/// Lighter events are left out even if there is room.
+const WEIGHT_MIN: f64 = 12.0;
+
+/// Only this many of the heaviest events are compared with each other.
+const CANDIDATES_MAX: usize = 2_000;
+
+/// At this distance from a moment that matters, an event has half of its weight.
+const REACH_NS: f64 = 6e8;
+
+/// If a run has no more faults than this, shrinking has shown that each matters.
+const FAULTS_FEW: usize = 6;
+
+/// Events that are this close belong to one burst.
+const BURST_NS: i64 = 30_000_000;
+
+/// Log lines with these words are more likely to matter.
+const NOTABLE: [&str; 14] = [
+    "lead", "elect", "primary", "master", "failover", "promot", "snapshot", "recover", "truncat",
+    "fatal", "panic", "corrupt", "error", "start",
+];
+
+/// An update that the counterexample is about.
+pub(super) struct Update {
+    /// The position of its invocation in the history.
+    pub(super) invoked: usize,
+    /// The words of its key, if it has one, and of its value.
+    pub(super) words: Vec<String>,
+}
+
+struct Candidate {
+    index: usize,
+    weight: f64,
+    shape: Digest,
+    text: Digest,
+}
+
+/// Returns the indexes of the key events, in order.
+pub(super) fn key_events(timeline: &Timeline, updates: &[Update]) -> Vec<usize> {
+    let Some(failure) = timeline.failure else {
+        return Vec::new();
+    };
+    let events = &timeline.events;
+    let mut candidates = Scale::new(timeline, failure, updates).candidates();
+    candidates.order_by(|one, other| other.weight.total_cmp(&one.weight));
+    candidates.truncate(CANDIDATES_MAX);
+
+    let mut key = Vec::new();
+    while key.len() < KEY_EVENTS_MAX {
+        let heaviest = (0..candidates.len()).rev().max_by(|one, other| {
+            candidates[*one]
+                .weight
+                .total_cmp(&candidates[*other].weight)
+        });
+        let Some(chosen) = heaviest
+            .map(|it| candidates.remove(it))
+            .filter(|it| it.weight >= WEIGHT_MIN)
+        else {
+            break;
+        };
+        for other in &mut candidates {
+            other.weight *= novelty(
+                (other, &events[other.index]),
+                (&chosen, &events[chosen.index]),
+            );
+        }
+        key.push(chosen.index);
+    }
+    key.order();
+    key
+}
+
+/// Returns the share of its weight that an event keeps once another is selected.
+fn novelty((one, event): (&Candidate, &Event), (chosen, other): (&Candidate, &Event)) -> f64 {
+    let is_burst = (event.at_ns - other.at_ns).abs() < BURST_NS;
+    let is_same_place = (event.lane, event.to) == (other.lane, other.to);
+    match event.kind {
+        _ if event.kind.group() != other.kind.group() => 1.0,
+        Kind::Request | Kind::Response => 0.9,
+        Kind::Fault | Kind::Remedy => 0.97,
+        // All nodes say the same, or one tells all of them.
+        _ if one.text == chosen.text && !is_same_place => 0.3,
+        _ if one.text == chosen.text => 0.6,
+        _ if one.shape == chosen.shape && is_burst => 0.4,
+        _ if is_burst && is_same_place => 0.7,
+        _ if one.shape == chosen.shape => 0.85,
+        _ => 0.97,
+    }
+}
+
+/// Weighs the events of a timeline.
+struct Scale<'a> {
+    timeline: &'a Timeline,
+    failure: usize,
+    updates: &'a [Update],
+    /// The events at the jump in the odds.
+    turning: Vec<usize>,
+    /// The times that matter.
+    anchors_ns: Vec<i64>,
+    /// The operations of the updates, each with the times of its request and its response.
+    spans: Vec<(&'a Update, i64, i64)>,
+}
+
+impl<'a> Scale<'a> {
+    fn new(timeline: &'a Timeline, failure: usize, updates: &'a [Update]) -> Self {
+        let events = &timeline.events;
+        let turning = turning_events(timeline, &[]);
+        let mut spans = Vec::new();
+        for event in events.iter().filter(|it| it.kind == Kind::Response) {
+            let request = event.began.map(|began| &events[began]);
+            let own = updates
+                .iter()
+                .filter(|it| request.is_some_and(|request| request.position == Some(it.invoked)));
+            spans.extend(own.map(|update| (update, request.map_or(0, |it| it.at_ns), event.at_ns)));
+        }
+
+        let faults: Vec<_> = events[..failure]
+            .iter()
+            .filter(|it| it.kind == Kind::Fault)
+            .collect();
+        let mut anchors_ns: Vec<_> = turning
+            .iter()
+            .chain([&failure])
+            .map(|index| events[*index].at_ns)
+            .collect();
+        anchors_ns.extend(spans.iter().map(|span| span.2));
+        anchors_ns.extend(
+            faults
+                .iter()
+                .filter(|_| faults.len() <= FAULTS_FEW)
+                .map(|it| it.at_ns),
+        );
+        Self {
+            timeline,
+            failure,
+            updates,
+            turning,
+            anchors_ns,
+            spans,
+        }
+    }
+
+    fn candidates(&self) -> Vec<Candidate> {
+        let mut candidates = Vec::new();
+        let mut counts: SortedMap<Digest, u32> = SortedMap::new();
+        for (index, event) in self.timeline.events.iter().enumerate() {
+            if event.is_heartbeat && !self.carries_update(event) {
+                continue;
+            }
+            let text = gist(event);
+            let shape = Digest::default().then(&shape(&text));
+            *counts.entry(shape).or_default() += u32::from(event.kind != Kind::Late);
+            if event.is_cause
+                || self.turning.contains(&index)
+                || self.is_update(event) && index < self.failure
+            {
+                candidates.push(Candidate {
+                    index,
+                    weight: 0.0,
+                    shape,
+                    text: Digest::default().then(&text),
+                });
+            }
+        }
+
+        for candidate in &mut candidates {
+            let count = counts.get(&candidate.shape).map_or(1, |count| *count);
+            let rarity = 1.0
+                / (1.0
+                    + (f64::from(count) / self.timeline.nodes as f64)
+                        .max(1.0)
+                        .log2()
+                        / 4.0);
+            candidate.weight = self.weight(candidate.index, rarity);
+        }
+        candidates
+    }
+
+    fn weight(&self, index: usize, rarity: f64) -> f64 {
+        let events = &self.timeline.events;
+        let event = &events[index];
+        let distances = self
+            .anchors_ns
+            .iter()
+            .map(|at_ns| (event.at_ns - at_ns).abs());
+        let closeness = REACH_NS / (REACH_NS + distances.min().unwrap_or_default() as f64);
+        let is_between_nodes = event.lane.max(event.to) < Some(self.timeline.nodes);
+        // What nodes do while they start is the same in every run.
+        let closeness = if event.at_ns < 0 {
+            closeness / 2.0
+        } else {
+            closeness
+        };
+
+        let weight = match event.kind {
+            _ if index == self.failure => return f64::MAX,
+            _ if self.turning.contains(&index) => return 300.0,
+            Kind::Request if events[self.failure].began == Some(index) => return 70.0,
+            Kind::Request if self.is_update(event) => return 30.0,
+            Kind::Request => 0.0,
+            _ if event.is_culprit => return 130.0,
+            Kind::Response if self.is_update(event) => return 120.0,
+            Kind::Response => 10.0,
+            Kind::Fault => 110.0 * rarity,
+            Kind::Remedy => 80.0,
+            Kind::LostWrite | Kind::TornWrite | Kind::LostName => 100.0,
+            Kind::Exit => 70.0,
+            Kind::Log if is_notable(&event.text) => 80.0 * rarity,
+            Kind::Log => 45.0 * rarity,
+            Kind::Disk | Kind::Name if self.precedes_crash(index) => 50.0 + 30.0 * rarity,
+            Kind::Name => 25.0 * rarity,
+            Kind::Disk => 0.0,
+            _ if self.carries_update(event) => {
+                if is_between_nodes {
+                    75.0
+                } else {
+                    20.0
+                }
+            }
+            _ if !is_between_nodes => 0.0,
+            Kind::Late => 65.0 * rarity,
+            Kind::Message => 45.0 * rarity,
+            _ => 30.0 * rarity,
+        };
+        weight * closeness
+    }
+
+    fn is_update(&self, event: &Event) -> bool {
+        let request = match event.kind {
+            Kind::Request => Some(event),
+            Kind::Response => event.began.map(|began| &self.timeline.events[began]),
+            _ => None,
+        };
+        request.is_some_and(|it| {
+            self.updates
+                .iter()
+                .any(|update| it.position == Some(update.invoked))
+        })
+    }
+
+    /// Returns whether a message has the key and the value of an update, and was sent while that was in progress.
+    fn carries_update(&self, event: &Event) -> bool {
+        let sent_ns = event
+            .began
+            .map_or(event.at_ns, |began| self.timeline.events[began].at_ns);
+        let mut current = self
+            .spans
+            .iter()
+            .filter(|it| (it.1..it.2 + BURST_NS).contains(&sent_ns));
+        event.kind.is_message()
+            && current.any(|(update, ..)| {
+                let words: Vec<_> = event
+                    .text
+                    .split(|it: char| !it.is_alphanumeric())
+                    .filter(|it| !it.is_empty())
+                    .collect();
+                words
+                    .windows((2 * update.words.len() - 1).min(words.len()).max(1))
+                    .any(|near| {
+                        let mut near = near.iter();
+                        update.words.iter().all(|word| near.any(|it| it == word))
+                    })
+            })
+    }
+
+    /// Returns whether a node does nothing but use its disk from this event to a fault that begins soon.
+    fn precedes_crash(&self, index: usize) -> bool {
+        let event = &self.timeline.events[index];
+        let name = event.lane.map_or("", |lane| &self.timeline.lanes[lane]);
+        let soon = self.timeline.events[index..]
+            .iter()
+            .take_while(|it| it.at_ns < event.at_ns + 2 * BURST_NS);
+        let is_kill = |it: &Event| {
+            it.kind == Kind::Fault
+                && it.text.starts_with("kill ")
+                && it.text.split([' ', ',']).any(|word| word == name)
+        };
+        soon.take(200).any(is_kill)
+    }
+}
+
+fn is_notable(line: &str) -> bool {
+    let line = line.to_ascii_lowercase();
+    NOTABLE.iter().any(|word| line.contains(word))
+}

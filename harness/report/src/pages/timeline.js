@@ -1,0 +1,215 @@
+"use strict";
+// The timeline of a run. All events are filtered in memory, but only a window of rows is in the document.
+((root) => {
+  const data = JSON.parse(root.querySelector("script[type='application/json']").textContent);
+  const [box, heading, list, search, folds, count, strip] =
+    [".events", ".heading", ".rows", "[type=search]", "[type=checkbox]", ".count", ".strip"].map((name) => root.querySelector(name));
+  // The fields of an event, and its flags.
+  const [TIME, GROUP, KIND, LANE, TO, TEXT, GIST, FATE, FLAGS, FIELDS] = Array(10).keys();
+  const [HEARTBEAT, CAUSE, CULPRIT] = [1, 2, 4];
+  const WINDOW = 240, LETTERS = 220, BARS = 200;
+
+  const total = data.events.length / FIELDS;
+  const field = (event, which) => data.events[event * FIELDS + which];
+  const text = (event, which) => data.texts[field(event, which)];
+  const key = new Set(data.key.map((index) => index - data.first));
+  const failure = data.failure < 0 ? total - 1 : data.failure - data.first;
+  const lowerTexts = data.texts.map((one) => one.toLowerCase());
+  const [nodes, groups, unfolded] = [new Set(), new Set(), new Set()];
+  let view = "key", opened = -1;
+  // The rows that pass the filters, each with its first event and the number of heartbeats in it; and those that are drawn.
+  let rows = [], folded = [], from = 0;
+
+  function add(parent, name, className, content = "") {
+    const element = parent.appendChild(document.createElement(name));
+    element.className = className;
+    element.textContent = content;
+    return element;
+  }
+
+  function filter() {
+    const wanted = search.value.toLowerCase();
+    const [isMatch, isLane] = [lowerTexts, data.lanes].map((all) => all.map((one) => one.toLowerCase().includes(wanted)));
+    const isFound = (event) =>
+      isMatch[field(event, TEXT)] || isMatch[field(event, FATE)] || isLane[field(event, LANE)] || isLane[field(event, TO)];
+    // Faults concern all nodes.
+    const isAtNode = (event) => field(event, LANE) < 0 || nodes.has(field(event, LANE)) || nodes.has(field(event, TO));
+    const isInView = { key: (event) => key.has(event), causes: (event) => field(event, FLAGS) & CAUSE, all: () => true }[view];
+
+    [rows, folded] = [[], []];
+    let found = 0, isOpen = false, followsHeartbeat = false;
+    for (let event = 0; event < total; event++) {
+      if (!isInView(event) || (nodes.size && !isAtNode(event)) || (groups.size && !groups.has(text(event, GROUP)))) continue;
+      if (wanted && !isFound(event)) continue;
+      found++;
+      const isHeartbeat = folds.checked && view !== "key" && !wanted && field(event, FLAGS) & HEARTBEAT;
+      if (!followsHeartbeat) isOpen = unfolded.has(event);
+      if (isHeartbeat && followsHeartbeat && !isOpen) {
+        folded[folded.length - 1]++;
+      } else {
+        rows.push(event);
+        folded.push(isHeartbeat && !isOpen ? 1 : 0);
+      }
+      followsHeartbeat = isHeartbeat;
+    }
+    count.textContent = `${found.toLocaleString("en")} of ${total.toLocaleString("en")} events`;
+    for (const button of root.querySelectorAll("[data-view]")) button.setAttribute("aria-pressed", button.dataset.view === view);
+    drawStrip();
+  }
+
+  // All clients share the first line of the diagram.
+  const column = (lane) => (lane < data.nodes ? lane + 1 : 0) + .5;
+  const across = (columns) => `calc(${columns} * var(--lane))`;
+
+  function drawTrack(track, event) {
+    const [lane, to] = [field(event, LANE), field(event, TO)];
+    if (lane < 0) return add(track, "i", "bar");
+    if (to < 0) return add(track, "i", "dot").style.left = across(column(lane));
+    const [start, end] = [column(lane), column(to)];
+    // A message that is not delivered now ends on the way.
+    const tip = ["blocked", "delayed", "lost"].includes(text(event, KIND)) ? end - Math.sign(end - start) * .45 : end;
+    const arrow = add(track, "i", end < start ? "arrow back" : "arrow");
+    Object.assign(arrow.style, { left: across(Math.min(start, tip)), width: across(Math.abs(tip - start)) });
+  }
+
+  function drawText(cell, event) {
+    const wanted = search.value.toLowerCase();
+    const isWhole = event === opened || wanted;
+    let words = text(event, isWhole ? TEXT : GIST);
+    if (!isWhole && words.length > LETTERS) words = words.slice(0, LETTERS) + "…";
+    const at = wanted ? words.toLowerCase().indexOf(wanted) : -1;
+    cell.append(at < 0 ? words : words.slice(0, at));
+    if (at >= 0) {
+      add(cell, "mark", "", words.slice(at, at + wanted.length));
+      cell.append(words.slice(at + wanted.length));
+    }
+    if (text(event, FATE)) add(cell, "span", "fate", text(event, FATE));
+    if (event === opened && (view !== "all" || wanted)) add(cell, "button", "context", "Show in context");
+  }
+
+  function drawRow(place) {
+    const event = rows[place], heartbeats = folded[place];
+    const row = add(list, "div", heartbeats ? "row folded" : `row ${text(event, GROUP)} ${text(event, KIND)}`);
+    row.dataset.place = place;
+    const marks = { open: event === opened, culprit: field(event, FLAGS) & CULPRIT, failure: event + data.first === data.failure,
+      turning: data.turning.includes(event + data.first) };
+    for (const name in marks) row.classList.toggle(name, Boolean(marks[name]));
+
+    add(row, "span", "number", (marks.failure ? "✗ " : "") + (event + data.first + 1));
+    add(row, "span", "time", (field(event, TIME) / 1e6).toFixed(6));
+    const track = add(row, "span", "track");
+    const lanes = [LANE, TO].map((which) => data.lanes[field(event, which)]).filter(Boolean);
+    add(row, "span", "place", heartbeats ? "" : lanes.join(" → ") || "fault");
+    const cell = add(row, "span", "text", heartbeats ? `${heartbeats.toLocaleString("en")} heartbeat${heartbeats > 1 ? "s" : ""} …` : "");
+    if (heartbeats) return;
+    drawTrack(track, event);
+    drawText(cell, event);
+  }
+
+  // Draws the rows around one, which is then this far from the top of the box.
+  function draw(place, offset) {
+    from = Math.max(0, Math.min(place - WINDOW / 2, rows.length - WINDOW));
+    list.replaceChildren();
+    for (let next = from; next < Math.min(rows.length, from + WINDOW); next++) drawRow(next);
+    if (rows.length === 0) add(list, "p", "none", "No event matches.");
+    else box.scrollTop = list.children[place - from].offsetTop - (offset ?? box.clientHeight / 2);
+    drawSeen();
+  }
+
+  function placeOf(event) {
+    const place = rows.findIndex((other) => other >= event);
+    return place < 0 ? rows.length - 1 : place;
+  }
+
+  function show(event) {
+    filter();
+    if (view === "key") draw(0, box.clientHeight);
+    else draw(placeOf(event));
+  }
+
+  // The strip above the rows: where in time the filtered events and the faults are.
+  const [begin, end] = [field(0, TIME), field(total - 1, TIME) + 1];
+  const barOf = (event) => (field(event, TIME) - begin) / (end - begin) * BARS;
+  const rect = (className, x, y, width, height) => `<rect class="${className}" x="${x}" y="${y}" width="${width}" height="${height}"/>`;
+
+  function drawStrip() {
+    const bars = new Array(BARS).fill(0), faults = new Set();
+    for (const event of rows) {
+      bars[Math.floor(barOf(event))]++;
+      if (text(event, KIND) === "fault" || event === failure) faults.add(Math.floor(barOf(event)));
+    }
+    const most = Math.sqrt(Math.max(1, ...bars));
+    const drawn = bars.map((events, x) => rect("", x + .1, 26 - 21 * Math.sqrt(events) / most, .8, 26));
+    strip.setAttribute("viewBox", `0 0 ${BARS} 26`);
+    strip.innerHTML = drawn.join("") + [...faults].map((x) => rect("fault", x + .1, 0, .8, 3)).join("") + rect("seen", 0, 0, 0, 26);
+    strip.style.display = view === "key" ? "none" : "";
+  }
+
+  const rowAt = (y) => [...list.querySelectorAll(".row")].find((row) => row.offsetTop + row.offsetHeight > y) ?? list.lastChild;
+
+  function drawSeen() {
+    if (rows.length === 0) return;
+    const [left, right] = [0, box.clientHeight].map((y) => barOf(rows[rowAt(box.scrollTop + y).dataset.place]));
+    strip.lastChild.setAttribute("x", left);
+    strip.lastChild.setAttribute("width", Math.max(.5, right - left));
+  }
+
+  box.addEventListener("scroll", () => {
+    const isNearTop = from > 0 && box.scrollTop < box.clientHeight / 2;
+    const isNearEnd = from + WINDOW < rows.length && box.scrollTop > box.scrollHeight - 1.5 * box.clientHeight;
+    if (!isNearTop && !isNearEnd) return drawSeen();
+    const row = rowAt(box.scrollTop + box.clientHeight / 2);
+    draw(Number(row.dataset.place), row.offsetTop - box.scrollTop);
+  });
+  box.addEventListener("keydown", (event) => {
+    const place = { Home: 0, End: rows.length - 1 }[event.key];
+    if (place === undefined) return;
+    event.preventDefault();
+    draw(place);
+  });
+  strip.addEventListener("click", ({ clientX }) => {
+    const { left, width } = strip.getBoundingClientRect();
+    const place = rows.findIndex((event) => barOf(event) >= (clientX - left) / width * BARS);
+    draw(place < 0 ? rows.length - 1 : place);
+  });
+  list.addEventListener("click", ({ target }) => {
+    const row = target.closest(".row");
+    if (!row || !getSelection().isCollapsed) return;
+    const event = rows[row.dataset.place], offset = row.offsetTop - box.scrollTop;
+    if (target.matches(".context")) [view, search.value] = ["all", ""];
+    else if (folded[row.dataset.place]) unfolded.add(event);
+    else opened = opened === event ? -1 : event;
+    filter();
+    draw(placeOf(event), offset);
+  });
+
+  const focus = () => opened < 0 ? failure : opened;
+  search.addEventListener("input", () => {
+    view = "all";
+    show(search.value ? 0 : focus());
+  });
+  folds.addEventListener("change", () => show(focus()));
+  for (const button of root.querySelectorAll(".tools button")) {
+    button.addEventListener("click", () => {
+      const { view: chosen, node, group } = button.dataset;
+      if (chosen) {
+        view = chosen;
+      } else {
+        const [set, item] = group ? [groups, group] : [nodes, Number(node)];
+        if (!set.delete(item)) set.add(item);
+        button.setAttribute("aria-pressed", set.has(item));
+      }
+      show(focus());
+    });
+  }
+
+  root.style.setProperty("--lanes", data.nodes + 1);
+  add(heading, "span", "number", "step");
+  add(heading, "span", "time", "seconds");
+  const names = add(heading, "span", "track");
+  for (const name of ["cl.", ...data.lanes.slice(0, data.nodes)]) add(names, "span", "", name).title = name === "cl." ? "clients" : name;
+  add(heading, "span", "place", "where");
+  add(heading, "span", "text", "what happened");
+  if (key.size === 0) view = "all";
+  show(failure);
+})(document.currentScript.parentElement);

@@ -1,0 +1,271 @@
+//! Puts the events of a [`Timeline`] into words, for every medium.
+
+use serde_json::Value;
+use tribunal_engine::quantity::counted;
+use tribunal_engine::script::Odds;
+use tribunal_engine::timeline::{Event, Kind, Timeline};
+
+/// The fields of a structured log line that say nothing about what happened, and those that have its message.
+const BOILERPLATE: [&str; 12] = [
+    "ts",
+    "t",
+    "time",
+    "timestamp",
+    "@timestamp",
+    "level",
+    "s",
+    "caller",
+    "logger",
+    "target",
+    "ctx",
+    "id",
+];
+const MESSAGE: [&str; 3] = ["msg", "message", "@message"];
+
+/// Returns a time in seconds, to the microsecond: `2.104031`.
+pub fn seconds(at_ns: i64) -> String {
+    format!("{:.6}", at_ns.div_euclid(1_000) as f64 / 1e6)
+}
+
+/// Returns where an event happened: `n1`, `n1 → n2`, `fault`.
+pub fn place(timeline: &Timeline, event: &Event) -> String {
+    let name = |lane: Option<usize>| lane.map_or("fault", |lane| &timeline.lanes[lane]);
+    match event.to {
+        Some(_) => format!("{} → {}", name(event.lane), name(event.to)),
+        None => name(event.lane).to_owned(),
+    }
+}
+
+/// Says what became of a message that did not arrive promptly.
+pub fn fate(timeline: &Timeline, event: &Event) -> Option<String> {
+    Some(match event.kind {
+        Kind::Blocked => "blocked by the partition".to_owned(),
+        Kind::Delayed => "delayed".to_owned(),
+        Kind::Lost => "never delivered".to_owned(),
+        Kind::Late => {
+            let sent = event.began?;
+            let late_ms = (event.at_ns - timeline.events[sent].at_ns) / 1_000_000;
+            format!("arrives {late_ms} ms late, sent at step {}", sent + 1)
+        }
+        _ => return None,
+    })
+}
+
+/// Returns the text of an event. A log line loses its timestamp, and a structured one begins with its message.
+pub fn gist(event: &Event) -> String {
+    let text = event.text.trim();
+    if event.kind != Kind::Log {
+        return text.to_owned();
+    }
+
+    if text.starts_with('{')
+        && let Ok(Value::Object(mut fields)) = serde_json::from_str(text)
+        && let Some(Value::String(message)) = MESSAGE.iter().find_map(|name| fields.remove(*name))
+    {
+        let others = fields
+            .iter()
+            .filter(|(name, _)| !BOILERPLATE.contains(&&***name));
+        let others = others.map(|(name, value)| {
+            format!(
+                " {name}={}",
+                value.as_str().map_or(value.to_string(), str::to_owned)
+            )
+        });
+        return message + &String::from_iter(others);
+    }
+
+    // The time of day is among the first words, and ends the timestamp.
+    let is_time = |word: &str| {
+        word.split(':')
+            .filter(|part| part.ends_with(|it: char| it.is_ascii_digit()))
+            .count()
+            >= 2
+            && word.matches(':').count() >= 2
+    };
+    let mut words = text.split_inclusive(' ').take(5).scan(0, |end, word| {
+        *end += word.len();
+        Some((*end, word))
+    });
+    let end = words.find(|(end, word)| is_time(word) && *end < text.len());
+    end.map_or(text, |(end, _)| text[end..].trim_start())
+        .to_owned()
+}
+
+/// Returns the text of an event, and what became of it.
+pub fn what(timeline: &Timeline, event: &Event, text: &str) -> String {
+    match fate(timeline, event) {
+        Some(fate) => format!("{text} ({fate})"),
+        None => text.to_owned(),
+    }
+}
+
+/// Lays out these events as rows. Heartbeats that follow each other become one row if they are `folded`.
+pub fn rows(timeline: &Timeline, indexes: &[usize], is_folded: bool) -> Vec<String> {
+    let events = &timeline.events;
+    let places = indexes
+        .iter()
+        .map(|index| place(timeline, &events[*index]).chars().count());
+    let (place_width, number_width) = (
+        places.max().unwrap_or_default(),
+        events.len().to_string().len(),
+    );
+    let folds = |index: &usize| is_folded && events[*index].is_heartbeat;
+
+    let row = |group: &[usize]| {
+        let (index, event) = (group[0], &events[group[0]]);
+        let (place, what) = if folds(&index) {
+            (
+                String::new(),
+                format!("… {}", counted(group.len() as u64, "heartbeat")),
+            )
+        } else {
+            (place(timeline, event), what(timeline, event, &event.text))
+        };
+        let mark = if timeline.failure == Some(index) {
+            '✗'
+        } else {
+            ' '
+        };
+        format!(
+            "{mark} {:>number_width$}  {:>10}  {place:<place_width$}  {what}",
+            index + 1,
+            seconds(event.at_ns)
+        )
+    };
+    indexes
+        .chunk_by(|one, next| folds(one) && folds(next))
+        .map(row)
+        .collect()
+}
+
+/// Says when the run went wrong and what happened there, if that was measured. `key` are the key events.
+pub fn turning_point(timeline: &Timeline, key: &[usize]) -> Option<String> {
+    let share = |odds: Odds| format!("{} of {}", odds.failing, odds.runs);
+    let Some([before, after]) = timeline.jump() else {
+        let first = timeline.odds.first()?;
+        return Some(format!(
+            "it needs no fault and no particular timing: {} runs under other seeds fail too",
+            share(*first)
+        ));
+    };
+
+    let [from, to] = [before, after].map(|odds| odds.at_us as f64 / 1e6);
+    let when = if after.at_us - before.at_us <= 2_000 {
+        format!("at {from:.3} s")
+    } else {
+        format!("between {from:.3} s and {to:.3} s")
+    };
+    let happened = turning_events(timeline, key).into_iter().map(|index| {
+        let event = &timeline.events[index];
+        let text = what(
+            timeline,
+            event,
+            &crate::explain::shortened(&gist(event), 80),
+        );
+        match event.kind {
+            Kind::Fault | Kind::Remedy => text,
+            kind if kind.is_loss() || kind.group() == Kind::Disk.group() => {
+                format!("{} {text}", place(timeline, event))
+            }
+            _ => format!("{}: {text}", place(timeline, event)),
+        }
+    });
+    let happened = Vec::from_iter(happened).join("; ");
+    let happened = if happened.is_empty() {
+        happened
+    } else {
+        format!(": {happened}")
+    };
+    let later = if after.runs == 0 {
+        String::new()
+    } else {
+        format!(", and {} from just after", share(after))
+    };
+    Some(format!(
+        "it went wrong {when}{happened}. Under other seeds, {} runs fail from just before{later}",
+        share(before)
+    ))
+}
+
+/// Returns the events at the jump in the odds: a fault with its effects on disks, or else the first key event.
+pub fn turning_events(timeline: &Timeline, key: &[usize]) -> Vec<usize> {
+    let Some([before, after]) = timeline.jump() else {
+        return Vec::new();
+    };
+    let events = &timeline.events;
+    let [from, to] =
+        [before.at_us, after.at_us].map(|at_us| timeline.index_at(1_000 * at_us as i64));
+
+    if let Some(fault) = (from..to).rfind(|index| events[*index].kind == Kind::Fault) {
+        let soon = (fault..events.len())
+            .take_while(|index| events[*index].at_ns < events[fault].at_ns + 500_000);
+        let losses = soon.filter(|index| events[*index].kind.is_loss()).take(2);
+        return [fault].into_iter().chain(losses).collect();
+    }
+    let within = key.iter().copied().find(|index| (from..to).contains(index));
+    Vec::from_iter(
+        within.or((from..to).find(|index| events[*index].is_cause && !events[*index].is_heartbeat)),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gist_of_a_log_line_has_no_timestamp() {
+        for (line, expected) in [
+            (
+                r#"{"level":"info","ts":"2027","msg":"became leader","term":3}"#,
+                "became leader term=3",
+            ),
+            ("7:M 15 Jan 2027 08:00:01.250 * Failover", "* Failover"),
+            ("2027-01-15T08:00:01Z voted", "voted"),
+            ("peer 10.0.0.1:80 is down", "peer 10.0.0.1:80 is down"),
+        ] {
+            assert_eq!(
+                gist(&Event {
+                    text: line.to_owned(),
+                    ..Event::default()
+                }),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn the_turning_point_names_what_a_power_failure_discarded() {
+        let event = |kind, lane, text: &str| Event {
+            at_ns: 7_000_000,
+            kind,
+            lane,
+            text: text.to_owned(),
+            ..Event::default()
+        };
+        let odds = |at_us, failing, runs| Odds {
+            at_us,
+            failing,
+            runs,
+        };
+        let timeline = Timeline {
+            lanes: vec!["n1".to_owned()],
+            events: vec![
+                event(Kind::Fault, None, "kill n1"),
+                event(Kind::LostWrite, Some(0), "loses 212 bytes of log"),
+            ],
+            odds: vec![
+                odds(0, 0, 4),
+                odds(7_000, 1, 8),
+                odds(7_001, 8, 8),
+                odds(9_000, 0, 0),
+            ],
+            ..Timeline::default()
+        };
+
+        assert_eq!(
+            turning_point(&timeline, &[]).unwrap(),
+            "it went wrong at 0.007 s: kill n1; n1 loses 212 bytes of log. Under other seeds, 1 of 8 runs fail from just \
+             before, and 8 of 8 from just after"
+        );
+    }
+}

@@ -1,0 +1,58 @@
+//! Adds what processes do to the [journal](crate::journal), apart from their messages.
+
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+
+use nix::libc;
+
+use super::Supervisor;
+use crate::calls::{Buffers, Call};
+use crate::hosts::NOWHERE;
+use crate::journal::Kind;
+
+/// The most bytes of one write that are kept.
+const BYTES_MAX: usize = 1 << 16;
+
+impl Supervisor {
+    /// Adds an entry for a process, if it is on a host.
+    pub(super) fn journal(&mut self, process: i32, kind: Kind, length: u64, bytes: &[u8]) {
+        let host = self.processes.get(&process).map_or(NOWHERE, |it| it.host);
+        if host != NOWHERE {
+            let (now, by) = (self.kernel.now, (host, process));
+            self.kernel.journal.note(now, by, kind, length, bytes);
+        }
+    }
+
+    /// Adds a call that opens a socket, or that writes to a file `*.log` outside the folders of nodes.
+    pub(super) fn journal_call(&mut self, call: &Call) {
+        if !self.kernel.journal.is_on {
+            return;
+        }
+
+        let file = |descriptor| fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread));
+        let [descriptor, address, length, ..] = call.arguments;
+        if call.number == libc::SYS_socket as u64
+            && let Ok(path) = file(2)
+        {
+            self.journal(call.process, Kind::Socket, 0, path.as_os_str().as_bytes());
+        } else if call.number == libc::SYS_write as u64
+            && self.object_of(call, descriptor).is_none()
+            && file(call.int(0)).is_ok_and(|path| path.extension().is_some_and(|it| it == "log"))
+            && !self.changes_disk(call)
+            && let Ok(bytes) = Buffers::one(address, length).gather(call.thread, 0, BYTES_MAX)
+        {
+            self.journal(call.process, Kind::Output, length, &bytes);
+        }
+    }
+
+    /// Adds the end of a process, if it is the first of its host.
+    pub(super) fn journal_exit(&mut self, process: i32, code: i32, signal: i32) {
+        let parent = self.processes.get(&process).map(|it| it.parent);
+        if parent == Some(self.first) {
+            match signal {
+                0 => self.journal(process, Kind::Exit, code as u64, &[]),
+                _ => self.journal(process, Kind::Signal, signal as u64, &[]),
+            }
+        }
+    }
+}
