@@ -3,7 +3,7 @@
 # started: audits start their own servers. axe-core, the Python tools and those for the manual go into target/.
 # usage: ci/install.sh NAME...
 #   servers   etcd mariadb nats patroni postgres redis zookeeper
-#   tools     axe book chromium go hosts java linters maturin tools
+#   tools     axe book chromium go hosts java linters maturin slurm tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
 
@@ -95,6 +95,7 @@ install_one() {
     postgres) install_postgres ;;
     redis) has redis-server || apt_install redis-server ;;
     tools) { has cc unshare && python3 -c "import ensurepip" 2>/dev/null; } || apt_install gcc libc6-dev python3-venv util-linux ;;
+    slurm) has slurmd ip || apt_install slurmctld slurmd slurm-client iproute2 ;;
     zookeeper)
         { [ -e /usr/share/java/zookeeper.jar ] && has_python_module kazoo; } ||
             apt_install zookeeper default-jre-headless python3-kazoo

@@ -32,6 +32,7 @@ step cargo build --release --quiet --example maelstrom
 step ci/bench/audit.sh
 step ci/servers.sh
 step ci/bench/search.sh target/release/tribunal canary
+step ci/tests/slurm.sh target/release/tribunal
 step ci/tests/hosts.sh
 step ci/tests/libraries.sh
 step ci/tests/axum.sh

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Two rounds of a campaign of audits on a real Slurm with one node. The second round must continue from the merged corpus
+# of the first, and a third campaign must find a planted bug. Slurm runs in a network of its own, which needs root.
+# usage: ci/tests/slurm.sh path/to/tribunal
+set -euo pipefail
+tribunal=$(realpath "${1:?path to the tribunal binary}")
+here=$(dirname "$(realpath "$0")")
+if [ "${2:-}" != isolated ]; then
+    "$here/../install.sh" slurm
+    exec unshare --net "$0" "$tribunal" isolated
+fi
+
+out=$(mktemp -d)
+daemons=()
+trap 'kill "${daemons[@]}"; wait; rm -rf "$out"' EXIT
+cd "$out"
+fail() {
+    tail -n 20 ./*.log ./*/slurm-*.log
+    echo "SLURM: $*"
+    exit 1
+}
+
+# Slurm resolves names with AI_ADDRCONFIG, which needs an address besides 127.0.0.1.
+ip link set lo up
+ip address add 127.0.0.2/8 dev lo
+export SLURM_CONF=$out/slurm.conf
+cat >"$SLURM_CONF" <<END
+ClusterName=test
+SlurmctldHost=localhost
+SlurmUser=root
+AuthType=auth/none
+CredType=cred/none
+MpiDefault=none
+ProctrackType=proctrack/linuxproc
+SelectType=select/cons_tres
+SelectTypeParameters=CR_CPU
+SlurmdParameters=config_overrides
+StateSaveLocation=$out/state
+SlurmdSpoolDir=$out/spool
+SlurmctldPidFile=$out/slurmctld.pid
+SlurmdPidFile=$out/slurmd.pid
+NodeName=localhost CPUs=2
+PartitionName=all Nodes=localhost Default=YES State=UP
+END
+slurmctld -D >slurmctld.log 2>&1 &
+daemons+=($!)
+slurmd -D -N localhost >slurmd.log 2>&1 &
+daemons+=($!)
+timeout 60 sh -c 'until sinfo --noheader --states idle | grep -q idle; do sleep 1; done' || fail "the node did not come up"
+
+# plan NAME FLAG…
+plan() {
+    "$tribunal" campaign plan "$1" --shards 2 -- \
+        audit "$here/search/subject.toml" --virtual-time --clients 2 --rate 300 --time-limit 4 --shrink off "${@:2}" >plan.log
+}
+# The exit code of a job is that of its worst shard.
+run() {
+    timeout 600 sbatch --wait "$1/slurm.sh" >sbatch.log 2>&1 || true
+    "$tribunal" campaign merge "$1" | tee merge.log
+}
+count() { grep -o "\"$1\":[0-9]*" "$2" | cut -d: -f2; }
+
+plan first --seeds 0..4
+run first || fail "the first round is not valid"
+"$tribunal" campaign next first second >plan.log
+run second || fail "the second round is not valid"
+"$tribunal" campaign next second third >plan.log
+before=$(count runs second/corpus/0.json)
+after=$(count runs third/corpus/0.json)
+[ "$after" -gt "$before" ] || fail "the second round did not continue from the corpus of the first"
+echo "the corpus grew from $before to $after runs"
+
+plan planted --seeds 0..8 --set bug=early-ack --faults kill
+run planted || true
+grep -q INVALID merge.log || fail "the planted bug was not found"
