@@ -22,6 +22,8 @@ const SLACK_US: u64 = 2_000;
 pub(super) enum Aim {
     /// Each trap is drawn on its own. This share of them, per million, waits for a rare call.
     Scatter { rare_ppm: u32 },
+    /// Short crashes follow each other quickly, and all calls get the same share.
+    Crash,
     /// Each trap waits for another node than the last one, and if there is a `point`, for that point.
     Chase {
         silence_us: u64,
@@ -83,6 +85,10 @@ impl AimedLane {
         let (tempo_us, draw) = (at.tempo_us, &mut *at.draw);
         let (rule, duration_us) = match self.aim {
             Aim::Scatter { rare_ppm } => (scatter(sites, rare_ppm, tempo_us, draw), usual_us),
+            Aim::Crash => {
+                let mean_us = tempo_us / 4;
+                (Rule::Any { sites, mean_us }, spread(draw, 1_000, mean_us))
+            }
             Aim::Chase { .. } => (
                 self.chase(sites, tempo_us, draw),
                 spread(draw, tempo_us, 4 * tempo_us),
@@ -160,6 +166,7 @@ impl AimedLane {
                     repeats: draw.below(repeats_max),
                 }
             }
+            None if draw.chance(666_000) => Rule::Successor { silence_us },
             None => Rule::Rare {
                 sites,
                 silence_us,
@@ -178,9 +185,10 @@ impl AimedLane {
         let (armed, mut host) = (self.armed.take()?, hit.host);
         let rest_us = match &mut self.aim {
             Aim::Scatter { .. } => spread(at.draw, at.tempo_us / 8, 2 * at.tempo_us),
+            Aim::Crash => spread(at.draw, at.tempo_us / 16, at.tempo_us / 2),
             Aim::Chase { point, victim, .. } => {
                 match hit.trap.rule {
-                    Rule::Rare { .. } => *point = Some(hit.point),
+                    Rule::Rare { .. } | Rule::Successor { .. } => *point = Some(hit.point),
                     // The loss of a leader is the surest way to make the others react.
                     Rule::Any { .. } => host = leader.unwrap_or(host),
                     _ => {}
@@ -208,7 +216,7 @@ fn scatter(sites: u8, rare_ppm: u32, tempo_us: u64, draw: &mut Draw) -> Rule {
         Rule::Rare {
             sites,
             silence_us: spread(draw, tempo_us / 2, 4 * tempo_us),
-            odds: 1 << draw.below(3),
+            odds: 1 << draw.below(4),
         }
     } else {
         Rule::Any {

@@ -11,52 +11,20 @@
 //!
 //! Nobody knows how fast a server is, so the tempo differs from seed to seed, and all times vary by powers of two.
 
-use tribunal_engine::nemesis::{DiskLoss, Family, NemesisContext, Variant};
+use tribunal_engine::nemesis::{DiskLoss, Family, Fault, NemesisContext, PacketRates, Variant};
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
-use tribunal_virtual_time::hosts::NOWHERE;
 use tribunal_virtual_time::nodes::{Hit, OTHER, Trap};
 
-use super::lanes::{Aim, AimedLane, Turn};
-use super::strikes::{HOLD_THREAD, ISOLATE, Round, STRIKES, Strike, Target};
+use super::ingredients::{Focus, Ingredients};
+use super::lanes::{AimedLane, Turn};
+use super::strikes::{Round, Target};
 use crate::world::{host_of_node, node_on};
 
 /// The lead time with which a timed round is planned. The mix is asked at least this often.
 const AHEAD_US: u64 = 25_000;
 
-const SHORTEST_US: u64 = 1_000;
-
-/// The most operations that may begin while a thread is held in a race.
-const RACE_OPERATIONS: u64 = 32;
-
-/// The names of the variants of `disk` that are power failures.
-const LOSSES: [(&str, DiskLoss); 4] = [
-    ("lose", DiskLoss::All),
-    ("suffix", DiskLoss::Suffix),
-    ("torn", DiskLoss::Torn),
-    ("reorder", DiskLoss::Reorder),
-];
-
-/// The choices from which a mix is drawn.
-#[derive(Clone, Debug)]
-pub(crate) struct Ingredients {
-    /// The families with their variants.
-    pub(crate) families: Vec<(&'static Family, Vec<&'static Variant>)>,
-    /// True if each family must occur, because the user has named it.
-    pub(crate) needs_all: bool,
-    pub(crate) nodes: usize,
-    /// The duration of a fault that the server notices, and that of the longest fault.
-    pub(crate) scale_us: u64,
-    pub(crate) longest_us: u64,
-    /// The mean time between two operations.
-    pub(crate) operation_us: u64,
-    /// When the phase with faults ends.
-    pub(crate) end_us: u64,
-    pub(crate) has_timed: bool,
-    pub(crate) has_aimed: bool,
-    /// True if traps can wait for any call of a node with several threads.
-    pub(crate) can_race: bool,
-}
+pub(super) const SHORTEST_US: u64 = 1_000;
 
 #[derive(Debug)]
 pub(super) struct Mix {
@@ -67,6 +35,7 @@ pub(super) struct Mix {
     losses: Vec<DiskLoss>,
     timed: Vec<TimedLane>,
     aimed: Vec<AimedLane>,
+    slow_network: Option<SlowNetwork>,
     /// When a race is given up for other lanes, because no node has shown a second thread.
     gives_up_us: Option<u64>,
     draw: Draw,
@@ -78,15 +47,11 @@ struct TimedLane {
     due_us: u64,
 }
 
-/// The kind of bug that a mix looks for. One fault can mask another, so the last two have hardly any other faults.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Focus {
-    /// Faults of several kinds overlap.
-    Broad,
-    /// One kind of fault follows a role from node to node.
-    Chase,
-    /// Threads are held.
-    Race,
+/// A network that is slow for the whole run, so that messages cross and are repeated.
+#[derive(Clone, Copy, Debug)]
+struct SlowNetwork {
+    delay_us_max: u64,
+    due_us: u64,
 }
 
 /// Draws a number between two limits, so that each power of two is equally likely.
@@ -94,41 +59,6 @@ pub(super) fn spread(draw: &mut Draw, least: u64, most: u64) -> u64 {
     let least = least.clamp(1, most.max(1));
     let low = least << draw.below((most / least).max(1).ilog2().into());
     draw.between(low, 2 * low).min(most)
-}
-
-impl Ingredients {
-    /// Returns the focus of a style. They take turns, so that a short search has each.
-    fn focus(&self, style: u64) -> Focus {
-        let can_race = self.can_race && self.allows(&HOLD_THREAD);
-        match (style % 8, self.nodes > 1 && self.has_aimed) {
-            (3 | 7, _) | (5, false) if can_race => Focus::Race,
-            (2 | 6 | 7, true) => Focus::Chase,
-            _ => Focus::Broad,
-        }
-    }
-
-    fn losses(&self) -> Vec<DiskLoss> {
-        let disks = self
-            .families
-            .iter()
-            .filter(|(family, _)| family.name.split(':').next() == Some("disk"));
-        let variants: Vec<_> = disks.flat_map(|(_, variants)| variants).collect();
-        let losses = LOSSES
-            .iter()
-            .filter(|(name, _)| variants.iter().any(|it| it.name == *name));
-        losses.map(|(_, loss)| *loss).collect()
-    }
-
-    /// Returns whether a strike belongs to the selected faults. Of single variants, only power failures are aimed.
-    fn allows(&self, strike: &Strike) -> bool {
-        let is_selected = |name: &&str| match *name {
-            "disk" => !self.losses().is_empty(),
-            "disk:torn" => self.losses().contains(&DiskLoss::Torn),
-            "partition" if self.nodes == 1 => false,
-            name => self.families.iter().any(|(family, _)| family.name == name),
-        };
-        self.has_aimed && strike.families.iter().any(is_selected)
-    }
 }
 
 impl Mix {
@@ -143,6 +73,7 @@ impl Mix {
             losses: draw.subset(ingredients.losses()),
             timed: Vec::new(),
             aimed: Vec::new(),
+            slow_network: None,
             gives_up_us: None,
             draw: Draw::keyed(seed, Domain::Nemesis, 0, 11),
             ingredients,
@@ -150,11 +81,26 @@ impl Mix {
 
         // At the beginning of a run, every call is new.
         let begin_us = now_us.max(mix.tempo_us);
-        mix.aimed = mix.aimed_lanes(focus, begin_us, &mut draw);
+        mix.aimed = mix
+            .ingredients
+            .lanes(focus, [mix.tempo_us, begin_us], &mut draw);
         mix.gives_up_us = (focus == Focus::Race).then_some(begin_us + mix.tempo_us);
 
-        // Most seeds have few families. In a chase or a race, they wait for the last quarter.
+        // Most seeds have few families. With a narrow focus, they wait for the last quarter.
         let mut families = mix.ingredients.families.clone();
+        let is_packet = |it: &(&Family, _)| it.0.name == "packet";
+        if mix.ingredients.has_timed
+            && mix.ingredients.nodes > 1
+            && families.iter().any(is_packet)
+            && matches!(focus, Focus::Broad | Focus::Chase)
+            && draw.chance(333_000)
+        {
+            families.retain(|it| !is_packet(it));
+            mix.slow_network = Some(SlowNetwork {
+                delay_us_max: spread(&mut draw, mix.tempo_us / 16, mix.tempo_us / 2),
+                due_us: begin_us,
+            });
+        }
         draw.shuffle(&mut families);
         if !mix.ingredients.needs_all {
             families.truncate(*draw.pick(&[1, 1, 2, 2, 3]));
@@ -170,53 +116,6 @@ impl Mix {
             mix.timed.push(TimedLane { variants, due_us });
         }
         mix
-    }
-
-    fn aimed_lanes(&self, focus: Focus, begin_us: u64, draw: &mut Draw) -> Vec<AimedLane> {
-        let weights = STRIKES
-            .each_ref()
-            .map(|it| it.weight * u32::from(self.ingredients.allows(it)));
-        if weights.iter().all(|weight| *weight == 0) {
-            return Vec::new();
-        }
-
-        let lanes = match focus {
-            Focus::Broad => draw.between(2, 4),
-            Focus::Chase | Focus::Race => 1,
-        };
-        let lane = |_| match focus {
-            Focus::Broad => {
-                let strikes = (0..draw.between(1, 2)).map(|_| &STRIKES[draw.weighted(&weights)]);
-                let strikes = strikes.collect();
-                let rare_ppm = *draw.pick(&[250_000, 750_000, 1_000_000]);
-                AimedLane::new(strikes, Aim::Scatter { rare_ppm }, begin_us)
-            }
-            Focus::Chase => {
-                // An isolated node keeps its state and its clients, so it disagrees with the others for longest.
-                let strike = if self.ingredients.allows(&ISOLATE) && draw.chance(666_000) {
-                    &ISOLATE
-                } else {
-                    &STRIKES[draw.weighted(&weights)]
-                };
-                let aim = Aim::Chase {
-                    silence_us: spread(draw, self.tempo_us / 16, self.tempo_us / 2),
-                    point: None,
-                    victim: NOWHERE,
-                };
-                AimedLane::new(vec![strike], aim, begin_us)
-            }
-            Focus::Race => {
-                let step_us = self.ingredients.operation_us.max(SHORTEST_US);
-                let longest_us = spread(draw, step_us, RACE_OPERATIONS * step_us);
-                let longest_us = longest_us.min(self.ingredients.scale_us);
-                let aim = Aim::Race {
-                    longest_us,
-                    mean_us: longest_us / draw.pick(&[4, 8, 16]),
-                };
-                AimedLane::new(vec![&HOLD_THREAD], aim, begin_us)
-            }
-        };
-        (0..lanes).map(lane).collect()
     }
 
     /// Continues under another seed. Half of the branches keep the lanes.
@@ -257,7 +156,7 @@ impl Mix {
 
     /// Plans the timed rounds that begin soon, with their times since the start.
     pub(super) fn timed_rounds(&mut self, context: &NemesisContext) -> Vec<Round> {
-        let mut rounds = Vec::new();
+        let mut rounds = Vec::from_iter(self.slow_round(context.time_us));
         for index in 0..self.timed.len() {
             let begin_us = self.timed[index].due_us.max(context.time_us);
             if begin_us > context.time_us + AHEAD_US || begin_us >= self.ingredients.end_us {
@@ -273,6 +172,26 @@ impl Mix {
             self.timed[index].due_us = begin_us + duration_us + self.calm_us();
         }
         rounds
+    }
+
+    /// Keeps a slow network slow, in rounds that are no longer than any other fault may be.
+    fn slow_round(&mut self, now_us: u64) -> Option<Round> {
+        let SlowNetwork {
+            delay_us_max,
+            due_us,
+        } = self.slow_network?;
+        if due_us > now_us + AHEAD_US || due_us >= self.ingredients.end_us {
+            return None;
+        }
+
+        let duration_us = self.limited(u64::MAX, due_us);
+        self.slow_network.as_mut()?.due_us += duration_us + 1;
+        let rates = PacketRates {
+            delay_us_max,
+            ..PacketRates::default()
+        };
+        let round = vec![(0, Fault::Packet(rates)), (duration_us, Fault::PacketCalm)];
+        Some(from(due_us, round))
     }
 
     /// Returns the traps to arm now.
@@ -341,22 +260,17 @@ fn from(begin_us: u64, mut round: Round) -> Round {
 mod tests {
     use std::collections::BTreeSet;
 
-    use tribunal_engine::nemesis::{Fault, Progress, Selection};
-    use tribunal_virtual_time::nodes::DISK;
+    use tribunal_engine::nemesis::{Progress, Selection};
+    use tribunal_virtual_time::hosts::NOWHERE;
+    use tribunal_virtual_time::nodes::{DISK, Rule};
 
     use super::*;
 
-    /// Returns the rounds of many seeds, if every trap springs at once.
-    fn rounds(selection: &str) -> Vec<Vec<Round>> {
-        let families = selection
-            .parse::<Selection>()
-            .unwrap()
-            .families()
-            .into_iter();
-        let ingredients = Ingredients {
-            families: families
-                .map(|family| (family, family.variants.iter().collect()))
-                .collect(),
+    fn ingredients(selection: &str) -> Ingredients {
+        let families = selection.parse::<Selection>().unwrap().families();
+        let whole = |family: &'static Family| (family, family.variants.iter().collect());
+        Ingredients {
+            families: families.into_iter().map(whole).collect(),
             needs_all: true,
             nodes: 3,
             scale_us: 1_500_000,
@@ -366,32 +280,43 @@ mod tests {
             has_timed: true,
             has_aimed: true,
             can_race: false,
-        };
+        }
+    }
+
+    fn context(time_us: u64) -> NemesisContext {
+        NemesisContext {
+            time_us,
+            nodes: 3,
+            leaders: Vec::new(),
+            up: BTreeSet::new(),
+            paused: BTreeSet::new(),
+            recovering: BTreeSet::new(),
+            progress: Progress::default(),
+        }
+    }
+
+    fn hit(trap: Trap, at_us: u64) -> Hit {
+        Hit {
+            trap,
+            host: host_of_node(NodeId(0)),
+            peer: NOWHERE,
+            point: 0,
+            site: DISK,
+            name: String::new(),
+            at_us,
+            previous_us: 0,
+        }
+    }
+
+    /// Returns the rounds of many seeds, if every trap springs at once.
+    fn rounds(selection: &str) -> Vec<Vec<Round>> {
         let of_seed = |seed| {
-            let (mut mix, mut rounds) = (Mix::new(ingredients.clone(), [seed; 2], 0), Vec::new());
+            let mut mix = Mix::new(ingredients(selection), [seed; 2], 0);
+            let mut rounds = Vec::new();
             for time_us in (0..12_000_000).step_by(20_000) {
-                let context = NemesisContext {
-                    time_us,
-                    nodes: 3,
-                    leaders: Vec::new(),
-                    up: BTreeSet::new(),
-                    paused: BTreeSet::new(),
-                    recovering: BTreeSet::new(),
-                    progress: Progress::default(),
-                };
-                rounds.extend(mix.timed_rounds(&context));
+                rounds.extend(mix.timed_rounds(&context(time_us)));
                 for trap in mix.traps(time_us) {
-                    let hit = Hit {
-                        trap,
-                        host: host_of_node(NodeId(0)),
-                        peer: NOWHERE,
-                        point: 0,
-                        site: DISK,
-                        name: String::new(),
-                        at_us: time_us,
-                        previous_us: 0,
-                    };
-                    rounds.push(mix.strike(&hit, &context));
+                    rounds.push(mix.strike(&hit(trap, time_us), &context(time_us)));
                 }
             }
             rounds.retain(|round| !round.is_empty());
@@ -419,6 +344,47 @@ mod tests {
             );
         }
         assert!(scales.into_iter().eq(0..=10));
+    }
+
+    #[test]
+    fn a_chase_leaves_its_last_victim_alone() {
+        let mut mix = Mix::new(ingredients("partition"), [2; 2], 0);
+        let time_us = mix.tempo_us;
+        let first = mix.traps(time_us)[0];
+        assert_eq!(first.spares, NOWHERE);
+
+        // The first fault hits the leader, whichever node has made the call.
+        let context = NemesisContext {
+            leaders: vec![NodeId(2)],
+            ..context(time_us)
+        };
+        mix.strike(&hit(first, time_us), &context);
+        let second = mix.traps(time_us + 50_000)[0];
+        assert_eq!(second.spares, host_of_node(NodeId(2)));
+        assert!(!matches!(second.rule, Rule::Any { .. }));
+    }
+
+    #[test]
+    fn a_race_is_given_up_if_no_node_has_two_threads() {
+        let races = |has_rivals| {
+            let ingredients = Ingredients {
+                can_race: true,
+                ..ingredients("pause")
+            };
+            let mut mix = Mix::new(ingredients, [3; 2], 0);
+            let time_us = mix.tempo_us;
+            let trap = mix.traps(time_us)[0];
+            let site = if has_rivals { OTHER } else { DISK };
+            let hit = Hit {
+                site,
+                ..hit(trap, time_us)
+            };
+            mix.strike(&hit, &context(time_us));
+            let is_race =
+                |trap: &Trap| matches!(trap.rule, Rule::Any { sites, .. } if sites & OTHER != 0);
+            mix.traps(3 * time_us).iter().any(is_race)
+        };
+        assert!(races(true) && !races(false));
     }
 
     #[test]

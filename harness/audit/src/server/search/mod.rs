@@ -6,12 +6,14 @@
 //! | module | job |
 //! |---|---|
 //! | `seeds` | decides what kind of run a seed is |
+//! | `ingredients` | the faults that are allowed, and the focus of a seed |
 //! | `mix` | plans the faults of a mixed run |
 //! | `lanes` | chooses the calls at which they are aimed |
 //! | `strikes` | the faults that can be aimed |
 //!
 //! The engine's [guide](tribunal_engine::guide) chooses the seeds that a search runs.
 
+mod ingredients;
 mod lanes;
 mod mix;
 mod seeds;

@@ -5,7 +5,8 @@ use tribunal_engine::workload;
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_virtual_time::nodes::{Timing, sees_call_sites};
 
-use super::mix::{Ingredients, spread};
+use super::ingredients::Ingredients;
+use super::mix::spread;
 use crate::Time;
 use crate::server::plan::Plan;
 

@@ -36,6 +36,12 @@ pub(super) struct Strike {
     pub(super) plan: fn(&mut Target<'_>) -> Round,
 }
 
+impl Strike {
+    pub(super) fn is_crash(&self) -> bool {
+        self.held == Held::UntilFault && self.families != ["pause"]
+    }
+}
+
 const MESSAGES: &[u8] = &[PEER, PEER, PEER | CLIENT];
 const ANYWHERE: &[u8] = &[DISK, DISK, PEER, CLIENT, DISK | PEER | CLIENT];
 

@@ -34,6 +34,7 @@ pub(super) struct Traps {
 #[derive(Clone, Copy, Debug)]
 struct Seen {
     point: u64,
+    kind: u64,
     host: Host,
     site: u8,
     count: u64,
@@ -46,6 +47,8 @@ struct Armed {
     trap: Trap,
     /// The number of points that competed for it when it was armed.
     competing: u64,
+    /// The kinds of messages that the spared host had sent shortly before.
+    role: Vec<u64>,
     /// The host whose burst has begun, and the count of its calls at which the trap springs.
     burst: Option<(Host, u64)>,
 }
@@ -68,6 +71,9 @@ impl Armed {
             Rule::Any { sites, mean_us } => {
                 let weight = gap_us.min(now_us).min(ACTIVE / MICROSECOND);
                 at.site & sites != 0 && below(mean_us * self.competing) < weight
+            }
+            Rule::Successor { silence_us } => {
+                gap_us >= silence_us && self.role.contains(&at.kind) && below(2) == 0
             }
             Rule::Burst {
                 point,
@@ -100,10 +106,19 @@ impl Traps {
             }
             _ => 0,
         };
+        let mut role = Vec::new();
+        if let Rule::Successor { silence_us } = trap.rule {
+            let is_recent = |seen: &&Seen| seen.last + silence_us * MICROSECOND > now;
+            let sent = self.seen.iter().filter(is_recent);
+            let sent = sent.filter(|seen| (seen.host, seen.site) == (trap.spares, PEER));
+            role.extend(sent.map(|seen| seen.kind));
+        }
+
         self.armed.retain(|other| other.trap.number != trap.number);
         self.armed.push(Armed {
             trap,
             competing: competing.max(1),
+            role,
             burst: None,
         });
     }
@@ -131,11 +146,11 @@ impl Traps {
             .seen
             .binary_search_by_key(&(point.id, host), |it| (it.point, it.host));
         let index = found.unwrap_or_else(|index| {
-            let (point, site) = (point.id, point.site);
             let seen = Seen {
-                point,
+                point: point.id,
+                kind: point.kind,
                 host,
-                site,
+                site: point.site,
                 count: 0,
                 last: 0,
                 hits: 0,
