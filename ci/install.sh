@@ -3,7 +3,7 @@
 # started: audits start their own servers. axe-core, the Python tools and those for the manual go into target/.
 # usage: ci/install.sh NAME...
 #   servers   etcd mariadb nats patroni postgres redis zookeeper
-#   tools     axe book chromium go hosts java linters maturin slurm tools
+#   tools     axe book chromium gdb go hosts java linters maturin slurm tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
 
@@ -77,6 +77,7 @@ install_one() {
     book) install_book ;;
     chromium) has chromium || apt_install chromium ;;
     etcd) has etcd || apt_install etcd-server ;;
+    gdb) has gdb || apt_install gdb ;;
     go) has go || apt_install golang-go ;;
     hosts) has sshd nft ip || apt_install openssh-server nftables iproute2 ;;
     java)

@@ -98,7 +98,7 @@ pub(crate) struct PlanArgs {
 
     /// Set a field of the protocol's configuration, such as pre_vote=false
     #[arg(long, value_name = "FIELD=VALUE", value_parser = field)]
-    set: Vec<(String, String)>,
+    pub(crate) set: Vec<(String, String)>,
 
     /// Check all of the protocol's properties, or none and only the clients' history
     #[arg(long, value_name = "all|none", default_value = "all")]

@@ -1,13 +1,15 @@
 //! `tribunal replay`: repeats a recorded run, and checks that it gives the same result.
 
+mod inspect;
+
 use std::path::{Path, PathBuf};
 
 use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, cross_replay};
-use tribunal_audit::world;
+use tribunal_audit::world::{self, Likeness};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::command;
 use tribunal_engine::finding::fingerprint;
-use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::verdict::Status;
@@ -15,8 +17,10 @@ use tribunal_histories::Trace;
 use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
+use tribunal_report::progress::note;
 use tribunal_report::{Fact, Report, table};
 
+use self::inspect::InspectArgs;
 use super::answer::ReportArgs;
 use super::help::{Help, WithHelp};
 use super::plan::{PlanArgs, Runtime};
@@ -30,6 +34,18 @@ use super::{
 const HELP: Help = Help {
     examples: &[
         ("tribunal replay", "the first failure of the latest run"),
+        (
+            "tribunal replay --at 'became leader' --debug n2",
+            "attach gdb to n2 at that log line",
+        ),
+        (
+            "tribunal replay --at 2.5s --node n2 --exec 'ls -l'",
+            "look at its files at that time",
+        ),
+        (
+            "tribunal replay --set log=debug",
+            "the same run, with more logging",
+        ),
         (
             "tribunal replay trace.jsonl -v --until 40",
             "list the first 40 steps",
@@ -48,7 +64,8 @@ const HELP: Help = Help {
         ),
     ],
     common: &[
-        "seed", "until", "html", "runtime", "expect", "quiet", "verbose",
+        "seed", "until", "html", "runtime", "set", "at", "debug", "core", "exec", "quiet",
+        "verbose",
     ],
     notes: "A run folder stands for its first failure. An audit in virtual time is repeated as a whole, and the history \
             of a `check` is checked again. Runs in real time cannot be replayed.\n\n\
@@ -58,8 +75,11 @@ const HELP: Help = Help {
             start with data on disk, so such traces are rejected with exit code 64.",
 };
 
-/// Repeat a recorded run step by step
+const SET: &str = "Override a parameter of the subject file; with --seed, a field of the protocol's configuration";
+
+/// Repeat a recorded run, or stop it at a moment to debug a node
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("set", |arg| arg.value_name("NAME=VALUE").long_help(None).help(SET)))]
 #[command(with_help = HELP)]
 pub(crate) struct Args {
     /// A run folder, a failure's folder, a trace or a scenario [default: the latest run]
@@ -82,6 +102,9 @@ pub(crate) struct Args {
     plan: PlanArgs,
 
     #[command(flatten)]
+    inspect: InspectArgs,
+
+    #[command(flatten)]
     report: ReportArgs,
 }
 
@@ -91,12 +114,42 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         return steps(args, resolved, &trace, Source::Seed(Box::new(verdict)));
     }
 
-    match Recording::find(args.trace.as_deref(), &args.report.out)? {
+    // A value from a profile is meant for simulations.
+    let parameters = if resolved.is_typed("set") {
+        &args.plan.set[..]
+    } else {
+        &[]
+    };
+    let recording = Recording::find(args.trace.as_deref(), &args.report.out)?;
+    if !parameters.is_empty() && !matches!(recording, Recording::World(_)) {
+        note(
+            "warning: `--set` has no effect on this recording; it needs an audit in virtual time, or `--seed`",
+        );
+    }
+    match recording {
+        Recording::Trace(_) | Recording::Check(_) if args.inspect.is_given() => {
+            let why = "--debug, --core and --exec need an audit in virtual time, and this run is not one; \
+                       `-v --until N` lists the steps of a trace, and `--html PAGE` draws them";
+            Err(Failure::usage(why).into())
+        }
         Recording::Trace(path) => steps(args, resolved, &read_trace(&path)?, Source::File(path)),
         _ if args.until.is_some() || args.html.is_some() || resolved.is_typed("runtime") => {
             let why = "--until, --html and --runtime need a trace, and this run has none; its page is index.html";
             Err(Failure::usage(why).into())
         }
+        _ if args.inspect.is_given()
+            && ["expect", "message-format"]
+                .iter()
+                .any(|flag| resolved.is_typed(flag)) =>
+        {
+            let why =
+                "--debug, --core and --exec reach no verdict; remove --expect and --message-format";
+            Err(Failure::usage(why).into())
+        }
+        Recording::World(folder) if args.inspect.is_given() => {
+            args.inspect.run(&folder, parameters)
+        }
+        Recording::World(folder) if !parameters.is_empty() => other_world(args, resolved, folder),
         Recording::World(folder) => whole_world(args, resolved, folder),
         Recording::Check(folder) => check::repeat(&folder, &args.report, resolved),
     }
@@ -328,21 +381,23 @@ fn compare(trace: &Trace, backend: &ReplayBackend) -> Result<Comparison, Failure
     )))
 }
 
-/// Repeats a run of an audit in virtual time.
-fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Result<Exit> {
-    interrupt::listen()?;
-    let again = world::replay(&folder, &interrupted)?;
-    let (outcomes, name) = (&again.outcomes, "replay-audit".to_owned());
-    let mut publisher =
-        Publisher::begin(&args.report, &name, resolved, std::slice::from_ref(&folder));
+/// The name of the reports on audits that were repeated.
+const AUDIT: &str = "replay-audit";
 
+/// Returns the report on the run of a world, and stores its failure. `folder` has the world's recipe.
+fn of_world<'a>(
+    publisher: &mut Publisher<'_>,
+    outcomes: &'a Outcomes,
+    folder: &Path,
+) -> Report<'a> {
+    let name = AUDIT.to_owned();
     let mut kept_in = publisher.path().map(Path::to_owned);
-    let mut report = if outcomes.verdict.answer() == Answer::Invalid {
+    let report = if outcomes.verdict.answer() == Answer::Invalid {
         let mut failure = Explanation::of(&outcomes.history, &outcomes.verdict, None);
         failure.id = fingerprint(&name, &outcomes.violated);
         failure
             .links
-            .push(Fact::new("reproduce", command::of_trace(&folder)));
+            .push(Fact::new("reproduce", command::of_trace(folder)));
         kept_in = publisher.add_failure(&failure);
         publisher.write_failure(&mut failure, Some(&outcomes.history), None);
         Report::of_failure(name, failure)
@@ -354,6 +409,57 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
             std::fs::copy(folder.join(WORLD_FILE), &copy).map_err(Failure::cannot("write", &copy)),
         );
     }
+    report
+}
+
+/// Repeats a run of an audit in virtual time with other parameters, and keeps its logs.
+fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Result<Exit> {
+    interrupt::listen()?;
+    let mut publisher =
+        Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
+    let why = "--set needs a run folder for the new logs; choose a writable one with `--out-dir`";
+    let parent = publisher.path().ok_or(Failure::io(why))?.join("nodes");
+    let variant = world::replay_with(&folder, &args.plan.set, &parent, &interrupted);
+    let variant = variant.map_err(|error| {
+        if interrupted() {
+            interrupt::failure()
+        } else {
+            error
+        }
+    })?;
+
+    let history = &variant.outcomes.history;
+    let events = counted(history.len() as u64, "event");
+    let likeness = match variant.likeness {
+        Likeness::Same => format!("identical history: {events}, at the same times"),
+        Likeness::Shifted => format!("the same history, but at other times: {events}"),
+        Likeness::DiffersFrom(event) => {
+            let time = history.records().nth(event).and_then(|event| event.time_ns);
+            let when = time.map(|ns| format!(" ({:.6}s)", ns as f64 / 1e9));
+            format!(
+                "another run: its history differs from the recorded one from event {}{} on",
+                event + 1,
+                when.unwrap_or_default()
+            )
+        }
+    };
+
+    let mut report = of_world(&mut publisher, &variant.outcomes, &variant.folder);
+    report.facts.push(Fact::new("replay", likeness));
+    report
+        .links
+        .push(Fact::new("logs", variant.folder.display()));
+    let exit = unless_interrupted(exit_of(&report));
+    Ok(publisher.finish(report, exit))
+}
+
+/// Repeats a run of an audit in virtual time.
+fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Result<Exit> {
+    interrupt::listen()?;
+    let again = world::replay(&folder, &interrupted)?;
+    let mut publisher =
+        Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
+    let mut report = of_world(&mut publisher, &again.outcomes, &folder);
 
     let calls = counted(again.calls, "system call");
     let comparison = match again.is_identical {

@@ -45,6 +45,8 @@ mod supervisor;
 #[doc(hidden)]
 pub mod hosts;
 #[doc(hidden)]
+pub mod inspection;
+#[doc(hidden)]
 pub mod journal;
 #[doc(hidden)]
 pub mod nodes;
@@ -104,5 +106,23 @@ impl World {
         return supervisor::run(self, stop);
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         return Err((stop, Error::OtherSystem).1);
+    }
+
+    /// Runs the world for an inspection. There is an outcome only if the world ends before the inspection does.
+    ///
+    /// # Errors
+    ///
+    /// As for [`run`](Self::run).
+    #[doc(hidden)]
+    pub fn inspect(
+        &self,
+        inspection: inspection::Inspection,
+        tell: &dyn Fn(inspection::Notice),
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Option<Outcome>, Error> {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return supervisor::inspect(self, inspection, tell, stop);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        return Err((inspection, tell, stop, Error::OtherSystem).3);
     }
 }

@@ -10,6 +10,7 @@ mod environment;
 mod feedback;
 mod inner;
 mod inputs;
+mod inspect;
 mod moved;
 mod outcomes;
 mod places;
@@ -37,18 +38,20 @@ use tribunal_virtual_time::REFUSED_CALLS;
 use feedback::Blocks;
 pub(crate) use feedback::Feedback;
 pub use inner::{JudgedApart, inner_run, is_in_world};
+pub use inspect::{Inspected, Progress, Request, inspect};
 pub(crate) use places::{host_of_clients, host_of_node, node_on};
 pub use processes::can_run_worlds;
 use processes::live;
 use recipe::Recipe;
 pub use recipe::{ARGUMENTS, probe_here, recorded_world};
 use replay::replay_command;
-pub use replay::{replay, timeline};
+pub use replay::{Likeness, replay, replay_with, timeline};
 use script::take_script;
 pub(crate) use script::{
     as_scripted, given_script, keep_script, scripted_faults, scripted_hit, scripted_holds,
 };
 pub use trial::FirstRun;
+pub use tribunal_virtual_time::inspection::Target;
 pub use tribunal_virtual_time::{Branch, Outcome};
 
 /// A plan whose runs each have their own world.

@@ -21,7 +21,7 @@ use crate::pinned::Pinned;
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };
 
 /// The log with the standard error of all programs in a world, and of the process that judges it.
-const LOG: &str = "world.log";
+pub(super) const LOG: &str = "world.log";
 
 const STOPPED: &str = "the run was stopped early";
 

@@ -204,6 +204,28 @@ impl Recipe {
         Ok(recipe)
     }
 
+    /// Gives parameters of the subject file other values. The run is then no longer expected to be the recorded one.
+    pub(super) fn set(&mut self, parameters: &[(String, String)]) -> Result<(), Failure> {
+        for (name, value) in parameters {
+            if self
+                .arguments
+                .windows(2)
+                .any(|words| words == ["audit", "maelstrom"])
+            {
+                let why = "--set changes the parameters of a subject file, and a Maelstrom program has none";
+                return Err(Failure::usage(why));
+            }
+            self.arguments.push(format!("--set={name}={value}"));
+            (self.expected, self.outcome) = (None, None);
+        }
+        Ok(())
+    }
+
+    /// Returns where a recorded path is on this machine.
+    pub(super) fn path_now(&self, path: &Path) -> PathBuf {
+        self.moved.now(path)
+    }
+
     /// Hides the recorded home folder behind an empty one, if it is another user's. Programs look for their settings
     /// there, and would notice that they may not.
     pub(super) fn hide_foreign_home(&mut self, empty: &Path) {

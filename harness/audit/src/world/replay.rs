@@ -1,18 +1,18 @@
 //! Repeats a whole run from its recipe.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use tribunal_engine::command;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::timeline::Timeline;
-use tribunal_histories::NodeId;
+use tribunal_histories::{EventRecord, History, NodeId};
 use tribunal_report::exit::Failure;
-use tribunal_virtual_time::{Difference, FIRST_DIFFERENCE};
+use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};
 
 use super::outcomes;
 use super::places::node_on;
-use super::processes::live;
+use super::processes::{LOG, live};
 use super::recipe::Recipe;
 use crate::timeline;
 
@@ -95,8 +95,85 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
     })
 }
 
+/// A run that was repeated with other parameters.
+#[derive(Debug)]
+pub struct Variant {
+    pub outcomes: Outcomes,
+    /// The folder with its recipe, its logs and the data of its nodes.
+    pub folder: PathBuf,
+    pub likeness: Likeness,
+}
+
+/// How the history of a [`Variant`] compares to that of the recorded run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Likeness {
+    Same,
+    /// The same events in the same order, but at other times.
+    Shifted,
+    /// The histories differ from the event at this position on.
+    DiffersFrom(usize),
+}
+
+impl Likeness {
+    fn of(one: &History, other: &History) -> Self {
+        let pairs = || one.records().zip(other.records());
+        let untimed = |event| EventRecord {
+            time_ns: None,
+            ..event
+        };
+        let same = pairs().map(|(one, other)| untimed(one) == untimed(other));
+        let same = same.take_while(|is_same| *is_same).count();
+        if same < one.len().max(other.len()) {
+            Self::DiffersFrom(same)
+        } else if pairs().all(|(one, other)| one.time_ns == other.time_ns) {
+            Self::Same
+        } else {
+            Self::Shifted
+        }
+    }
+}
+
+/// Repeats the run whose recipe is in a folder with other parameters of its subject file. The new run gets a folder in
+/// `parent`.
+pub fn replay_with(
+    folder: &Path,
+    parameters: &[(String, String)],
+    parent: &Path,
+    stop: &dyn Fn() -> bool,
+) -> Result<Variant, Failure> {
+    let mut recipe = Recipe::read(folder)?;
+    recipe.set(parameters)?;
+    let own = parent.join(recipe.seed.to_string());
+    let lived = in_scratch(&recipe.clone(), |scratch| {
+        recipe.hide_foreign_home(&scratch.with_file_name("home"));
+        live(&mut recipe, &own, stop)
+    });
+    let outcomes = match (lived, recipe.outcome.map(|outcome| outcome.ending)) {
+        (Ok(outcomes), _) => outcomes,
+        (Err(_), Some(Ending::Exited { code: 1.., .. })) => {
+            return Err(refusal(&fs::read(own.join(LOG)).unwrap_or_default()));
+        }
+        (Err(why), Some(_)) => outcomes::none(recipe.seed, why),
+        (Err(why), None) => return Err(Failure::unavailable(why)),
+    };
+
+    let recorded = replay(folder, stop)?.outcomes;
+    Ok(Variant {
+        likeness: Likeness::of(&recorded.history, &outcomes.history),
+        outcomes,
+        folder: own,
+    })
+}
+
+/// Returns the error of an audit that has not started in its world, for example because of an unknown parameter.
+pub(super) fn refusal(stderr: &[u8]) -> Failure {
+    let stderr = String::from_utf8_lossy(stderr);
+    let why = stderr.trim().trim_start_matches("error: ");
+    Failure::usage(format!("the run cannot be repeated: {why}"))
+}
+
 /// Repeats a run in a temporary folder.
-fn in_scratch<T>(recipe: &Recipe, run: impl FnOnce(&Path) -> T) -> T {
+pub(super) fn in_scratch<T>(recipe: &Recipe, run: impl FnOnce(&Path) -> T) -> T {
     let own = format!("tribunal-replay-{}", std::process::id());
     let scratch = std::env::temp_dir().join(own);
     let done = run(&scratch.join(recipe.seed.to_string()));

@@ -50,6 +50,12 @@ impl Network {
         self.addresses.get(&host).copied().unwrap_or(SHARED)
     }
 
+    /// Returns the address at which the servers of a host are reached.
+    pub(crate) fn server_address(&self, host: Host) -> Ipv4Addr {
+        let own = self.addresses.get(&host).copied();
+        own.unwrap_or(Ipv4Addr::LOCALHOST)
+    }
+
     /// Returns the address that others see when a host sends to `ip`.
     pub(super) fn address_towards(&self, host: Host, ip: IpAddr) -> IpAddr {
         if self.addresses.is_empty() || is_loopback(ip) {

@@ -11,7 +11,7 @@ use super::clock_page::READING;
 use super::nodes::Intercept;
 use super::registers::{NO_CALL, make_anew, set_call};
 use super::signals::SignalSets;
-use super::system::{self, Until};
+use super::system::Until;
 use super::{After, Awaited, CALL, Stopped, Supervisor, Turn, Wait};
 use crate::calls::table::{self, Row};
 use crate::calls::{Call, Reply, status};
@@ -345,10 +345,11 @@ impl Supervisor {
         let reading = if self.is_watcher(process) { 0 } else { READING };
         self.clock
             .set(self.kernel.now, self.beginning(process), reading);
+        self.clock.allow_free_readings(self.is_go(process));
         self.make_offer(process);
 
         // If the thread was killed in the meantime, its next stop says so.
-        let _ = system::resume(id, until, signal);
+        let _ = self.resume(id, until, signal);
         self.await_stop(id);
         self.close_offer();
     }

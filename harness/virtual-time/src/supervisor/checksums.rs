@@ -29,6 +29,10 @@ impl Checksums {
         }
     }
 
+    pub(super) fn has_differed(&self) -> bool {
+        self.difference.is_some()
+    }
+
     pub(super) fn write(&self, world: &World) -> io::Result<()> {
         let folder = Path::new(FOLDER);
         if let Some(difference) = &self.difference {

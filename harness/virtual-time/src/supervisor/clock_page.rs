@@ -10,6 +10,7 @@
 //! | `0x10000` | nanoseconds since the world began; the date then; the uptime then; how long a reading takes |
 //! | `0x10020` | how many readings are left until the thread yields |
 //! | `0x10028` | an [`Offer`]: the idle epoll set; the socket; the number of its bytes; how many answers were taken |
+//! | `0x10048` | how many readings of the monotonic clock are still [free](FREE_READINGS) |
 //! | `0x10100` | the path of [`TEXT_FILE`] |
 //! | `0x10200` | the bytes of the offer |
 //! | `0x10400` | zeros: [`SPARE`] |
@@ -93,6 +94,11 @@ const LONGEST_READING: Time = 2000;
 /// The position of that duration in the first page, in words.
 const READING_AT: usize = 3;
 
+/// The readings of the monotonic clock in a turn of a Go program that take no time. Go's scheduler reads it at every
+/// eighth change of a goroutine's state, so a line of log would otherwise shift everything after it.
+const FREE_READINGS: u64 = 64;
+const FREE_READINGS_AT: usize = 9;
+
 /// The functions of the vDSO, in the same order as ours.
 const FUNCTIONS: [&str; 6] = [
     "__vdso_clock_gettime",
@@ -133,7 +139,15 @@ std::arch::global_asm!(
     "je 12f",
     "cmp edi, 11",
     "ja 12f",
-    "tribunal_count_reading",
+    "cmp edi, 1",
+    "jne 14f",
+    "cmp qword ptr [0x10048], 0",
+    "je 14f",
+    "dec qword ptr [0x10048]",
+    "mov rcx, [0x10010]",
+    "mov rax, [0x10000]",
+    "jmp 15f",
+    "14: tribunal_count_reading",
     "mov rcx, [0x10010]",
     "test edi, edi",
     "je 11f",
@@ -144,7 +158,7 @@ std::arch::global_asm!(
     "11: mov rcx, [0x10008]",
     "13: mov rax, [0x10000]",
     "tribunal_pass_time",
-    "add rax, rcx",
+    "15: add rax, rcx",
     "xor edx, edx",
     "mov ecx, 1000000000",
     "div rcx",
@@ -316,6 +330,11 @@ impl ClockPage {
         self.words[1].store(beginning, Ordering::Relaxed);
         self.words[READING_AT].store(reading, Ordering::Relaxed);
         self.words[READINGS_LEFT_AT].store(READINGS_PER_TURN, Ordering::Relaxed);
+    }
+
+    pub(super) fn allow_free_readings(&self, is_go: bool) {
+        let free = if is_go { FREE_READINGS } else { 0 };
+        self.words[FREE_READINGS_AT].store(free, Ordering::Relaxed);
     }
 
     /// Undoes the last reading of this turn, if there is one.

@@ -22,6 +22,7 @@ use nix::unistd::{ForkResult, Pid, getgid, getuid, sethostname, setsid};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::clock_page::ClockPage;
+use super::debugger::Debugger;
 use super::disks::DiskServer;
 use super::link::{CLOCK, Link, MOUNT, NAMESPACE, Report, STDERR, STDOUT, TRACE, lost};
 use super::mounts::{self, NAME};
@@ -33,11 +34,15 @@ pub(crate) const USER: u32 = 1000;
 
 /// Runs a world and collects its results. Returns `None` if it was stopped.
 pub(crate) fn run(world: &World, stop: &dyn Fn() -> bool) -> Result<Option<Outcome>, Error> {
-    launch(world, None)?.finish(world, stop)
+    launch(world, None, None)?.finish(world, stop)
 }
 
 /// Starts a world, which runs to its end or until it is to `hold` for a snapshot.
-pub(super) fn launch(world: &World, hold: Option<Duration>) -> Result<Link, Error> {
+pub(super) fn launch(
+    world: &World,
+    hold: Option<Duration>,
+    debugger: Option<Box<Debugger>>,
+) -> Result<Link, Error> {
     // The world sees all files as read-only, so this one is opened before.
     let create = |path: &PathBuf| {
         File::create(path).map_err(|error| Error::Results {
@@ -48,11 +53,12 @@ pub(super) fn launch(world: &World, hold: Option<Duration>) -> Result<Link, Erro
     let trace = world.trace.as_ref().map(create).transpose()?;
     let (mut link, [socket, lifeline]) = Link::new().map_err(lost)?;
 
-    let kept = [
+    let mut kept = vec![
         socket.as_raw_fd(),
         lifeline.as_raw_fd(),
         trace.as_ref().map_or(0, File::as_raw_fd),
     ];
+    kept.extend(debugger.iter().flat_map(|it| it.descriptors()));
     if let ForkResult::Parent { child } = system::fork_beside_threads(&kept).map_err(lost)? {
         link.helper = Some(child);
         return Ok(link);
@@ -78,7 +84,7 @@ pub(super) fn launch(world: &World, hold: Option<Duration>) -> Result<Link, Erro
             let layers = mounts::mount_all(world).map_err(Report::obstacle(MOUNT))?;
             reporter.send_folder();
             let mut supervisor = start_world(world, trace)?;
-            supervisor.disks = disks;
+            (supervisor.disks, supervisor.debugger) = (disks, debugger);
             supervisor.branches.hold = hold;
             let descriptors = super::snapshot::own_descriptors();
             match supervisor.run_to_end(world) {

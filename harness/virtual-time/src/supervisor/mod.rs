@@ -8,6 +8,7 @@ mod answer;
 mod branch;
 mod checksums;
 mod clock_page;
+mod debugger;
 mod disks;
 mod exec;
 mod journal;
@@ -36,6 +37,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub(crate) use clock_page::{SPARE, TEXT_FILE, TEXT_FILE_NAME};
+pub(crate) use debugger::inspect;
 pub(crate) use launch::{USER, run};
 pub(crate) use process::{After, Awaited, Descriptor, Process, Stopped, Thread, Wait};
 pub(crate) use snapshot::Holder;
@@ -103,6 +105,7 @@ pub(crate) struct Supervisor {
     stops_for_nothing: BTreeSet<i32>,
     waits: waits::Waits,
     nodes: nodes::Nodes,
+    debugger: Option<Box<debugger::Debugger>>,
 }
 
 /// What a thread did in its turn.
@@ -155,6 +158,7 @@ impl Supervisor {
             stops_for_nothing: BTreeSet::new(),
             waits: waits::Waits::default(),
             nodes: nodes::Nodes::new(world),
+            debugger: None,
         }
     }
 
@@ -163,6 +167,7 @@ impl Supervisor {
     fn run(&mut self) -> Option<Ending> {
         loop {
             self.let_time_pass();
+            self.debug_between_turns();
             if let Some(ending) = self.ending.take() {
                 return Some(ending);
             }
@@ -231,7 +236,7 @@ impl Supervisor {
         }
         self.waits
             .awake()
-            .find(|id| *id != current && self.watches(*id))
+            .find(|id| *id != current && self.watches(*id) && self.can_run(*id))
     }
 
     /// Returns the thread that runs next. Usually it is the same as before, and sometimes another.

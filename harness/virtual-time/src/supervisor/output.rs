@@ -81,17 +81,23 @@ impl Supervisor {
         if bytes.as_deref().is_some_and(has_timestamp) {
             self.clock.refund_reading();
         }
+        self.clock.allow_free_readings(self.is_go(call.process));
 
         let is_free = earlier < FREE_LINES;
-        if (bytes.is_none() || !is_free) && !self.complete_call(id) {
+        let cause = bytes.as_ref().and_then(|it| self.debug_output(call, it));
+        if (bytes.is_none() || !is_free || cause.is_some()) && !self.complete_call(id) {
             return false;
         }
         if bytes.is_none() {
             // This fails only if the call did.
             let _ = self.settle_status(call);
         }
-        if is_free {
-            let _ = system::resume(id, Until::NextStop, 0);
+        if let Some(cause) = cause {
+            self.debug_at(cause);
+        }
+        // A user's command must find the node as it is now.
+        if is_free && self.can_run(id) {
+            let _ = self.resume(id, Until::NextStop, 0);
             return true;
         }
 

@@ -81,6 +81,12 @@ fn patch(call: &Call) -> Option<()> {
 }
 
 impl Supervisor {
+    pub(super) fn is_go(&self, process: i32) -> bool {
+        self.processes
+            .get(&process)
+            .is_some_and(|it| it.shortcuts.is_go())
+    }
+
     /// Learns from a call which calls will follow.
     pub(super) fn expect_calls_after(&mut self, call: &Call) {
         let is_poll = call.number == libc::SYS_epoll_pwait as u64;

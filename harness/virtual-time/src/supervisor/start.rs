@@ -29,7 +29,12 @@ const HELD_AT: [i64; 4] = [
 /// Starts the first program. It stops before its first instruction.
 pub(super) fn start(command: &mut Command, world: &World) -> io::Result<i32> {
     let can_hold = world.first_watches && sees_call_sites(world.seed);
-    system::trace_from_start(command, filters(if can_hold { &HELD_AT } else { &[] })?);
+    start_stopping_at(command, if can_hold { &HELD_AT } else { &[] })
+}
+
+/// Starts a program that also stops at these calls, although the kernel makes them.
+pub(super) fn start_stopping_at(command: &mut Command, calls: &[i64]) -> io::Result<i32> {
+    system::trace_from_start(command, filters(calls)?);
     let child = command.spawn()?.id() as i32;
     system::wait_for(child)?;
     let options = Options::PTRACE_O_TRACECLONE

@@ -17,7 +17,9 @@ impl Supervisor {
     /// Waits until the running thread stops for another reason than to log, and records why.
     pub(super) fn await_stop(&mut self, id: i32) {
         for lines in 0.. {
-            match self.watch(id) {
+            let status = self.watch(id);
+            self.lift_breakpoints(id, *status.as_ref().unwrap_or(&None));
+            match status {
                 Ok(Some(Status::Event(libc::PTRACE_EVENT_SECCOMP))) => match self.call_of(id) {
                     Some((call, _)) if self.is_output(&call) => {
                         if self.pass_output(&call, lines) {
@@ -55,6 +57,7 @@ impl Supervisor {
                 let _ = system::resume(id, Until::EndOfCall, 0);
                 let _ = system::wait_for(id);
                 self.started_program(id);
+                self.debug_exec(id);
             }
             Status::Event(libc::PTRACE_EVENT_EXIT) => self.exits(id),
             Status::Event(event) => self.has_child(id, event),
@@ -88,6 +91,7 @@ impl Supervisor {
 
     /// Gives a thread a signal when it continues.
     fn signalled(&mut self, id: i32, signal: i32) {
+        self.debug_signal(id, signal);
         self.digest.add(signal as u64);
         if let Some(trace) = &mut self.trace {
             let at = ptrace::getregs(Pid::from_raw(id)).map_or(0, |registers| registers.rip);
@@ -231,6 +235,7 @@ impl Supervisor {
             .count();
         let (code, signal) = (status >> 8 & 0xff, status & 0x7f);
         if threads == 1 || call == libc::SYS_exit_group || signal != 0 {
+            self.debug_exit(id, code);
             self.end_process(process, code, signal);
             return;
         }
@@ -321,6 +326,7 @@ impl Supervisor {
             self.kernel.release(context.signal);
         }
         self.give_back_memory(process);
+        self.debug_end(process, code, signal);
         let exited = (process == self.first).then_some(crate::Ending::Exited { code, signal });
         if let Some(ending) = self.explain_failure(process, code, signal).or(exited) {
             self.ending = Some(ending);

@@ -118,6 +118,8 @@ pub(super) enum Until {
     NextStop,
     /// The same, but also to the end of the call that it is in.
     EndOfCall,
+    /// Like `NextStop`, but at most one instruction.
+    NextInstruction,
 }
 
 /// Lets a stopped thread continue, with a signal or with 0 for none.
@@ -125,8 +127,9 @@ pub(super) fn resume(thread: i32, until: Until, signal: i32) -> io::Result<()> {
     let request = match until {
         Until::NextStop => libc::PTRACE_CONT,
         Until::EndOfCall => libc::PTRACE_SYSCALL,
+        Until::NextInstruction => libc::PTRACE_SINGLESTEP,
     };
-    // SAFETY: both requests take only numbers. (nix has no names for real-time signals, which C libraries use.)
+    // SAFETY: these requests take only numbers. (nix has no names for real-time signals, which C libraries use.)
     let result = unsafe { libc::ptrace(request, thread, 0_usize, signal as usize) };
     checked(result).map(drop)
 }

@@ -85,7 +85,7 @@ impl Supervisor {
                 });
                 return Ok(None);
             }
-            if waited >= MOST_IN_KERNEL {
+            if waited >= MOST_IN_KERNEL && !self.runs_command() {
                 self.ending = Some(Ending::WaitsInKernel {
                     program,
                     thread: id,
@@ -96,11 +96,15 @@ impl Supervisor {
     }
 
     /// Handles a stop that must not end a thread's turn, and returns whether it was one. How often a program asks for
-    /// the processor depends on the machine, and which blocks have breakpoints depends on earlier runs.
+    /// the processor depends on the machine, and its breakpoints depend on earlier runs and on the user.
     fn is_unnoticed(&mut self, id: i32, status: Status) -> bool {
         match status {
-            Status::Signal(libc::SIGSEGV) => self.identifies_processor(id),
-            Status::Signal(libc::SIGTRAP) => self.enters_block(id),
+            Status::Signal(libc::SIGSEGV) => {
+                self.identifies_processor(id) || self.debug_trap(id, libc::SIGSEGV)
+            }
+            Status::Signal(libc::SIGTRAP) => {
+                self.enters_block(id) || self.debug_trap(id, libc::SIGTRAP)
+            }
             _ => false,
         }
     }
@@ -111,12 +115,12 @@ impl Supervisor {
     }
 
     /// Lets a thread continue that the watchdog has stopped.
-    fn resume_watched(&self, id: i32) -> io::Result<()> {
+    fn resume_watched(&mut self, id: i32) -> io::Result<()> {
         let until = match self.is_in_code(id) {
             true => Until::NextStop,
             false => Until::EndOfCall,
         };
-        system::resume(id, until, 0)
+        self.resume(id, until, 0)
     }
 }
 

@@ -203,10 +203,16 @@ impl Supervisor {
     }
 
     /// Returns the living processes of a host, youngest first.
-    fn processes_on(&self, host: Host) -> Vec<i32> {
+    pub(super) fn processes_on(&self, host: Host) -> Vec<i32> {
         let processes = self.processes.iter().rev();
         let living = processes.filter(|(_, it)| it.host == host && !it.has_ended);
         living.map(|(id, _)| *id).collect()
+    }
+
+    /// Returns the folder with the data of a node.
+    pub(super) fn folder_of(&self, host: Host) -> Option<std::path::PathBuf> {
+        let index = self.nodes.index_of(host)?;
+        Some(self.nodes.nodes[index].node.folder.clone())
     }
 
     /// Returns the microseconds since the test began, if it has.

@@ -56,16 +56,16 @@ pub(super) struct Memory {
 }
 
 /// The first line about a mapping: `7ffff7fc1000-7ffff7fc2000 rw-s 00000000 00:01 1034    /memfd:shared (deleted)`.
-struct Line<'a> {
-    range: Range<u64>,
-    access: &'a str,
-    offset: u64,
+pub(crate) struct Line<'a> {
+    pub(crate) range: Range<u64>,
+    pub(crate) access: &'a str,
+    pub(crate) offset: u64,
     file: (u64, u64),
-    name: &'a str,
+    pub(crate) name: &'a str,
 }
 
 impl<'a> Line<'a> {
-    fn parse(line: &'a str) -> Option<Self> {
+    pub(crate) fn parse(line: &'a str) -> Option<Self> {
         let number = |text| u64::from_str_radix(text, 16).ok();
         let mut fields = line.splitn(6, ' ');
         let (start, end) = fields.next()?.split_once('-')?;

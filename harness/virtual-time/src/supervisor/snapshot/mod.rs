@@ -28,6 +28,7 @@ use nix::unistd::ForkResult;
 
 use self::files::Files;
 use self::image::ProcessImage;
+pub(super) use self::mappings::Line as MapsLine;
 use self::tree::Tree;
 use super::clock_page::ClockPage;
 use super::launch::{Reporter, help, launch};
@@ -55,7 +56,7 @@ impl Holder {
         after: Duration,
         stop: &dyn Fn() -> bool,
     ) -> io::Result<(Self, Duration)> {
-        let mut link = launch(world, Some(after)).map_err(io::Error::other)?;
+        let mut link = launch(world, Some(after), None).map_err(io::Error::other)?;
         let why = match link.report(stop).map_err(io::Error::other)? {
             Some(Report::Held(time)) => return Ok((Self(link), time)),
             Some(Report::Failed(why)) => why,

@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# A replay must stop a C, a Go and a Rust server at a log line, where gdb finds the function that wrote it. Breakpoints
+# and more logging must not change the run. Needs `ci/install.sh gdb go tools`.
+# usage: ci/tests/debugger.sh path/to/tribunal [c|go|rust]...
+set -euo pipefail
+tribunal=$(realpath "${1:?path to the tribunal binary}")
+shift
+[ $# -gt 0 ] || set -- c go rust
+sources=$(dirname "$(realpath "$0")")/debugger
+out=$(mktemp -d)
+replay=
+trap '[ -z "$replay" ] || kill "$replay" 2>/dev/null; rm -rf "$out"' EXIT
+cd "$out"
+cp "$sources/subject.toml" .
+touch log replay.log
+
+fail() {
+    tail -n 60 replay.log log
+    echo "DEBUGGER: $*"
+    exit 1
+}
+expect() { # patterns that the last output must have
+    for pattern; do grep -qE -- "$pattern" log || fail "no line matches: $pattern"; done
+}
+audit() {
+    "$tribunal" audit subject.toml --virtual-time --faults none --seed 0 --time-limit 2 --shrink off \
+        --expect invalid "$@" >log 2>&1 || fail "the audit did not fail"
+}
+replay() { timeout 60 "$tribunal" replay "$@" >log 2>&1; }
+
+# Stops n2 at a moment, and runs the gdb command that the replay prints, with more commands for gdb.
+debug() {
+    local command='' line commands=()
+    for line in "${@:2}"; do commands+=(-ex "$line"); done
+    : >replay.log
+    timeout 120 "$tribunal" replay --at "$1" --debug n2 >replay.log 2>&1 &
+    replay=$!
+    until command=$(grep '^  gdb ' replay.log); do
+        kill -0 "$replay" 2>/dev/null || fail "the replay did not wait for gdb"
+        sleep 0.1
+    done
+    eval "timeout 100 $command -nx -batch \"\${commands[@]}\"" >log 2>&1 || fail "gdb failed"
+    wait "$replay" || fail "the replay failed"
+    replay=
+}
+
+check() { # a server, its function that logs, and the expression for its count of writes
+    audit --set "server=$1"
+    debug 'write 2 stored' backtrace 'info threads' "break $2" continue "print $3" next next 'monitor time' delete continue
+    expect "^#[0-9]+ .*$2 \(" "^#[0-9]+ .*serve \(" 'waits in (accept|futex|epoll)' "Breakpoint 1, .*$2 \(" '^[$]1 = 2$' \
+        'stopped at [0-9.]+s'
+    grep -q 'after n2 logged: .*write 2 stored' replay.log || fail "the replay did not name the line"
+    grep -q 'was identical' replay.log || fail "gdb has changed the run"
+
+    replay --at 'write 2 stored' --node n2 --core || fail "no core file"
+    gdb -nx -batch -ex backtrace "server-$1" n2.core >log 2>&1 || fail "gdb cannot read the core file"
+    expect "^#[0-9]+ .*$2 \("
+
+    replay --set log=debug --expect invalid || fail "the replay with more logging did not fail"
+    expect 'identical history'
+    grep -q 'request of' "$(sed -n 's/^ *logs  *//p' log)/n2.log" || fail "the replay did not log more"
+    echo "$1: a backtrace with $2 from gdb and from a core file; breakpoints and logging left the run as it was"
+}
+
+check_more() {
+    debug 'write 2 stored' 'print (int) strlen("four")' 'watch writes' continue 'print writes' finish
+    expect '^[$]1 = 4$' 'New value = 3' 'serve \('
+
+    # The thread has not got to its file yet. The query runs beside it, so it sees the value that was just logged.
+    # shellcheck disable=SC2016 # the variables are those of the command
+    replay --at 'n2/write 2 stored/' --exec 'echo "$NODE has $(cat writes)"; tail -n 1 ../n2.log
+        bash -c "exec 3<>/dev/tcp/$HOST/$PORT; printf \"*1\r\n\\\$3\r\nGET\r\n\" >&3; head -n 2 <&3"' || fail "--exec failed"
+    expect '^n2 has 1$' "^$(sed -n 's/^write 2 stored //p' log)"$'\r$'
+    ! replay --at 1s --exec 'exit 3' || fail "a command that failed was not reported"
+    expect 'stopped the cluster at 1.000000s' 'exited with code 3'
+
+    ! replay --at 'no such line' --core || fail "a line that was never logged was found"
+    expect 'no line .* matches'
+    ! replay --at 1h --core || fail "a time after the end was reached"
+    expect 'the run ends before'
+    ! replay --debug n3 || fail "a node that does not exist was accepted"
+    expect 'expected one of: n1, n2$'
+    ! replay --set colour=red || fail "an unknown parameter was accepted"
+    expect 'no parameter .colour.'
+    replay --core || fail "no core files at the failure"
+    expect 'as the wrong answer arrives' 'wrote n1.core' 'wrote n2.core'
+
+    audit --set log=crash --nodes 1
+    replay --core || fail "no core file at the crash"
+    gdb -nx -batch -ex backtrace server-c n1.core >log 2>&1 || fail "gdb cannot read the core file"
+    expect SIGABRT 'apply_write \('
+    echo "c: watchpoints, calls, commands, crashes and errors"
+}
+
+for server; do
+    case $server in
+    c)
+        cc -g -pthread -o server-c "$sources/server.c"
+        check c apply_write writes
+        check_more
+        ;;
+    go)
+        GOCACHE=${GOCACHE:-$out/cache} go build -gcflags='-N -l' -o server-go "$sources/server.go"
+        check go main.applyWrite "'main.writes'"
+        ;;
+    rust)
+        rustc --edition 2021 -g -o server-rust "$sources/server.rs"
+        check rust server::apply_write register.writes
+        ;;
+    *) fail "unknown server '$server'" ;;
+    esac
+done

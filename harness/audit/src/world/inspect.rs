@@ -1,0 +1,310 @@
+//! Stops a replay at a moment, to look at a node.
+
+use std::cell::Cell;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixListener;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use regex_lite::Regex;
+use tribunal_engine::moment::Moment;
+use tribunal_histories::NodeId;
+use tribunal_report::exit::Failure;
+use tribunal_virtual_time::hosts::Host;
+use tribunal_virtual_time::inspection::{At, Inspection, Notice, Target};
+use tribunal_virtual_time::{Ending, Outcome};
+
+use super::places::{host_of_node, node_on};
+use super::recipe::Recipe;
+use super::replay::{in_scratch, refusal, replay};
+use crate::moment::last_answer_us;
+
+/// When to stop a replay, and what to do there.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    pub moment: &'a Moment,
+    /// The name of the node, and the id or the program of its process.
+    pub node: Option<&'a str>,
+    pub process: Option<&'a str>,
+    pub awaits_debugger: bool,
+    /// True if core files are written to the working directory.
+    pub writes_cores: bool,
+    pub command: Option<&'a str>,
+    /// Parameters of the subject file that get other values.
+    pub parameters: &'a [(String, String)],
+}
+
+/// Something that the user has to know while a replay is inspected.
+#[derive(Debug)]
+pub enum Progress {
+    Stopped {
+        /// The time since the test began, if it has.
+        time: Option<Duration>,
+        /// The node that logged or crashed, and its line or how it ends.
+        cause: Option<(String, String)>,
+        /// If the replay has differed from the recorded run so far: the variables and files that have changed.
+        changes: Option<Vec<String>>,
+    },
+    /// A core file was written. The program is given if this machine has it.
+    Core(Target, String, Option<PathBuf>),
+    /// gdb is awaited at a socket. The program is given if this machine has it and its libraries at the same paths.
+    AwaitsDebugger(Target, PathBuf, Option<PathBuf>),
+}
+
+/// How an inspection has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Inspected {
+    /// All was done. The number is the exit code of the command, or 0.
+    Done(i32),
+    /// gdb has let the run continue to its end. Says whether it was the recorded run, if that can be known.
+    Finished(Option<bool>),
+    Interrupted,
+}
+
+/// The names of a run's nodes, which its logs show.
+#[derive(Clone, Copy)]
+struct Names {
+    /// The number in the name of the first node.
+    first: usize,
+    /// The number of nodes, or 0 if the folder has no logs.
+    count: usize,
+}
+
+impl Names {
+    fn of(folder: &Path) -> Self {
+        let has_log = |number: &usize| {
+            let mut files = ["log", "stderr"].into_iter();
+            files.any(|suffix| folder.join(format!("n{number}.{suffix}")).exists())
+        };
+        let first = usize::from(!has_log(&0));
+        let count = (first..).take_while(has_log).count();
+        Self { first, count }
+    }
+
+    fn name(self, host: Host) -> Option<String> {
+        Some(format!("n{}", node_on(host)?.index() + self.first))
+    }
+
+    fn host(self, name: &str) -> Result<Host, Failure> {
+        let number = name.strip_prefix('n').and_then(|it| it.parse::<u8>().ok());
+        let index = number.and_then(|number| usize::from(number).checked_sub(self.first));
+        let index = index.filter(|index| *index < self.count || self.count == 0);
+        let host = index.map(|index| host_of_node(NodeId::from_index(index)));
+        host.ok_or_else(|| {
+            let numbers = (self.first..).take(self.count.max(1));
+            let names: Vec<_> = numbers.map(|number| format!("n{number}")).collect();
+            Failure::usage(format!(
+                "this run has no node `{name}`; expected one of: {}",
+                names.join(", ")
+            ))
+        })
+    }
+}
+
+/// Repeats the run whose recipe is in a folder up to a moment, and does there what is requested.
+pub fn inspect(
+    folder: &Path,
+    request: &Request<'_>,
+    tell: &dyn Fn(Progress),
+    stop: &dyn Fn() -> bool,
+) -> Result<Inspected, Failure> {
+    let mut recipe = Recipe::read(folder)?;
+    recipe.set(request.parameters)?;
+    let names = Names::of(folder);
+    let host = request.node.map(|node| names.host(node)).transpose()?;
+
+    let attempt = Attempt {
+        recipe,
+        request,
+        names,
+        host,
+    };
+    let mut end = Duration::ZERO;
+    for at in attempt.places(folder, stop)? {
+        match attempt.run(at, tell, stop)? {
+            Ok(inspected) => return Ok(inspected),
+            Err(outcome) => end = outcome.time,
+        }
+    }
+
+    Err(Failure::usage(match request.moment {
+        Moment::Line { node, pattern } => format!(
+            "no line in the output of {} matches `{pattern}`; `tribunal logs` shows the lines",
+            node.as_deref().unwrap_or("any node")
+        ),
+        Moment::Failure => {
+            "this run has neither a wrong answer nor a crash; choose a moment with `--at`"
+                .to_owned()
+        }
+        moment => format!(
+            "the run ends before {moment}: it takes {:.3}s, including the start of the nodes",
+            end.as_secs_f64()
+        ),
+    }))
+}
+
+struct Attempt<'a> {
+    recipe: Recipe,
+    request: &'a Request<'a>,
+    names: Names,
+    host: Option<Host>,
+}
+
+impl Attempt<'_> {
+    /// Returns where to stop. Each is tried if the run has ended without the one before.
+    fn places(&self, folder: &Path, stop: &dyn Fn() -> bool) -> Result<Vec<At>, Failure> {
+        Ok(match self.request.moment {
+            Moment::Time(time) => vec![At::Time(*time)],
+            Moment::Step(_) => return Err(Failure::usage("this run has no numbered steps")),
+            Moment::Failure => {
+                let run = replay(folder, stop)?.outcomes;
+                let answered = last_answer_us(&run.verdict, &run.history);
+                vec![answered.map_or(At::Crash, |us| At::Time(Duration::from_micros(us)))]
+            }
+            Moment::Line { node, pattern } => {
+                let pattern = Regex::new(pattern).map_err(|error| {
+                    Failure::usage(format!(
+                        "`{pattern}` is not a regular expression: {error}; write \\( and \\[ for literal brackets"
+                    ))
+                })?;
+                // All nodes tend to write the same lines, and those of the chosen node come first.
+                let hosts = match (node, self.host) {
+                    (Some(node), _) => vec![Some(self.names.host(node)?)],
+                    (None, Some(host)) => vec![Some(host), None],
+                    (None, None) => vec![None],
+                };
+                let line_of = |wanted: Option<Host>| {
+                    let pattern = pattern.clone();
+                    At::Line(Box::new(move |host, line| {
+                        wanted.is_none_or(|wanted| wanted == host) && pattern.is_match(line)
+                    }))
+                };
+                hosts.into_iter().map(line_of).collect()
+            }
+        })
+    }
+
+    /// Runs the world once. The inner error is its outcome if it has ended without reaching the moment.
+    fn run(
+        &self,
+        at: At,
+        tell: &dyn Fn(Progress),
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Result<Inspected, Outcome>, Failure> {
+        let (request, names) = (self.request, self.names);
+        let socket = request.awaits_debugger.then(Socket::open).transpose()?;
+        let (socket, listener) = socket.unzip();
+        let here = Path::new(".");
+        let cores = request.writes_cores.then(|| File::open(here)).transpose();
+        let inspection = Inspection {
+            at,
+            name_of: Box::new(move |host| names.name(host)),
+            host: self.host,
+            process: request.process.map(str::to_owned),
+            cores: cores.map_err(Failure::cannot("read", here))?,
+            command: request.command.map(str::to_owned),
+            debugger: listener,
+        };
+
+        let (is_reached, last) = (Cell::new(false), Cell::new(None));
+        let pass_on = |notice| match notice {
+            Notice::Done(code) => last.set(Some(Ok(Inspected::Done(code)))),
+            Notice::Failed(why) => last.set(Some(Err(Failure::unavailable(why)))),
+            notice => {
+                is_reached.set(true);
+                self.progress(notice, socket.as_ref())
+                    .into_iter()
+                    .for_each(tell);
+            }
+        };
+        let mut recipe = self.recipe.clone();
+        let outcome = in_scratch(&self.recipe, |scratch| {
+            recipe.hide_foreign_home(&scratch.with_file_name("home"));
+            recipe.world(scratch).inspect(inspection, &pass_on, stop)
+        });
+
+        match (last.take(), outcome.map_err(Failure::unavailable)?) {
+            (Some(last), _) => last.map(Ok),
+            (None, None) => Ok(Ok(Inspected::Interrupted)),
+            (None, Some(outcome)) => self.ended(outcome, is_reached.get()),
+        }
+    }
+
+    /// Interprets a world that has ended by itself.
+    fn ended(
+        &self,
+        outcome: Outcome,
+        is_reached: bool,
+    ) -> Result<Result<Inspected, Outcome>, Failure> {
+        let ending = &outcome.ending;
+        if is_reached && self.request.command.is_some() {
+            return Err(Failure::unavailable(format!(
+                "the command cannot finish: {ending}"
+            )));
+        }
+        if is_reached {
+            let recorded = self.recipe.outcome.as_ref();
+            let is_same = recorded.map(|recorded| recorded.digest == outcome.digest);
+            return Ok(Ok(Inspected::Finished(is_same)));
+        }
+        match ending {
+            Ending::Exited { code: 1.., .. } => Err(refusal(&outcome.stderr)),
+            _ => Ok(Err(outcome)),
+        }
+    }
+
+    fn progress(&self, notice: Notice, socket: Option<&Socket>) -> Option<Progress> {
+        let program = |target: &Target| {
+            let program = self.recipe.path_now(&target.program);
+            (!target.has_own_root && program.is_file()).then_some(program)
+        };
+        Some(match notice {
+            Notice::Reached {
+                time,
+                cause,
+                differs,
+            } => Progress::Stopped {
+                time,
+                cause,
+                changes: differs.then(|| self.recipe.changed(false)),
+            },
+            Notice::Core(target, name) => {
+                let program = program(&target);
+                Progress::Core(target, name, program)
+            }
+            Notice::AwaitsDebugger(target) => {
+                let program = program(&target).filter(|now| *now == target.program);
+                Progress::AwaitsDebugger(target, socket?.path.clone(), program)
+            }
+            Notice::Done(_) | Notice::Failed(_) => return None,
+        })
+    }
+}
+
+/// The socket for gdb. Whoever connects controls the node, so it is in a folder that only this user can enter.
+struct Socket {
+    path: PathBuf,
+    _folder: tempfile::TempDir,
+}
+
+impl Socket {
+    fn open() -> Result<(Self, UnixListener), Failure> {
+        let open = || -> io::Result<_> {
+            let folder = tempfile::Builder::new()
+                .prefix("tribunal-")
+                .permissions(fs::Permissions::from_mode(0o700))
+                .tempdir()?;
+            let path = folder.path().join("gdb");
+            let listener = UnixListener::bind(&path)?;
+            let _folder = folder;
+            Ok((Self { path, _folder }, listener))
+        };
+        open().map_err(|error| {
+            Failure::io(format!(
+                "cannot create a socket for gdb: {error}; set TMPDIR to a writable folder with a short path"
+            ))
+        })
+    }
+}

@@ -1,0 +1,298 @@
+//! Notices that the moment of an inspection has come, chooses a process, and begins what was asked for.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nix::libc;
+use nix::sys::signal::Signal;
+
+use super::gdb::Session;
+use super::{Debugger, core_file};
+use crate::calls::{Call, bit};
+use crate::hosts::{Host, NOWHERE};
+use crate::inspection::{At, Notice, Target};
+use crate::supervisor::signals::SignalSets;
+use crate::supervisor::{Supervisor, mounts, program_name};
+
+/// The signals by which a program fails.
+const FAULTS: [i32; 5] = [
+    libc::SIGILL,
+    libc::SIGABRT,
+    libc::SIGBUS,
+    libc::SIGFPE,
+    libc::SIGSEGV,
+];
+
+/// The longest line that is kept until its end.
+const LINE_MAX: usize = 1 << 20;
+
+/// The thread that has brought the moment about.
+pub(in crate::supervisor) struct Cause {
+    thread: i32,
+    /// Its line, or how it ends.
+    text: String,
+    /// The signal that it is about to get, or 0.
+    signal: i32,
+}
+
+pub(super) fn signal_name(signal: i32) -> String {
+    Signal::try_from(signal).map_or_else(|_| format!("signal {signal}"), |it| it.to_string())
+}
+
+/// Returns the root folder of a thread, and the path of its program below that.
+pub(super) fn root_and_program(thread: i32) -> (PathBuf, PathBuf) {
+    let [root, program] = ["root", "exe"]
+        .map(|name| fs::read_link(format!("/proc/{thread}/{name}")).unwrap_or_default());
+    let program = Path::new("/").join(program.strip_prefix(&root).unwrap_or(&program));
+    (root, program)
+}
+
+impl Supervisor {
+    /// Returns the time since the test began, if it has.
+    pub(super) fn test_time(&self) -> Option<Duration> {
+        let since = self.kernel.message_log.since?;
+        Some(Duration::from_nanos(self.kernel.now - since))
+    }
+
+    fn host_of_thread(&self, thread: i32) -> Host {
+        let process = self.processes.get(&self.process_of(thread));
+        process.map_or(NOWHERE, |it| it.host)
+    }
+
+    /// Returns the TCP ports at which a process listens.
+    pub(super) fn listening_ports(&self, process: i32) -> Vec<u16> {
+        let descriptors = self.processes.get(&process).into_iter();
+        let objects = descriptors.flat_map(|it| it.descriptors.values().map(|it| it.object));
+        let listeners = objects.filter(|object| self.kernel.listens(*object));
+        let port = |object| {
+            let address = self.kernel.socket(object).ok()?.bound.as_ref()?;
+            Some(address.ip_and_port()?.1)
+        };
+        listeners.filter_map(port).collect()
+    }
+
+    /// Looks at what a thread is about to write to its log. Returns the cause for [`debug_at`](Self::debug_at) if that
+    /// completes the line which is looked for.
+    pub(in crate::supervisor) fn debug_output(
+        &mut self,
+        call: &Call,
+        bytes: &[u8],
+    ) -> Option<Cause> {
+        let host = self
+            .debugger
+            .is_some()
+            .then(|| self.host_of_thread(call.thread))?;
+        let debugger = self.debugger.as_mut().filter(|it| !it.is_reached)?;
+        (debugger.inspection.name_of)(host)?;
+        let At::Line(is_meant) = &mut debugger.inspection.at else {
+            return None;
+        };
+
+        let unfinished = debugger.unfinished.entry(call.process).or_default();
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            unfinished.extend_from_slice(piece);
+            if piece.ends_with(b"\n") || unfinished.len() > LINE_MAX {
+                let line = std::mem::take(unfinished);
+                let line = String::from_utf8_lossy(&line);
+                let text = line.trim_end_matches(['\r', '\n']);
+                if is_meant(host, text) {
+                    return Some(Cause {
+                        thread: call.thread,
+                        text: text.to_owned(),
+                        signal: 0,
+                    });
+                }
+            }
+        }
+        None
+    }
+
+    /// Begins the inspection.
+    pub(in crate::supervisor) fn debug_at(&mut self, cause: Cause) {
+        self.with_debugger(|world, debugger| debugger.begin(world, Some(cause)));
+    }
+
+    /// Tells the debugger that a thread is about to get a signal.
+    pub(in crate::supervisor) fn debug_signal(&mut self, thread: i32, signal: i32) {
+        if self.debugger.is_none()
+            || !FAULTS.contains(&signal)
+            || SignalSets::of(thread).handled & bit(signal) != 0
+        {
+            return;
+        }
+
+        self.with_debugger(|world, debugger| {
+            if let Some(session) = debugger.session_of(world, thread) {
+                session.report(thread, signal, "");
+                debugger.serve(world);
+            } else if debugger.awaits_crash(world, thread) {
+                let text = format!("gets {}", signal_name(signal));
+                let cause = Cause {
+                    thread,
+                    text,
+                    signal,
+                };
+                debugger.begin(world, Some(cause));
+            }
+        });
+    }
+
+    /// Tells the debugger that a thread ends its process with an exit code. The memory is still there.
+    pub(in crate::supervisor) fn debug_exit(&mut self, thread: i32, code: i32) {
+        self.with_debugger(|world, debugger| {
+            // The helpers of a start script often fail on purpose.
+            let process = world.process_of(thread);
+            let parent = world.processes.get(&process).map_or(0, |it| it.parent);
+            let is_server = world.is_watcher(parent) || !world.listening_ports(process).is_empty();
+            if code != 0 && is_server && debugger.awaits_crash(world, thread) {
+                let cause = Cause {
+                    thread,
+                    text: format!("exits with code {code}"),
+                    signal: 0,
+                };
+                debugger.begin(world, Some(cause));
+            }
+        });
+    }
+}
+
+impl Debugger {
+    fn awaits_crash(&self, world: &Supervisor, thread: i32) -> bool {
+        let is_node = (self.inspection.name_of)(world.host_of_thread(thread)).is_some();
+        is_node && !self.is_reached && matches!(self.inspection.at, At::Crash)
+    }
+
+    /// Begins the inspection if its time has come.
+    pub(super) fn check_time(&mut self, world: &mut Supervisor) {
+        if let At::Time(time) = self.inspection.at
+            && !self.is_reached
+            && world.test_time() >= Some(time)
+        {
+            self.begin(world, None);
+        }
+    }
+
+    pub(super) fn name(&self, host: Host) -> String {
+        (self.inspection.name_of)(host).unwrap_or_default()
+    }
+
+    fn begin(&mut self, world: &mut Supervisor, cause: Option<Cause>) {
+        self.is_reached = true;
+        // If all threads were waiting, the clock has jumped beyond the time, but nothing has happened since.
+        let time = match self.inspection.at {
+            At::Time(time) => Some(time),
+            _ => world.test_time(),
+        };
+        let described = cause.as_ref().map(|cause| {
+            let node = self.name(world.host_of_thread(cause.thread));
+            (node, cause.text.clone())
+        });
+        self.tell(&Notice::Reached {
+            time,
+            cause: described,
+            differs: world.checksums.has_differed(),
+        });
+
+        match self.start_work(world, cause.as_ref()) {
+            Err(why) => self.tell(&Notice::Failed(why)),
+            Ok(()) if self.session.is_some() => self.serve(world),
+            Ok(()) if self.command.is_none() => self.tell(&Notice::Done(0)),
+            Ok(()) => {}
+        }
+    }
+
+    fn start_work(&mut self, world: &mut Supervisor, cause: Option<&Cause>) -> Result<(), String> {
+        let mut running = Vec::new();
+        for process in world.processes.values().filter(|it| !it.has_ended) {
+            if (self.inspection.name_of)(process.host).is_some()
+                && let Err(place) = running.binary_search(&process.host)
+            {
+                running.insert(place, process.host);
+            }
+        }
+        let of_cause = cause.map(|cause| world.host_of_thread(cause.thread));
+        let host = self.inspection.host.or(of_cause);
+        let host = host.or(running.first().copied());
+        let host = host.ok_or("no node is running at this moment; choose another with `--at`")?;
+
+        if let Some(folder) = &self.inspection.cores {
+            for host in self.inspection.host.map_or(running, |host| vec![host]) {
+                let (target, thread, signal) = self.choose(world, host, cause)?;
+                let name = format!("{}.core", target.node);
+                let mut threads = world.threads_of(target.process);
+                threads.retain(|other| *other != thread);
+                threads.insert(0, thread);
+
+                let path = mounts::path_of(folder).join(&name);
+                core_file::write(&path, target.process, &threads, signal)
+                    .map_err(|error| format!("cannot write {name}: {error}"))?;
+                self.tell(&Notice::Core(target, name));
+            }
+        }
+
+        if let Some(listener) = &self.inspection.debugger {
+            let (target, thread, signal) = self.choose(world, host, cause)?;
+            let process = target.process;
+            self.tell(&Notice::AwaitsDebugger(target));
+            let session = Session::accept(listener, process, thread, signal);
+            self.session = Some(session.map_err(|error| format!("cannot serve gdb: {error}"))?);
+        }
+        self.start_command(world, host)
+    }
+
+    /// Returns the process of a node that is looked at, the thread that is shown first, and that thread's signal.
+    fn choose(
+        &self,
+        world: &Supervisor,
+        host: Host,
+        cause: Option<&Cause>,
+    ) -> Result<(Target, i32, i32), String> {
+        let node = self.name(host);
+        let named = |id: i32| (id, program_name(id));
+        let mut all: Vec<_> = world.processes_on(host).into_iter().map(named).collect();
+        all.reverse();
+        if all.is_empty() {
+            return Err(format!(
+                "{node} is not running at this moment; choose another moment, or look at its files with `--exec`"
+            ));
+        }
+
+        let wanted = self.inspection.process.as_ref();
+        let candidates = all.iter().filter(|(id, name)| {
+            wanted.is_none_or(|wanted| wanted == name || *wanted == id.to_string())
+        });
+        let is_cause = |id: i32| cause.is_some_and(|cause| world.process_of(cause.thread) == id);
+        let rank = |id: &i32| {
+            let listens = !world.listening_ports(*id).is_empty();
+            (is_cause(*id), listens, world.processes[id].calls)
+        };
+        let Some(process) = candidates.map(|(id, _)| *id).max_by_key(rank) else {
+            let all: Vec<_> = all
+                .iter()
+                .map(|it| format!("{} ({})", it.1, it.0))
+                .collect();
+            return Err(format!(
+                "{node} has no process `{}`; expected one of: {}",
+                wanted.map_or("", String::as_str),
+                all.join(", ")
+            ));
+        };
+
+        let threads = world.threads_of(process);
+        let first = threads.first().copied().unwrap_or(process);
+        let cause = cause.filter(|_| is_cause(process));
+        let (thread, signal) = cause.map_or((first, 0), |it| (it.thread, it.signal));
+        let (root, program) = root_and_program(thread);
+        all.retain(|(id, _)| *id != process);
+        let target = Target {
+            node,
+            process,
+            program,
+            has_own_root: root != Path::new("/"),
+            threads: threads.len(),
+            others: all,
+        };
+        Ok((target, thread, signal))
+    }
+}
