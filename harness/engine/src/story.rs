@@ -6,6 +6,7 @@ mod snapshot;
 pub mod words;
 
 use tribunal_histories::{NodeId, Role, SortedMap};
+pub use tribunal_protocols::CrashLoss;
 
 use crate::fault_spans::FaultSpan;
 pub use labels::{changes, listed};
@@ -41,6 +42,8 @@ pub struct Story {
     pub words: Option<&'static FamilyWords>,
     /// True if those terms were written for the protocol, and are not the default.
     pub is_known_protocol: bool,
+    /// The steps in which a transaction was decided, each with whether it commits.
+    pub decisions: Vec<(usize, bool)>,
     /// For each step, the first node that it changed.
     changed: Vec<Option<(NodeId, Vec<String>)>>,
 }
@@ -75,6 +78,12 @@ impl StoryStep {
         let (_, rest) = self.name.split_once('→')?;
         rest.split_once(' ').map(|(_, message)| message)
     }
+
+    /// Returns what the disk of its node has lost, if this is a crash in a simulation.
+    pub fn loss(&self) -> Option<CrashLoss> {
+        let crash = self.name.strip_prefix("crash ")?.split(": ").next()?;
+        crash[crash.find("losing ")?..].parse().ok()
+    }
 }
 
 /// The role of a node, and how far its log goes.
@@ -90,6 +99,10 @@ pub struct Standing {
     pub last_index: u64,
     /// The last index that it knows to be committed.
     pub commit_index: u64,
+    /// The last index that it has applied.
+    pub applied_index: u64,
+    /// The number of transactions for which it is prepared without knowing their outcome.
+    pub in_doubt: usize,
 }
 
 impl Standing {
@@ -100,6 +113,12 @@ impl Standing {
             term: node.term,
             last_index: node.last_index,
             commit_index: node.commit_index,
+            applied_index: node.applied_index,
+            in_doubt: node
+                .facts
+                .iter()
+                .take_while(|fact| matches!(fact, Fact::InDoubt(_)))
+                .count(),
         }
     }
 }
@@ -130,6 +149,13 @@ impl Story {
         let nodes = marks_and_states(words, report.after);
         let (marks, states) = nodes.into_iter().unzip();
         let changed = labels::node_changes(report);
+        for (before, after) in report.before.iter().zip(report.after).filter(|it| it.0.up) {
+            for fact in after.facts_since(before) {
+                if let Fact::Decided(_, commits) = fact {
+                    self.decisions.push((self.steps.len(), *commits));
+                }
+            }
+        }
         self.steps.push(StoryStep {
             name: report.name.to_owned(),
             changes: labels::labels(report, &changed),
@@ -224,8 +250,11 @@ fn state(name: NodeId, node: &NodeSnapshot, first: String) -> String {
     ];
     let counts = counts.iter().filter(|(_, count)| *count > 0);
     let counts = counts.map(|(name, count)| format!("{name} {count}"));
-    let mut facts = node.facts.iter().filter_map(|fact| fact_text(name, fact).1);
-    let first_facts = facts.by_ref().take(FACTS_MAX);
+    let mut facts = node.facts.iter().filter(|fact| fact.is_state());
+    let first_facts = facts
+        .by_ref()
+        .take(FACTS_MAX)
+        .filter_map(|fact| fact_text(name, fact).1);
     let mut parts: Vec<_> = [first]
         .into_iter()
         .chain(counts)

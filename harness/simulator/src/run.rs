@@ -8,8 +8,10 @@ use tribunal_engine::judge::{
     Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
 };
 use tribunal_engine::orchestrator::Orchestrator;
+use tribunal_histories::History;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
+use tribunal_report::explain::Waiting;
 
 use crate::conditions::SUCCEEDED_EARLY;
 use crate::plan::Plan;
@@ -106,7 +108,14 @@ fn judge(
     let had_time = matches!(end, End::Complete | End::EventsMax);
     let liveness = match &observer.watched.lacking {
         Some(why) if had_time => judged.never_agreed(why, settings.liveness_us, plan.nodes),
-        _ => judge_liveness(plan, &settings, end, cluster.unanswered, &mut judged),
+        _ => judge_liveness(
+            plan,
+            &settings,
+            end,
+            cluster.unanswered,
+            &history,
+            &mut judged,
+        ),
     };
     judged.parts.push(liveness);
 
@@ -148,6 +157,7 @@ fn judge_liveness(
     settings: &Settings,
     end: End,
     unanswered: Option<Unanswered>,
+    history: &History,
     judged: &mut Judged,
 ) -> Verdict {
     let cut_short = |why: String| {
@@ -163,10 +173,20 @@ fn judge_liveness(
         (End::Violation, _) | (End::Complete, None) => {
             holds(LIVENESS, "every final read was answered in time", 1)
         }
-        (_, Some(Unanswered { operation, events })) => match events {
-            Some(events) => judged.not_live_but_busy(&operation, events),
-            None => judged.not_live(&operation, settings.liveness_us, plan.liveness_timeouts),
-        },
+        (_, Some(Unanswered { operation, events })) => {
+            let waiting = Waiting::of(history);
+            let is_cut_off = waiting.is_some_and(|it| it.given_up.is_none());
+            let operation = waiting.map_or(operation, |it| it.describe(history));
+            match events {
+                Some(events) => judged.not_live_but_busy(&operation, events),
+                None if is_cut_off => judged.unanswered(format!(
+                    "All nodes were up and connected for more than {} ms, but final operations timed out, and \
+                     {operation} got no response until the run ended.",
+                    settings.liveness_us / 1_000
+                )),
+                None => judged.not_live(&operation, settings.liveness_us, plan.liveness_timeouts),
+            }
+        }
         (End::EventsMax | End::Endless, None) => cut_short(format!(
             "the run reached its limit of {} events",
             plan.events_max

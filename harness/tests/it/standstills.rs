@@ -22,10 +22,33 @@ const RUNS: [&str; 11] = [
     "zab --bugs ZB28 --nodes 3 --seed 242",
 ];
 
+/// The explanation of a wrong answer names what it depends on.
+#[test]
+fn a_story_has_the_lost_disk_the_lagging_node_and_the_transfer() {
+    let runs = [
+        (
+            "multi-paxos --bugs MP11 --seed 165",
+            "crashes and loses its disk",
+        ),
+        (
+            "zab --bugs ZB35 --seed 11 --shrink off",
+            "because n2 lags behind",
+        ),
+        (
+            "two-phase-commit --bugs TP6 --seed 1",
+            "client 4  transfer 36",
+        ),
+    ];
+    for (run, text) in runs {
+        let ended = Place::new().run(&format!("simulate {run} --properties none"));
+        ended.with(1).says(text);
+    }
+}
+
 #[test]
 fn a_standstill_is_told_by_who_waits_for_whom() {
     let told = on_two_threads(&RUNS, |run| {
-        let answer = Place::new().run(&format!("simulate {run} --shrink off"));
+        let answer = Place::new().run(&format!("simulate {run} --shrink off --shrink-budget 5m"));
         let answer = answer.with(1).out;
         let headline = answer.lines().next().unwrap_or_default();
         let headline = headline.strip_prefix("✗ INVALID  ").expect(headline);
@@ -33,6 +56,15 @@ fn a_standstill_is_told_by_who_waits_for_whom() {
             .lines()
             .find_map(|line| line.split_once("; -v shows more"));
         let (steps, _) = steps.expect(&answer);
+        // The table and the sentence below it are about the same client.
+        let words: Vec<_> = answer.split_whitespace().collect();
+        let client = words
+            .windows(5)
+            .find(|it| it[0] == "client" && it[2..] == ["got", "no", "response."]);
+        let row = answer.lines().find(|line| line.ends_with("never answered"));
+        if let Some((client, row)) = client.zip(row) {
+            assert!(row.contains(&format!("client {} ", client[1])), "{answer}");
+        }
         format!("{run}\n{steps}\n  {headline}\n")
     });
     let told = told.join("\n");

@@ -60,6 +60,18 @@ impl NodeSnapshot {
             facts: facts(&view.facet),
         }
     }
+
+    /// Returns the facts that an earlier snapshot lacks.
+    pub(crate) fn facts_since<'a>(&'a self, before: &'a Self) -> impl Iterator<Item = &'a Fact> {
+        // A node may have thousands of facts, and a step changes few of them. The others keep their order.
+        let mut next = 0;
+        self.facts.iter().filter(move |fact| {
+            let (earlier, rest) = before.facts.split_at(next);
+            let found = rest.iter().position(|other| other == *fact);
+            next += found.map_or(0, |place| place + 1);
+            found.is_none() && !earlier.contains(fact)
+        })
+    }
 }
 
 /// Something about a node that a report mentions when it is new.
@@ -80,6 +92,13 @@ pub enum Fact {
     Replicas(NodeSet),
     /// It is in this phase of an epoch. The epoch is 0 as long as none is decided.
     Phase(Phase, u64),
+}
+
+impl Fact {
+    /// Returns whether it is listed in the state of its node. There would be too many of the others to read.
+    pub(crate) fn is_state(&self) -> bool {
+        !matches!(self, Self::Owner(..) | Self::Phase(..))
+    }
 }
 
 fn facts(facet: &Facet<'_>) -> Vec<Fact> {

@@ -139,6 +139,11 @@ impl FamilyWords {
         self.protocols.contains(&protocol)
     }
 
+    /// Returns whether nodes show the entries that they have proposed, and not only those that are decided.
+    pub fn shows_proposals(&self) -> bool {
+        self.entries.is_some() && self.has_terms() && !self.is_for("paxos")
+    }
+
     /// Returns whether a number counts the leaders.
     pub fn has_terms(&self) -> bool {
         self.moves.is_some()
@@ -207,10 +212,7 @@ impl FamilyWords {
         }
 
         if before.up && after.up {
-            let new = after
-                .facts
-                .iter()
-                .filter(|fact| !before.facts.contains(fact));
+            let new = after.facts_since(before);
             changes.extend(new.map(|fact| fact_text(node, fact).0));
         }
         changes

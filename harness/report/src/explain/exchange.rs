@@ -65,6 +65,17 @@ impl Exchange {
         others: &[usize],
         within: Range<usize>,
     ) -> Option<Self> {
+        Self::of_kind(story, node, others, within, None)
+    }
+
+    /// Like [`of`](Self::of), but only for one kind of question, if that is given.
+    pub(super) fn of_kind(
+        story: &Story,
+        node: usize,
+        others: &[usize],
+        within: Range<usize>,
+        kind: Option<&str>,
+    ) -> Option<Self> {
         let timer = format!("fire {} ", story.lines[node]);
         // The answers to the very last questions may not have arrived yet.
         let early = within.end.saturating_sub(LATE_MAX).max(within.start);
@@ -79,7 +90,7 @@ impl Exchange {
         });
 
         let found = rounds.filter_map(|round| {
-            let asked = asked(story, (node, others), &round, within.end);
+            let asked = asked(story, (node, others), kind, &round, within.end);
             // Another timer may fire during the round, and make the node ask.
             let first = asked.iter().map(|asked| asked.sent).min()?;
             let mut before = (round.start..=first).rev();
@@ -107,7 +118,7 @@ impl Exchange {
     /// Finds the last question that a node asked within these steps, if it does not repeat anything.
     pub(super) fn once(story: &Story, node: usize, within: Range<usize>) -> Option<Self> {
         let others: Vec<_> = (0..story.nodes).collect();
-        let asked = asked(story, (node, &others), &within, story.steps.len());
+        let asked = asked(story, (node, &others), None, &within, story.steps.len());
         (!asked.is_empty()).then_some(Self {
             node,
             times: 1,
@@ -139,6 +150,11 @@ impl Exchange {
             .then_some(&*self.asked[0].text)
     }
 
+    /// Returns the text of the first question.
+    pub(super) fn question(&self) -> String {
+        shortened(&self.asked[0].text, MESSAGE_MAX)
+    }
+
     /// Returns the step in which the first question arrived.
     pub(super) fn arrives(&self) -> usize {
         self.asked[0].at
@@ -154,26 +170,27 @@ impl Exchange {
             same if same == text => shortened(same, MESSAGE_MAX),
             same => format!("{} …", shortened(same, MESSAGE_MAX)),
         };
+        let answered = self.asked.iter().filter_map(|asked| asked.answer.as_ref());
+        let first = answered.map(|(step, _)| *step).min();
+        let is_late = first.is_some_and(|first| first > self.ends);
+        let late = if is_late {
+            " only after its next request"
+        } else {
+            ""
+        };
+
         let groups = self.grouped(told);
         let told = groups.iter().map(|(nodes, answer)| {
             let names = listed(nodes.iter().map(|node| &*story.lines[*node]));
             let one = nodes.len() == 1;
             match answer {
-                Some(text) if one => format!("{names} answers `{text}`"),
-                Some(text) => format!("{names} answer `{text}`"),
+                Some(text) if one => format!("{names} answers `{text}`{late}"),
+                Some(text) => format!("{names} answer `{text}`{late}"),
                 None if one => format!("{names} never answers its {}", self.kind()),
                 None => format!("{names} never answer its {}", self.kind()),
             }
         });
-        let told = told.collect::<Vec<_>>().join(", ");
-        let answered = self.asked.iter().filter_map(|asked| asked.answer.as_ref());
-        let first = answered.map(|(step, _)| *step).min();
-        let is_late = first.is_some_and(|first| first > self.ends);
-        if is_late {
-            format!("{told}, but only after its next request")
-        } else {
-            told
-        }
+        told.collect::<Vec<_>>().join(", ")
     }
 
     /// Groups the nodes by their answers.
@@ -200,6 +217,7 @@ impl Exchange {
 fn asked(
     story: &Story,
     (node, others): (usize, &[usize]),
+    wanted: Option<&str>,
     round: &Range<usize>,
     end: usize,
 ) -> Vec<Asked> {
@@ -227,7 +245,7 @@ fn asked(
         // A message that goes to a single node, and not because of a timer, is itself an answer.
         let is_question = to_others || is_by_timer(story, node, *number);
         let is_new = || !all.iter().any(|one| (one.node, &*one.kind) == (*to, kind));
-        if is_question && others.contains(to) && is_new() {
+        if is_question && others.contains(to) && wanted.is_none_or(|it| it == kind) && is_new() {
             let asked = Asked {
                 node: *to,
                 sent: *number,

@@ -155,7 +155,7 @@ fn short(value: &Value) -> String {
     shortened(&plain(value), VALUE_MAX)
 }
 
-fn listed(elements: &[Value]) -> String {
+pub(super) fn listed(elements: &[Value]) -> String {
     let first: Vec<_> = elements.iter().take(ELEMENTS_MAX).map(short).collect();
     let more = if elements.len() > ELEMENTS_MAX {
         ", …"

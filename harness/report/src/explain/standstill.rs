@@ -6,15 +6,20 @@
 
 use std::ops::Range;
 
+use tribunal_engine::quantity::counted;
 use tribunal_engine::story::words::numbered;
 use tribunal_engine::story::{Standing, Story};
 use tribunal_histories::{History, Kind, Operation, Role};
 
 use super::exchange::{Exchange, listed};
 use super::ignored::Ignored;
+use super::waiting::Waiting;
 
 /// If more nodes than this have become leader since a client was answered, leadership changes without end.
 const LEADERS_MAX: usize = 3;
+
+/// The kind of message by which a leader of the Paxos family proposes a value.
+const PROPOSAL: &str = "Accept";
 
 /// Why a cluster does not answer.
 #[derive(Clone, Debug)]
@@ -23,7 +28,7 @@ pub(super) struct Standstill {
     pub(super) what: String,
     /// The steps that show it. They repeat again and again.
     pub(super) steps: Vec<usize>,
-    /// An operation that was never answered, or too late.
+    /// An operation that was never answered.
     pub(super) waits: Option<Operation>,
 }
 
@@ -49,9 +54,16 @@ impl Standstill {
             return None;
         }
 
-        let late = answered_late(history);
-        let (steps, since) = silence(story, history, late.as_ref());
-        // If an operation was answered late, the answer came at the end of these steps.
+        // The cluster may have recovered after a client had given up.
+        let waiting = Waiting::of(history);
+        let has_recovered = history
+            .events()
+            .last()
+            .is_some_and(|last| last.kind == Kind::Ok);
+        let late = waiting.and_then(|it| Some(it.operation.invoked..it.given_up?));
+        let late = late.filter(|_| has_recovered && story.more == 0);
+        let (steps, since) = silence(story, history, late.clone());
+        // If it has, that was at the end of these steps.
         let stuck = match late {
             Some(_) => steps.start + steps.len() / 2,
             None => steps.end - 1,
@@ -67,36 +79,17 @@ impl Standstill {
         }
         Some(Self {
             what: format!("{what}; {since}"),
-            waits: late.or_else(|| unanswered(story, history, *steps.first()?)),
+            waits: waiting.map(|it| it.operation),
             steps,
         })
     }
 }
 
-/// Returns the operation that was answered last, if the run ended with that because the operation had waited too long.
-fn answered_late(history: &History) -> Option<Operation> {
-    let last = history.len().checked_sub(1);
-    history
-        .operations()
-        .find(|operation| operation.returned == last)
-}
-
-/// Returns the last operation that was never answered and had begun before this step, or else the last one of all.
-fn unanswered(story: &Story, history: &History, step: usize) -> Option<Operation> {
-    let seen = story.event_ends().get(step).copied().unwrap_or_default();
-    let open = || history.operations().filter(|one| one.returned.is_none());
-    open()
-        .filter(|one| one.invoked < seen)
-        .last()
-        .or_else(|| open().last())
-}
-
-/// Returns the longest time in which no operation succeeded while this one waited, as steps and in words.
-fn silence(story: &Story, history: &History, late: Option<&Operation>) -> (Range<usize>, String) {
+/// Returns the longest time in which no operation succeeded between these events, or else at the end, as steps and in words.
+fn silence(story: &Story, history: &History, late: Option<Range<usize>>) -> (Range<usize>, String) {
     let ends = story.event_ends();
     let number = |event: usize| ends.partition_point(|end| *end <= event) + 1;
     let all = story.steps.len();
-    let late = late.and_then(|late| Some(late.invoked..late.returned?));
 
     let is_ok = |event: &usize| history.events()[*event].kind == Kind::Ok;
     let Some(late) = late else {
@@ -133,6 +126,9 @@ struct UnansweredSteps<'a> {
 
 impl UnansweredSteps<'_> {
     fn explain(&self) -> (String, Vec<usize>) {
+        if let Some(explained) = self.transactions() {
+            return explained;
+        }
         let leading = self.leading();
         if leading.len() > LEADERS_MAX && self.story.words.is_some_and(|words| words.has_terms()) {
             return self.explain_leader_chain(&leading);
@@ -142,6 +138,60 @@ impl UnansweredSteps<'_> {
             Some(leader) => self.led_by(leader),
             None => self.leaderless(),
         }
+    }
+
+    /// Explains why no transaction commits: some stay in doubt and keep their locks, or all abort.
+    fn transactions(&self) -> Option<(String, Vec<usize>)> {
+        let later = self.steps.start.midpoint(self.steps.end)..self.steps.end;
+        let is_blocked = |node: &usize| {
+            let steps = self.story.steps[later.clone()].iter();
+            let mut up = steps
+                .map(|step| step.standings[*node])
+                .filter(|it| it.is_up);
+            self.nodes[*node].in_doubt > 0 && up.all(|it| it.in_doubt > 0)
+        };
+        let decisions = self
+            .story
+            .decisions
+            .iter()
+            .filter(|it| self.steps.contains(&it.0));
+        let (commits, aborts): (Vec<_>, Vec<_>) = decisions.partition(|it| it.1);
+        let aborts: Vec<_> = aborts.into_iter().map(|it: &(usize, bool)| it.0).collect();
+        let aborted = counted(aborts.len() as u64, "attempt");
+
+        let all: Vec<_> = (0..self.nodes.len()).collect();
+        if commits.is_empty() && aborts.len() > LEADERS_MAX && !all.iter().any(is_blocked) {
+            let what = format!("the coordinators abort every transaction ({aborted})");
+            return Some((what, self.with_causes(aborts[aborts.len() - 1])));
+        }
+
+        let blocked = all.iter().copied().find(is_blocked)?;
+        let exchange = self.asks(blocked, &all);
+        let others = match aborts.len() {
+            0 => String::new(),
+            _ => format!("; {aborted} of others abort"),
+        };
+        let what = format!(
+            "{} stays prepared and keeps its locks, because it never learns the outcome{}{others}",
+            self.name(blocked),
+            self.answers(exchange.as_ref())
+        );
+        Some((what, steps_of(exchange.as_ref())))
+    }
+
+    /// Returns a step, and the last messages that its node received before it.
+    fn with_causes(&self, step: usize) -> Vec<usize> {
+        let steps = &self.story.steps;
+        let received =
+            |other: &usize| steps[*other].at == steps[step].at && steps[*other].from.is_some();
+        let mut causes: Vec<_> = (0..step)
+            .rev()
+            .filter(received)
+            .take(self.nodes.len() - 1)
+            .collect();
+        causes.reverse();
+        causes.push(step);
+        causes
     }
 
     /// Returns the steps in which a node becomes leader, each with the node.
@@ -217,6 +267,27 @@ impl UnansweredSteps<'_> {
         (what, steps_of(exchange.as_ref()))
     }
 
+    /// Explains a leader whose state does not show its open proposals. Only its messages do.
+    fn never_decides(&self, leader: usize, who: &str, others: &[usize]) -> (String, Vec<usize>) {
+        let steps = self.steps.clone();
+        let proposal = Exchange::of_kind(self.story, leader, others, steps, Some(PROPOSAL));
+        let how = if proposal.is_some() {
+            "never gets enough votes for"
+        } else {
+            "decides nothing, and keeps sending"
+        };
+        let exchange = proposal.or_else(|| self.asks(leader, others));
+        let what = match &exchange {
+            Some(it) => format!(
+                "{who} {how} `{}`: {}",
+                it.question(),
+                it.answers(self.story)
+            ),
+            None => format!("{who} decides nothing, and retries nothing"),
+        };
+        (what, steps_of(exchange.as_ref()))
+    }
+
     /// Explains a run in which there is a leader, but no progress.
     fn led_by(&self, leader: usize) -> (String, Vec<usize>) {
         let own = self.nodes[leader];
@@ -229,6 +300,12 @@ impl UnansweredSteps<'_> {
 
         let others = (0..self.nodes.len()).filter(|node| *node != leader);
         let everybody: Vec<_> = others.clone().collect();
+        if words.is_some_and(|words| !words.shows_proposals())
+            || !self.story.is_known_protocol && own.last_index == 0
+        {
+            return self.never_decides(leader, &who, &everybody);
+        }
+
         let is_apart = |node: &usize| {
             let node = self.nodes[*node];
             node.is_up && (node.role != Role::Follower || node.term != own.term)
@@ -375,3 +452,49 @@ fn steps_of(exchange: Option<&Exchange>) -> Vec<usize> {
 
 /// How many steps are shown if nothing is known about them.
 const STEPS_MAX: usize = 7;
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::story::StoryStep;
+    use tribunal_engine::story::words::FamilyWords;
+
+    use super::*;
+
+    #[test]
+    fn a_leader_of_multi_paxos_waits_for_the_votes_on_its_proposal() {
+        let mut story = Story::of_nodes(["n1", "n2", "n3"].map(str::to_owned).to_vec());
+        (story.words, story.is_known_protocol) = (Some(FamilyWords::of("multi_paxos")), true);
+        let standing = |role| Standing {
+            is_up: true,
+            role,
+            term: 4,
+            ..Standing::default()
+        };
+        for round in 0..3 {
+            let sent = 5 * round + 1;
+            for (name, at, from) in [
+                ("fire n1 heartbeat", 0, None),
+                ("deliver n1→n2 Accept b4 [1: write x 1]", 1, Some((0, sent))),
+                ("deliver n1→n3 Accept b4 [1: write x 1]", 2, Some((0, sent))),
+                ("deliver n1→n2 Heartbeat b4", 1, Some((0, sent))),
+                ("deliver n1→n3 Heartbeat b4", 2, Some((0, sent))),
+            ] {
+                story.steps.push(StoryStep {
+                    name: name.to_owned(),
+                    at: Some(at),
+                    from,
+                    standings: [Role::Leader, Role::Follower, Role::Follower]
+                        .map(standing)
+                        .to_vec(),
+                    ..StoryStep::default()
+                });
+            }
+        }
+
+        assert_eq!(
+            Standstill::of(&story, &History::default()).unwrap().what,
+            "n1 (leader, ballot 4) never gets enough votes for `Accept b4 [1: write x 1]`: n2 and n3 never answer its \
+             Accept; no operation succeeded"
+        );
+    }
+}

@@ -25,8 +25,21 @@ struct Answer<'a> {
     standing: Standing,
 }
 
-/// Explains a wrong answer by the states of the nodes. Returns `None` if these do not show what was wrong.
+/// Explains a failure by the states of the nodes, and by a disk that one of them has lost.
 pub(super) fn because(failure: &FailureSteps<'_>) -> Option<String> {
+    let lost = failure
+        .lost_disks()
+        .next_back()
+        .filter(|_| failure.standstill.is_none());
+    let lost = lost.map(|(step, node)| format!("{node} had lost its disk in step {}", step + 1));
+    match (by_states(failure), lost) {
+        (Some(states), Some(lost)) => Some(format!("{states}; {lost}")),
+        (states, lost) => states.or(lost),
+    }
+}
+
+/// Returns `None` if the states of the nodes do not show what was wrong.
+fn by_states(failure: &FailureSteps<'_>) -> Option<String> {
     failure.marked.wrong?;
     let story = failure.story;
     let words = story.words.filter(|words| words.has_terms())?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::fault_spans::FaultSpan;
-use tribunal_engine::story::{Story, StoryStep};
+use tribunal_engine::story::{CrashLoss, Story, StoryStep};
 use tribunal_histories::{History, Operation, Process, SortedSet};
 
 use super::Moment;
@@ -64,9 +64,22 @@ impl<'a> FailureSteps<'a> {
 
     /// Adds to a headline about a wrong answer which node gave it.
     pub(super) fn with_node(&self, mut headline: Headline) -> Headline {
-        let response = self.marked.wrong.and_then(|wrong| wrong.returned);
-        if let Some(node) = response.and_then(|event| self.story.node_at_fault(Some(event))) {
-            headline.what += &format!("; {} gave the wrong answer", self.story.lines[node.index()]);
+        let node_of = |operation: &Operation| {
+            let node = self.story.node_at_fault(Some(operation.returned?))?;
+            Some(&self.story.lines[node.index()])
+        };
+        match (
+            &self.marked.operations[..],
+            self.marked.wrong.as_ref().and_then(node_of),
+        ) {
+            // If two reads only disagree, either of them may be the wrong one.
+            ([one, other], Some(_)) if self.marked.is_disagreement => {
+                if let (Some(one), Some(other)) = (node_of(one), node_of(other)) {
+                    headline.what += &format!("; the answers came from {one} and {other}");
+                }
+            }
+            (_, Some(node)) => headline.what += &format!("; {node} gave the wrong answer"),
+            (_, None) => {}
         }
         headline
     }
@@ -80,7 +93,9 @@ impl<'a> FailureSteps<'a> {
     /// Returns the operations to show: those of the counterexample, or else the last ones before the wrong step.
     pub(super) fn operations(&self) -> Vec<Operation> {
         if let Some(standstill) = self.standstill {
-            return standstill.waits.into_iter().collect();
+            // The story of a very long run may end before the operation begins.
+            let is_told = |operation: &Operation| Some(&operation.invoked) < self.ends.last();
+            return standstill.waits.into_iter().filter(is_told).collect();
         }
         if !self.marked.operations.is_empty() {
             return self.marked.operations.clone();
@@ -106,13 +121,18 @@ impl<'a> FailureSteps<'a> {
         }
     }
 
+    /// Returns the steps up to the wrong one in which a node loses its disk.
+    pub(super) fn lost_disks(&self) -> impl DoubleEndedIterator<Item = (usize, &str)> {
+        (0..=self.wrong).filter_map(|index| {
+            let step = &self.story.steps[index];
+            let node = step.at.filter(|_| step.loss() == Some(CrashLoss::Disk))?;
+            Some((index, &*self.story.lines[node]))
+        })
+    }
+
     /// Describes an operation that waited in vain: `read x: never answered`.
     pub(super) fn waits(&self, operation: &Operation) -> String {
-        let how = match operation.returned {
-            Some(_) => "answered too late",
-            None => "never answered",
-        };
-        format!("{}: {how}", asked(self.history, operation))
+        format!("{}: never answered", asked(self.history, operation))
     }
 
     /// Returns the process of a client's line, by the first event there.

@@ -18,6 +18,8 @@ pub(super) struct MarkedOperations {
     pub(super) operations: Vec<Operation>,
     /// The operation whose answer is wrong.
     pub(super) wrong: Option<Operation>,
+    /// True if they are reads that differ, and nothing shows which of them is right.
+    pub(super) is_disagreement: bool,
 }
 
 impl MarkedOperations {
@@ -26,6 +28,7 @@ impl MarkedOperations {
             return Self {
                 operations: Vec::new(),
                 wrong: None,
+                is_disagreement: false,
             };
         };
         let most = match counterexample {
@@ -40,7 +43,14 @@ impl MarkedOperations {
         let others = others.filter_map(|invoked| history.operation(invoked));
         let mut operations: Vec<_> = others.take(most - 1).chain(wrong).collect();
         operations.order_by_key(|operation| operation.invoked);
-        Self { operations, wrong }
+        let is_final_read = |it: &Operation| history.function(it.function) == "final-read";
+        let is_disagreement = matches!(counterexample, Counterexample::Tables { .. })
+            || operations.iter().all(is_final_read);
+        Self {
+            operations,
+            wrong,
+            is_disagreement,
+        }
     }
 
     pub(super) fn is_wrong(&self, operation: &Operation) -> bool {

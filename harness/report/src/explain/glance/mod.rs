@@ -17,6 +17,7 @@
 
 mod because;
 mod failure;
+mod lag;
 mod marked;
 mod moments;
 mod of_timeline;
@@ -77,6 +78,9 @@ impl Glance {
         let mut headline = Headline::of_anomaly(history, verdict, anomaly);
         let marked = MarkedOperations::of(history, verdict);
         let story = story.filter(|story| !story.steps.is_empty());
+        if let Some(stale) = anomaly.and_then(|it| lag::headline(story, history, it)) {
+            headline.what = stale;
+        }
         let Some(story) = story else {
             return Self {
                 headline,

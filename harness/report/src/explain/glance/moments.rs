@@ -1,7 +1,7 @@
 //! Selects the moments of a failure that are listed, one on each line.
 
-use tribunal_engine::story::NO_RETURN;
 use tribunal_engine::story::words::numbered;
+use tribunal_engine::story::{CrashLoss, NO_RETURN};
 use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedSet};
 
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
@@ -21,6 +21,9 @@ const TOLD_IN_TWO: usize = 3;
 
 /// If a node becomes leader more often than this, it coordinates transactions, and that is not worth mentioning.
 const LEADERS_MAX: usize = 4;
+
+/// The most lost disks that are listed.
+const LOST_DISKS_MAX: usize = 2;
 
 /// Something that readers have to know in order to understand the failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -101,7 +104,12 @@ fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
         turns.retain(|(_, turn)| (turn.number, &turn.who) != (wrong.number, &wrong.who));
         moments.push((Importance::Wrong, wrong));
     }
+    let disks = of_lost_disks(failure);
+    let is_listed = |number| disks.iter().any(|disk| disk.number == number);
+    turns.retain(|(_, turn)| !is_listed(turn.number));
     moments.extend(turns);
+    moments.extend(disks.into_iter().map(|disk| (Importance::Operation, disk)));
+    moments.extend(of_other_operations(failure));
     moments.extend(of_faults(failure));
     if moments.len() < MOMENTS_USUAL {
         let others = of_causes(failure, &moments);
@@ -124,7 +132,12 @@ fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
         what: failure.waits(&operation),
         is_wrong: true,
     });
-    let moments = waits.chain(steps.iter().map(|step| failure.happening(*step)));
+    let repeated = steps.iter().map(|step| {
+        let is_decision = failure.story.decisions.iter().any(|it| it.0 == *step);
+        let decision = failure.change(*step).filter(|_| is_decision);
+        decision.unwrap_or_else(|| failure.happening(*step))
+    });
+    let moments = waits.chain(of_lost_disks(failure)).chain(repeated);
     let mut moments: Vec<_> = moments.take(MOMENTS_MAX).collect();
     moments.order_by_key(|moment| moment.number);
     moments
@@ -168,6 +181,49 @@ fn of_operations(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     moments
 }
 
+/// Returns the operations behind an answer that is wrong by itself, such as the transfer of which a read saw one side.
+/// Shrinking has left only those that the failure needs.
+fn of_other_operations(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
+    let [wrong] = &failure.marked.operations[..] else {
+        return Vec::new();
+    };
+    let is_other =
+        |it: &Operation| it.invoked != wrong.invoked && Some(it.invoked) < wrong.returned;
+    let others: Vec<_> = failure.history.operations().filter(is_other).collect();
+    let moment = |operation: &Operation| {
+        let what = match operation.returned {
+            Some(_) => whole(failure.history, operation),
+            None => asked(failure.history, operation),
+        };
+        Moment {
+            number: failure.step_of(operation.invoked) + 1,
+            who: client(operation.process),
+            what: shortened(&what, WHAT_MAX),
+            is_wrong: false,
+        }
+    };
+    let shown = others.iter().filter(|_| others.len() <= TOLD_IN_TWO);
+    shown
+        .map(|it| (Importance::Operation, moment(it)))
+        .collect()
+}
+
+/// Returns the last steps in which a node loses its disk. They matter however long ago they were.
+fn of_lost_disks(failure: &FailureSteps<'_>) -> Vec<Moment> {
+    let moment = |(step, node): (usize, &str)| Moment {
+        number: step + 1,
+        who: node.to_owned(),
+        what: "crashes and loses its disk".to_owned(),
+        is_wrong: false,
+    };
+    failure
+        .lost_disks()
+        .rev()
+        .take(LOST_DISKS_MAX)
+        .map(moment)
+        .collect()
+}
+
 /// Returns the steps in which the faults of an audit begin.
 fn of_faults(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     let moments = failure.faults().into_iter().map(|fault| Moment {
@@ -205,9 +261,15 @@ fn of_turns(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
             }
             Part::Down => {
                 let is_back = |next: &&_| is_back(turn.node, next);
-                let text = match turns.next_if(is_back) {
-                    Some(_) => "crashes and restarts",
-                    None => "crashes",
+                let loses = matches!(
+                    failure.story.steps[turn.step].loss(),
+                    Some(CrashLoss::Last(1..) | CrashLoss::Torn(_) | CrashLoss::Some(1..))
+                );
+                let text = match (turns.next_if(is_back), loses) {
+                    (Some(_), false) => "crashes and restarts",
+                    (Some(_), true) => "crashes, loses unsynced writes, and restarts",
+                    (None, false) => "crashes",
+                    (None, true) => "crashes and loses unsynced writes",
                 };
                 (Importance::Fault, text.to_owned())
             }

@@ -1,7 +1,7 @@
 //! Draws a failure with steps: decides which steps get a column, who gets a lane, and which messages matter.
 
 use tribunal_engine::fault_spans::FaultSpan;
-use tribunal_engine::story::StoryStep;
+use tribunal_engine::story::{CrashLoss, StoryStep};
 use tribunal_histories::{Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, OPERATIONS_MAX, STEPS_MAX};
@@ -172,6 +172,9 @@ impl Stage<'_> {
                 Part::Leader(term) => {
                     let text = story.words.map(|words| words.leader(term));
                     (text.unwrap_or_default(), BarLook::Leads)
+                }
+                Part::Down if story.steps[turn.step].loss() == Some(CrashLoss::Disk) => {
+                    ("disk lost".to_owned(), BarLook::Fault)
                 }
                 Part::Down => ("crash".to_owned(), BarLook::Fault),
                 Part::Follower | Part::Up => continue,

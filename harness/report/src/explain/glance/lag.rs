@@ -1,0 +1,61 @@
+//! Recognises a read whose elements are not lost, because its node only lags behind.
+//!
+//! For example, n2 returns an empty log after entry 1 was acknowledged. The checker can only say that the element is
+//! missing. But n2 is a follower that has never had the entry, and the leader n4 has still committed it.
+
+use tribunal_engine::anomaly::Anomaly;
+use tribunal_engine::story::Story;
+use tribunal_histories::{History, Operation, Outcome, Role};
+
+use crate::explain::headline::listed;
+
+/// Returns a better headline than "lost element", if the elements are still there.
+pub(super) fn headline(
+    story: Option<&Story>,
+    history: &History,
+    anomaly: &Anomaly,
+) -> Option<String> {
+    let Anomaly::LostElements { read, elements } = anomaly else {
+        return None;
+    };
+    let read = history.operation(*read)?;
+    let has_all = |later: Operation| {
+        let output = history.value(later.output);
+        let items = output.as_items().unwrap_or_default();
+        Some(later.invoked) > read.returned
+            && (later.key, later.outcome) == (read.key, Outcome::Ok)
+            && elements.iter().all(|element| items.contains(element))
+    };
+
+    let why = match story.and_then(|story| lagging(story, &read)) {
+        Some((node, ahead)) => format!("because {node} lags behind {ahead}"),
+        None if history.operations().any(has_all) => "which a later read returned".to_owned(),
+        None => return None,
+    };
+    Some(format!(
+        "stale read: the read by client {} lacks {}, {why}",
+        read.process,
+        listed(elements)
+    ))
+}
+
+/// Returns the node that has answered a read, and the current leader, if only the leader has all that was committed.
+fn lagging<'a>(story: &'a Story, read: &Operation) -> Option<(&'a str, &'a str)> {
+    let node = story.node_at_fault(Some(read.returned?))?.index();
+    let step = story
+        .event_ends()
+        .partition_point(|end| Some(*end) <= read.returned);
+    let nodes = &story.steps.get(step)?.standings;
+    let leaders = (0..nodes.len()).filter(|it| nodes[*it].is_up && nodes[*it].role == Role::Leader);
+    let leader = leaders.max_by_key(|it| nodes[*it].term)?;
+
+    // The leader must have had every entry that any node has committed. Otherwise it has replaced one.
+    let mut committed = 0;
+    let has_all = story.steps[..=step].iter().all(|step| {
+        let (all, own) = (step.standings.iter(), step.standings[leader]);
+        committed = all.map(|it| it.commit_index).fold(committed, u64::max);
+        own.role != Role::Leader || own.term != nodes[leader].term || own.last_index >= committed
+    });
+    let is_behind = nodes.get(node)?.applied_index < nodes[leader].applied_index;
+    (is_behind && has_all).then(|| (&*story.lines[node], &*story.lines[leader]))
+}
