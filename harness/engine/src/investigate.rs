@@ -27,7 +27,7 @@ pub struct Investigator<'a> {
     pub effort: Effort,
     /// Ends the shrinking, which keeps the smallest run so far.
     pub stop: &'a dyn Fn() -> bool,
-    /// Ends the whole investigation, because the user has asked for that.
+    /// Ends the whole investigation, because the user has asked for that or its time is over.
     pub interrupted: &'a dyn Fn() -> bool,
     /// Receives the progress of shrinking a script.
     pub progress: &'a dyn Fn(ShrinkProgress),
@@ -93,7 +93,10 @@ impl Investigator<'_> {
     ) -> Result<()> {
         let run = &mut finding.run;
         if run.trace.is_none() {
-            let recorded = subject.run(run.seed, true, &|| false);
+            let recorded = subject.run(run.seed, true, self.interrupted);
+            if recorded.digest != run.digest && (self.interrupted)() {
+                return Ok(());
+            }
             // The steps of a different run would explain a different failure.
             if recorded.digest != run.digest {
                 finding.replay = Replay::Different(None);
@@ -108,7 +111,7 @@ impl Investigator<'_> {
         full.header.command = Some(finding.command.clone());
         let mut trace = full.clone();
 
-        finding.replay = steps.replay(&trace)?;
+        finding.replay = steps.replay(&trace, self.interrupted)?;
         if self.effort != Effort::Off && !matches!(finding.replay, Replay::Different(_)) {
             if finding.replay == Replay::Identical
                 && let Some((shrunk, shrinking)) = steps.shrink(&trace, self.effort, self.stop)?
@@ -121,7 +124,7 @@ impl Investigator<'_> {
             }
         }
 
-        if let Some(narration) = steps.narrate(&trace)? {
+        if let Some(narration) = steps.narrate(&trace, self.interrupted)? {
             if finding.replay == Replay::Identical && !narration.is_identical {
                 finding.replay = Replay::Different(None);
             }

@@ -22,11 +22,11 @@ pub enum Effort {
 
 /// A subject whose traces can be replayed step by step.
 pub trait Steps {
-    /// Replays a trace and compares the result with it.
+    /// Replays a trace and compares the result with it, unless `stop` returns true first.
     ///
     /// # Errors
     /// If a step is not possible.
-    fn replay(&self, trace: &Trace) -> Result<Replay>;
+    fn replay(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Replay>;
 
     /// Removes steps from a failing trace. Returns `None` if its steps alone do not show the failure.
     ///
@@ -39,11 +39,12 @@ pub trait Steps {
         stop: &dyn Fn() -> bool,
     ) -> Result<Option<(Trace, Shrinking)>>;
 
-    /// Replays a trace and records the nodes after each step. Returns `None` if that would take too long.
+    /// Replays a trace and records the nodes after each step. Returns `None` if that would take too long, or if
+    /// `stop` returns true first.
     ///
     /// # Errors
     /// If a step is not possible.
-    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>>;
+    fn narrate(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Option<Narration>>;
 
     /// Searches for a run of a smaller plan that fails the same way. The outcomes include its trace.
     fn smaller_run(

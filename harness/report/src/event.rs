@@ -103,6 +103,14 @@ impl EventLog {
         }
     }
 
+    /// Lets others read all events now, because the next may take long.
+    pub fn flush(&mut self) {
+        if let Some(file) = &mut self.file {
+            // The next write reports the error.
+            let _ = file.flush();
+        }
+    }
+
     /// Gives the file its final name, because it is complete.
     pub fn finish(self) {
         if let Some(mut file) = self.file {

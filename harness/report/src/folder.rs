@@ -40,6 +40,8 @@ pub struct RunFolder {
     out: PathBuf,
     path: PathBuf,
     record: RunRecord,
+    /// Shows that the command is running, until its process ends in any way.
+    _lock: Option<fs::File>,
 }
 
 /// `run.json`: what was run, and whether it was completed. It is written at the start, and again at the end.
@@ -105,6 +107,9 @@ impl RunFolder {
         };
         let folder = Self {
             out: out.to_owned(),
+            _lock: fs::File::open(&path)
+                .ok()
+                .filter(|folder| folder.lock_shared().is_ok()),
             path,
             record,
         };
@@ -311,6 +316,12 @@ impl RunFolder {
         logs.truncate(LOGS_MAX);
         logs
     }
+}
+
+/// Returns whether the command of a run folder is still running. If the file system cannot tell, it may be.
+#[doc(hidden)]
+pub fn is_in_use(folder: &Path) -> bool {
+    !fs::File::open(folder).is_ok_and(|folder| folder.try_lock().is_ok())
 }
 
 impl Drop for RunFolder {

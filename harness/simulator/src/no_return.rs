@@ -39,10 +39,11 @@ impl Observer for Seen {
 }
 
 /// Returns the index of the step after which a run without further faults fails, too. Returns `None` if that is so
-/// from the start, or not even before the last step.
+/// from the start, or not even before the last step, or if `stop` returns true first.
 pub(crate) fn point_of_no_return(
     protocol: &'static dyn Implementation,
     trace: &Trace,
+    stop: &dyn Fn() -> bool,
 ) -> Option<usize> {
     let model = trace.header.model.as_deref()?;
     let is_liveness = trace.end.violated == LIVENESS;
@@ -57,7 +58,7 @@ pub(crate) fn point_of_no_return(
         seen,
         steps: 0,
     };
-    let (end, steps) = right.along(trace)?;
+    let (end, steps) = right.along(trace, stop)?;
     let request = match &trace.header.finally {
         Some(operation) => protocol.request(operation)?,
         None => failing_request(&steps, is_liveness)?,
@@ -78,12 +79,15 @@ pub(crate) fn point_of_no_return(
                 .is_ok_and(|verdict| verdict.answer() == Answer::Invalid)
         }
     };
-    if is_lost(&right) || !is_lost(&end) {
+    if is_lost(&right) || stop() || !is_lost(&end) {
         return None;
     }
 
     let mut lost = end.steps;
     while right.steps + 1 < lost {
+        if stop() {
+            return None;
+        }
         let middle = right.after(&steps[right.steps..right.steps.midpoint(lost)])?;
         if is_lost(&middle) {
             lost = middle.steps
@@ -112,11 +116,11 @@ fn failing_request(steps: &[Step], is_liveness: bool) -> Option<AnyDatum> {
 
 impl Prefix {
     /// Takes all steps of a trace by their names. Returns the cluster after them, and the steps.
-    fn along(&self, trace: &Trace) -> Option<(Self, Vec<Step>)> {
+    fn along(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Option<(Self, Vec<Step>)> {
         let (mut end, mut steps) = (self.clone(), Vec::new());
         for line in &trace.lines {
             if let TraceLine::Step(name) = line {
-                let step = end.cluster.find(name).ok()?;
+                let step = end.cluster.find(name).ok().filter(|_| !stop())?;
                 end.take(&step)?;
                 steps.push(step);
             }

@@ -270,6 +270,18 @@ pub fn replay(
     limits: Limits,
     watch: &mut dyn FnMut(&StepReport<'_>),
 ) -> Result<Replayed, ReplayError> {
+    let replayed = replay_until(protocol, trace, limits, Some(watch), &|| false)?;
+    Ok(replayed.expect("nothing has stopped it"))
+}
+
+/// Like [`replay`], but returns `None` if `stop` returns true first.
+pub(crate) fn replay_until(
+    protocol: &'static dyn Implementation,
+    trace: &Trace,
+    limits: Limits,
+    mut watch: Option<&mut dyn FnMut(&StepReport<'_>)>,
+    stop: &dyn Fn() -> bool,
+) -> Result<Option<Replayed>, ReplayError> {
     let setup = setup_of(protocol, &trace.header)?;
     let mut observed = ObservedCluster::new(&setup, trace.header.properties);
     let mut before = observed.snapshots();
@@ -281,6 +293,13 @@ pub fn replay(
         let seen = observed.observer.events.len();
         let was_wrong = observed.observer.has_seen_enough();
         let step = observed.take_named(number, name)?;
+        if stop() {
+            return Ok(None);
+        }
+        let Some(watch) = &mut watch else {
+            observed.cluster.take_sent();
+            continue;
+        };
 
         let packet = step.packet();
         let was_sent = packet.map(|packet| (packet.from, sent.get(packet).copied().unwrap_or(1)));
@@ -323,7 +342,7 @@ pub fn replay(
     // A trace has no times, so events are compared without them.
     let is_same = events.eq(observed.observer.events.iter().cloned());
     let model = trace.header.model.as_deref().unwrap_or_default();
-    let (history, mut judged) = observed.judge(model, limits, &|| false);
+    let (history, mut judged) = observed.judge(model, limits, stop);
     if let Some(operation) = &trace.header.finally {
         observed.judge_recovery(operation, (&history, model), &mut judged);
     } else if trace.end.violated == LIVENESS && judged.violated.is_empty() {
@@ -332,11 +351,11 @@ pub fn replay(
         judged.parts.push(unknown);
     }
 
-    Ok(Replayed {
+    Ok(Some(Replayed {
         digest: observed.digest,
         history,
         faithful: is_same && observed.digest == trace.end.digest,
         verdict: Verdict::merge("run", judged.parts),
         violated: judged.violated,
-    })
+    }))
 }

@@ -17,7 +17,7 @@ use crate::conditions::NOT_YET;
 use crate::nearest::{STATES_MAX, shorten, until};
 use crate::no_return::point_of_no_return;
 use crate::plan::Plan;
-use crate::replay::{ReplayError, Replayed, replay};
+use crate::replay::{ReplayError, Replayed, replay_until};
 use crate::runner::runner;
 use crate::shrink::shrink_within;
 use crate::smaller::smaller;
@@ -31,18 +31,19 @@ const STEPS_MAX: usize = 100_000;
 const REPEATED: usize = 2_500;
 
 impl Steps for Plan {
-    fn replay(&self, trace: &Trace) -> Result<Replay> {
+    fn replay(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Replay> {
         let is_replayable = is_short(trace) && !takes_time(&trace.end.violated);
         let Some(protocol) = runner(self.protocol).protocol().filter(|_| is_replayable) else {
             return Ok(Replay::NotTried);
         };
 
-        let replayed = replay(protocol, trace, self.limits, &mut |_| {})?;
-        Ok(if replayed.faithful {
-            Replay::Identical
-        } else {
-            Replay::Different(None)
-        })
+        Ok(
+            match replay_until(protocol, trace, self.limits, None, stop)? {
+                Some(replayed) if replayed.faithful => Replay::Identical,
+                Some(_) => Replay::Different(None),
+                None => Replay::NotTried,
+            },
+        )
     }
 
     fn shrink(
@@ -68,7 +69,7 @@ impl Steps for Plan {
         Ok(shrunk.into_result())
     }
 
-    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>> {
+    fn narrate(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Option<Narration>> {
         let Some(protocol) = runner(self.protocol).protocol() else {
             return Ok(None);
         };
@@ -84,7 +85,9 @@ impl Steps for Plan {
             return Ok(None);
         }
 
-        let (replayed, mut story) = story_of(protocol, shown, self.limits)?;
+        let Some((replayed, mut story)) = story_until(protocol, shown, self.limits, stop)? else {
+            return Ok(None);
+        };
         story.more = trace.end.steps.saturating_sub(story.steps.len());
         Ok(Some(Narration {
             story,
@@ -164,10 +167,29 @@ pub fn story_of(
     trace: &Trace,
     limits: Limits,
 ) -> Result<(Replayed, Story), ReplayError> {
+    let told = story_until(protocol, trace, limits, &|| false)?;
+    Ok(told.expect("nothing has stopped it"))
+}
+
+/// Like [`story_of`], but returns `None` if `stop` returns true before the last step.
+fn story_until(
+    protocol: &'static dyn Implementation,
+    trace: &Trace,
+    limits: Limits,
+    stop: &dyn Fn() -> bool,
+) -> Result<Option<(Replayed, Story)>, ReplayError> {
     let mut story = Story::default();
-    let replayed = replay(protocol, trace, limits, &mut |step| story.add(step))?;
-    story.no_return = point_of_no_return(protocol, trace);
-    Ok((replayed, story))
+    let replayed = replay_until(
+        protocol,
+        trace,
+        limits,
+        Some(&mut |step| story.add(step)),
+        stop,
+    )?;
+    Ok(replayed.map(|replayed| {
+        story.no_return = point_of_no_return(protocol, trace, stop);
+        (replayed, story)
+    }))
 }
 
 /// Like [`story_of`], and also lays the steps out as a table.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::coverage::Topic;
-use tribunal_engine::deadline::Deadline;
 use tribunal_engine::investigate::Effort;
 use tribunal_engine::verdict::word;
 use tribunal_report::Fact;
@@ -142,10 +141,14 @@ const SHRINK_STEPS: Duration = Duration::from_secs(20);
 const SHRINK_RUNS: Duration = Duration::from_secs(45);
 
 impl AnswerArgs {
-    /// Returns the time at which shrinking a failure must end.
-    pub(super) fn shrink_deadline(&self, has_steps: bool) -> Deadline {
-        let default = if has_steps { SHRINK_STEPS } else { SHRINK_RUNS };
-        Deadline::in_time(self.shrink_budget.unwrap_or(default))
+    /// Returns the time for shrinking a failure.
+    pub(super) fn shrink_budget(&self, has_steps: bool) -> Duration {
+        self.shrink_budget
+            .unwrap_or(match (self.shrink, has_steps) {
+                (Effort::Off, _) => Duration::ZERO,
+                (_, true) => SHRINK_STEPS,
+                (_, false) => SHRINK_RUNS,
+            })
     }
 
     pub(super) fn exit(&self, conclusion: &Conclusion) -> Exit {

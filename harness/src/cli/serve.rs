@@ -3,6 +3,9 @@
 //! It listens only on loopback, and serves nothing outside its directory. It answers only requests that name it as
 //! their host, so other web pages cannot read its content.
 
+pub(super) mod host;
+mod unfinished;
+
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -13,9 +16,11 @@ use serde_json::Value as Json;
 use tiny_http::{Header, Method, Request, Response, Server};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::SortedMap;
+use tribunal_report::folder::is_in_use;
 use tribunal_report::pages::page as pages;
 use tribunal_report::terminal::print;
 
+use self::unfinished::Unfinished;
 use super::answer::OUT_DIR;
 use super::clean::runs;
 use super::help::{Help, WithHelp};
@@ -67,7 +72,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         root.display()
     ));
     for request in server.incoming_requests() {
-        let response = match respond(&root, port, &request) {
+        let response = match respond(&root, &request) {
             Ok((kind, body)) => {
                 let headers = [
                     ("Content-Type", kind),
@@ -102,12 +107,9 @@ fn security_policy(kind: &str) -> &'static str {
     }
 }
 
-fn respond(root: &Path, port: u16, request: &Request) -> Reply {
-    let mut headers = request.headers().iter();
-    let host = headers.find(|header| header.field.equiv("Host"));
-    let host = host.and_then(|header| header.value.as_str().strip_suffix(&format!(":{port}")));
-    if !matches!(host, Some("127.0.0.1" | "localhost")) {
-        return Err((403, "the host must be 127.0.0.1 or localhost"));
+fn respond(root: &Path, request: &Request) -> Reply {
+    if !host::is_local(request) {
+        return Err(host::REFUSAL);
     }
     if *request.method() != Method::Get {
         return Err((405, "only GET is supported"));
@@ -128,8 +130,8 @@ fn file(root: &Path, path: &str) -> Reply {
         let run = place.parent().filter(|_| place.ends_with(REPORT));
         let run = run.and_then(|run| fs::canonicalize(run).ok());
         let run = run.filter(|run| run.parent() == Some(root) && run.join("run.json").exists());
-        let page = run.map(|run| (HTML, progress(&run).into_bytes()));
-        return page.ok_or(missing);
+        let page = run.map(|run| Unfinished::of(&run, &read(&run, "run.json")).page(&run));
+        return Ok((HTML, page.ok_or(missing)?.into_bytes()));
     };
     if !place.starts_with(root) || !place.is_file() {
         return Err(missing);
@@ -165,7 +167,8 @@ fn list(root: &Path) -> String {
     let runs = runs(root).unwrap_or_default();
     let records = runs.iter().map(|run| read(run, "run.json"));
     let records: Vec<_> = records.collect();
-    let is_running = records.iter().any(|record| record["ended"].is_null());
+    let is_running = |(run, record): (&PathBuf, &Json)| record["ended"].is_null() && is_in_use(run);
+    let is_running = runs.iter().zip(&records).any(is_running);
     let body = html! {
         form action="compare" {
             nav {
@@ -200,31 +203,32 @@ row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase())
 fn row(run: &Path, record: &Json) -> Markup {
     let (name, verdict) = (name_of(run), read(run, "verdict.json"));
     let conclusion = &verdict["conclusion"];
-    let is_running = record["ended"].is_null();
-    let answer = match conclusion["answer"].as_str() {
-        Some(answer) => answer,
-        None if is_running => "running",
-        None => "unfinished",
-    };
+    let answer = conclusion["answer"].as_str();
+    let unfinished = answer.is_none().then(|| Unfinished::of(run, record));
+    let is_running = unfinished.as_ref().is_some_and(|it| it.is_running);
+    let answer = answer.unwrap_or(if is_running { "running" } else { "unfinished" });
     let finding = &verdict["findings"][0];
     let finding = finding["sentence"]
         .as_str()
         .or(finding["headline"].as_str());
     let what = finding.or_else(|| conclusion["what"].as_str());
-    let runs = if is_running {
-        completed_and_failed(run)[0]
-    } else {
-        record["runs"].as_u64().unwrap_or_default()
-    };
+    let runs = unfinished.as_ref().map(|it| it.runs.len() as u64);
+    let runs = runs.or(record["runs"].as_u64()).unwrap_or_default();
     let picture = run.join(PICTURE).exists();
-    let ms = conclusion["elapsed_ms"].as_f64();
+    let ms = unfinished
+        .as_ref()
+        .and_then(|it| Some(it.elapsed?.as_millis() as f64));
+    let ms = ms.or(conclusion["elapsed_ms"].as_f64());
     let started = record["started"].as_str().unwrap_or_default();
     html! {
         tr class=(answer) {
             td { input type="checkbox" name="run" value=(name) aria-label="compare"; }
             td { (started.chars().take(19).collect::<String>()) }
             td { b { (answer) } }
-            td { a href={ (name) "/index.html" } { (what.unwrap_or(&command_of(record))) } }
+            td {
+                a href={ (name) "/index.html" } { (what.unwrap_or(&command_of(record))) }
+                @if let Some(unfinished) = &unfinished { br; (unfinished.status) }
+            }
             td {
                 @if picture {
                     a href={ (name) "/index.html" } {
@@ -249,30 +253,6 @@ fn command_of(record: &Json) -> String {
     let command = record["command"].as_array().into_iter().flatten();
     let command: Vec<_> = command.skip(1).filter_map(Json::as_str).collect();
     command.join(" ")
-}
-
-/// Returns how many seeds a run has completed, and how many of them failed.
-fn completed_and_failed(run: &Path) -> [u64; 2] {
-    let events = fs::read_to_string(run.join("events.jsonl.part")).unwrap_or_default();
-    let events = events
-        .lines()
-        .filter_map(|line| serde_json::from_str::<Json>(line).ok());
-    let runs = events.filter(|event| event["event"] == "run");
-    runs.fold([0, 0], |[runs, failed], run| {
-        [runs + 1, failed + u64::from(run["answer"] == "invalid")]
-    })
-}
-
-/// Returns the page for a run that has not finished. It reloads itself until the report exists.
-fn progress(run: &Path) -> String {
-    let [runs, failing] = completed_and_failed(run);
-    let body = html! {
-        p { code { "tribunal " (command_of(&read(run, "run.json"))) } }
-        p.facts { (counted(runs, "run")) " so far, " (grouped(failing)) " failed. The report is written at the end." }
-        p { a href="/" { "All runs" } }
-        script { (PreEscaped("setTimeout(() => location.reload(), 4000);")) }
-    };
-    pages::plain("Running", &body)
 }
 
 /// Returns a page that compares two runs: their results, and the numbers that differ.

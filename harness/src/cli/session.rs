@@ -1,6 +1,8 @@
 //! A sweep from the command line: runs the seeds, investigates the failures, and prints and stores the report.
 
+mod investigation;
 mod observer;
+mod status;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,9 +12,7 @@ use tribunal_engine::conclusion::{Conclusion, Expectations};
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::guide::Searched;
-use tribunal_engine::investigate::Investigator;
-use tribunal_engine::quantity::counted;
-use tribunal_engine::script::ShrinkProgress;
+use tribunal_engine::judge::Outcomes;
 use tribunal_engine::subject::{Sampling, Subject, erased};
 use tribunal_engine::sweep::{self, Finish, Options, Sweep};
 use tribunal_report::directory::{kept, run_directory, write_json};
@@ -30,6 +30,8 @@ use super::{
     interrupted,
 };
 use observer::Observer;
+pub(crate) use status::STATUS_FILE;
+use status::StatusFile;
 
 /// The subfolder of a run folder for runs that have no trace. It has a folder for each seed.
 pub(crate) const RUNS: &str = "live";
@@ -130,16 +132,18 @@ impl<'a> SweepCommand<'a> {
         let requested = requested_runs(subjects, seeds, options);
         let flags = &self.answer.report;
         let mut progress = Progress::towards(requested.unwrap_or(0), flags.quiet);
+        let mut status = StatusFile::begin(self.directory(), what, requested, options);
         let mut observer = Observer::new(subjects, self.folder.path(), flags.verbose);
         let mut swept = sweep::sweep(subjects, options, &INTERRUPTED, &mut |ended, totals| {
             observer.observe(ended, totals, &mut self.events, &mut progress)
         });
         progress.finish();
+        self.events.flush();
         if let (Some(path), Some(searched)) = (&self.corpus, &swept.searched) {
             kept(corpus::write(path, &searched.corpus));
         }
 
-        let found = self.investigate(subjects, &mut swept)?;
+        let found = self.investigate(subjects, &mut swept, &mut status)?;
         let expected = Expectations {
             runs: requested,
             accept_untested: &self.answer.accept_untested,
@@ -178,7 +182,8 @@ impl<'a> SweepCommand<'a> {
             && conclusion.finish != Finish::Interrupted
             && subject.repeat().has_steps()
         {
-            kept(self.keep_run(*subject, seed, options.run_limit));
+            let failing = found.first().map(|(finding, _)| &finding.run);
+            kept(self.keep_run(*subject, seed, failing, options.run_limit));
         }
 
         let exit = self.answer.exit(&conclusion);
@@ -199,25 +204,15 @@ impl<'a> SweepCommand<'a> {
         &self,
         subjects: &[&dyn Subject],
         swept: &mut Sweep,
+        status: &mut StatusFile,
     ) -> anyhow::Result<Vec<Found>> {
-        let progress = std::cell::RefCell::new(Progress::without_end(self.answer.report.quiet));
         let mut found = Vec::new();
         for (violated, (run, outcomes)) in std::mem::take(&mut swept.failures) {
-            let (subject, seed) = (subjects[run.plan], run.seed);
-            progress.borrow().say(&format!("investigating seed {seed}"));
-            let deadline = self.answer.shrink_deadline(subject.repeat().has_steps());
-            let investigator = Investigator {
-                effort: self.answer.shrink,
-                stop: &|| interrupted() || deadline.is_over(),
-                interrupted: &interrupted,
-                progress: &|state| progress.borrow_mut().tick(&shrinking(seed, state)),
-            };
-
+            let (subject, seeds) = (subjects[run.plan], swept.seeds_violating(&violated));
             let finding =
-                investigator.investigate(subject, outcomes, swept.seeds_violating(&violated))?;
+                investigation::investigate(self.answer, status, subject, outcomes, seeds)?;
             found.push((finding, subject.describe().flags));
         }
-        progress.borrow().finish();
         Ok(found)
     }
 
@@ -266,10 +261,17 @@ impl<'a> SweepCommand<'a> {
         summary::divergence(&divergence, subject.describe().determinism_advice)
     }
 
-    /// Stores the history and the trace of a single seed, whatever its verdict is.
-    fn keep_run(&self, subject: &dyn Subject, seed: u64, limit: Duration) -> Result<(), Failure> {
+    /// Stores the history and the trace of a single seed, whatever its verdict is. A failing run was recorded already.
+    fn keep_run(
+        &self,
+        subject: &dyn Subject,
+        seed: u64,
+        failing: Option<&Outcomes>,
+        limit: Duration,
+    ) -> Result<(), Failure> {
         let deadline = Deadline::in_time(limit);
-        let outcomes = subject.run(seed, true, &|| deadline.is_over());
+        let record = || subject.run(seed, true, &|| interrupted() || deadline.is_over());
+        let outcomes = failing.cloned().unwrap_or_else(record);
         write_history(self.directory(), &outcomes.history)?;
 
         let Some(mut trace) = outcomes.trace else {
@@ -321,17 +323,6 @@ fn next_search(searched: &Searched, elapsed: Duration) -> String {
     format!(
         "--seeds {}.. --budget {minutes}m",
         searched.corpus.next_seed
-    )
-}
-
-fn shrinking(seed: u64, state: ShrinkProgress) -> String {
-    let (operations, faults) = (
-        counted(state.operations as u64, "operation"),
-        counted(state.faults as u64, "fault"),
-    );
-    format!(
-        "seed {seed}: shrunk to {operations}, {faults} in {} (Ctrl-C keeps this)",
-        counted(state.tried as u64, "attempt")
     )
 }
 

@@ -95,9 +95,12 @@ fn states_are_served_for_people() {
     let answer = get(&mut stream, "/.states/", &address);
     let mut stream = TcpStream::connect(&address).unwrap();
     let next = get(&mut stream, "/.states/0", &address);
+    let mut stream = TcpStream::connect(&address).unwrap();
+    let foreign = get(&mut stream, "/.states/", "evil.example");
     let page = shown(&format!("http://{address}/#/steps/0/0"));
     explorer.kill().unwrap();
     explorer.wait().unwrap();
+    assert!(foreign.starts_with("HTTP/1.1 403"), "{foreign}");
     assert!(answer.contains(r"n1  follower"), "{answer}");
     assert!(answer.contains(r"on the network:"), "{answer}");
     assert!(answer.len() < 4_000, "{} bytes", answer.len());

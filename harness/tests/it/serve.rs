@@ -57,9 +57,15 @@ fn a_run_that_goes_on_is_followed() {
     let shown = shown(&format!("http://{address}/{link}"));
     run.kill().unwrap();
     run.wait().unwrap();
+    let (list_of_dead, dead) = (get("/"), get(&format!("/{link}")));
     server.kill().unwrap();
     server.wait().unwrap();
 
+    assert!(
+        list_of_dead.contains("<tr class=\"unfinished\">"),
+        "{list_of_dead}"
+    );
+    assert!(dead.contains("it ended without a report"), "{dead}");
     assert!(progress.contains("Running"), "{progress}");
     assert!(progress.contains(" so far, "), "{progress}");
     assert!(shown.contains(" so far, "), "{shown}");

@@ -74,7 +74,10 @@ impl Subject for Plan {
 }
 
 impl Steps for Plan {
-    fn replay(&self, trace: &Trace) -> Result<Replay> {
+    fn replay(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Replay> {
+        if stop() {
+            return Ok(Replay::NotTried);
+        }
         let replayed = self.in_scratch(|folder| replay(trace, folder))?;
         Ok(replayed
             .first_difference
@@ -92,7 +95,10 @@ impl Steps for Plan {
             .into_result())
     }
 
-    fn narrate(&self, trace: &Trace) -> Result<Option<Narration>> {
+    fn narrate(&self, trace: &Trace, stop: &dyn Fn() -> bool) -> Result<Option<Narration>> {
+        if stop() {
+            return Ok(None);
+        }
         let replayed = self.in_scratch(|folder| replay(trace, folder))?;
         Ok(Some(Narration {
             story: replayed.story,

@@ -4,6 +4,7 @@ mod all;
 mod bounds;
 mod budget;
 mod flags;
+mod front;
 pub(crate) mod near;
 mod report;
 mod searched;

@@ -1,10 +1,9 @@
 //! `tribunal explore PROTOCOL --serve`: the states of a cluster in a browser, one step at a time.
 
-use std::io;
 use std::net::SocketAddr;
 use std::thread;
 
-use tokio::net::TcpSocket;
+use tiny_http::Server;
 use tribunal_engine::quantity::grouped;
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::pages::diagram;
@@ -13,6 +12,7 @@ use tribunal_simulator::explore::{self, explore_protocol};
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
+use super::front;
 use super::watch::Watcher;
 use crate::cli::traces::property_label;
 use crate::cli::{Exit, Failure, shown_name};
@@ -24,11 +24,14 @@ pub(super) fn run(
     address: SocketAddr,
 ) -> anyhow::Result<Exit> {
     let request = args.request(protocol)?;
-    let address = available(address).map_err(|error| {
+    let server = Server::http(address).map_err(|error| {
         Failure::unavailable(format!(
             "cannot listen on {address}: {error}; choose another address with `--serve ADDRESS`"
         ))
     })?;
+    let address = server.server_addr().to_ip().unwrap_or(address);
+    let explorer = front::hidden_address().map_err(Failure::unavailable)?;
+    thread::spawn(move || front::run(&server, !address.ip().is_loopback(), explorer));
     note(&format!(
         "exploring {} at http://{address}/ (Ctrl-C to stop)",
         shown_name(protocol.name)
@@ -60,20 +63,6 @@ pub(super) fn run(
         });
     });
 
-    explore::serve(steps, &request, address, diagram::picture).map_err(Failure::usage)?;
+    explore::serve(steps, &request, explorer, diagram::picture).map_err(Failure::usage)?;
     Ok(Exit::Valid)
-}
-
-/// Returns the address at which the server can listen. Port 0 stands for any free port.
-///
-/// stateright's server panics when the port is taken, so the port is tried first. The socket never listens: a browser
-/// that is too early is refused, and tries again, instead of losing a connection that was accepted.
-fn available(address: SocketAddr) -> io::Result<SocketAddr> {
-    let socket = match address {
-        SocketAddr::V4(_) => TcpSocket::new_v4()?,
-        SocketAddr::V6(_) => TcpSocket::new_v6()?,
-    };
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    socket.local_addr()
 }

@@ -75,6 +75,7 @@ impl<'a> Observer<'a> {
 
         // Without a trace, a run is slow to repeat or cannot be repeated at all, so it is stored and announced now.
         if !self.subjects[ended.run.plan].repeat().has_steps() {
+            events.flush();
             kept(write_history(
                 &self.folder.join(RUNS).join(outcomes.seed.to_string()),
                 &outcomes.history,

@@ -13,6 +13,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
 use tribunal_engine::sweep;
 use tribunal_report::directory::run_directory;
+use tribunal_report::folder::RunFolder;
 use tribunal_report::progress::{note, now};
 
 use self::plans::Audit;
@@ -287,7 +288,11 @@ impl Args {
             }
             interrupted()
         };
-        Ok(match worlds[0].try_out(seed, &stop) {
+        // `tribunal serve` lists the audit from now on.
+        let listed = RunFolder::at(&self.answer.out, directory.clone(), Default::default());
+        let tried = worlds[0].try_out(seed, &stop);
+        drop(listed);
+        Ok(match tried {
             Ok(run) => Ok(FirstWorld { directory, run }),
             Err(why) => {
                 // The audit goes on even if the logs cannot be kept, or the folder cannot be removed.
