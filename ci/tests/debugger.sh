@@ -27,6 +27,7 @@ audit() {
         --expect invalid "$@" >log 2>&1 || fail "the audit did not fail"
 }
 replay() { timeout 60 "$tribunal" replay "$@" >log 2>&1; }
+step_of() { "$tribunal" logs --node n2 --grep "$1" | sed -n "${2:-1}s/^ *\([0-9]*\).*/\1/p"; }
 
 # Stops n2 at a moment, and runs the gdb command that the replay prints, with more commands for gdb.
 debug() {
@@ -49,7 +50,7 @@ check() { # a server, its function that logs, and the expression for its count o
     debug 'write 2 stored' backtrace 'info threads' "break $2" continue "print $3" next next 'monitor time' delete continue
     expect "^#[0-9]+ .*$2 \(" "^#[0-9]+ .*serve \(" 'waits in (accept|futex|epoll)' "Breakpoint 1, .*$2 \(" '^[$]1 = 2$' \
         'stopped at [0-9.]+s'
-    grep -q 'after n2 logged: .*write 2 stored' replay.log || fail "the replay did not name the line"
+    grep -q 'as n2 logs: .*write 2 stored' replay.log || fail "the replay did not name the line"
     grep -q 'was identical' replay.log || fail "gdb has changed the run"
 
     replay --at 'write 2 stored' --node n2 --core || fail "no core file"
@@ -83,7 +84,13 @@ check_more() {
     ! replay --set colour=red || fail "an unknown parameter was accepted"
     expect 'no parameter .colour.'
     replay --core || fail "no core files at the failure"
-    expect 'as the wrong answer arrives' 'wrote n1.core' 'wrote n2.core'
+    expect 'as n[12] calls write' 'wrote n1.core' 'wrote n2.core'
+
+    # The steps are those of the timeline: a log line, and the write to a file after it.
+    for step in "$(step_of 'write 2 stored')" "$(step_of 'writes 2 bytes to writes' 2)"; do
+        debug "$step" backtrace 'print writes'
+        expect 'apply_write \(' '^[$]1 = 2$'
+    done
 
     audit --set log=crash --nodes 1
     replay --core || fail "no core file at the crash"

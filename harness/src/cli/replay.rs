@@ -5,6 +5,7 @@ mod inspect;
 use std::path::{Path, PathBuf};
 
 use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, cross_replay};
+use tribunal_audit::timeline;
 use tribunal_audit::world::{self, Likeness};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::command;
@@ -12,6 +13,7 @@ use tribunal_engine::finding::fingerprint;
 use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Subject;
+use tribunal_engine::timeline::Timeline;
 use tribunal_engine::verdict::Status;
 use tribunal_histories::Trace;
 use tribunal_report::directory::kept;
@@ -25,7 +27,7 @@ use super::answer::ReportArgs;
 use super::help::{Help, WithHelp};
 use super::plan::{PlanArgs, Runtime};
 use super::publish::Publisher;
-use super::recording::{Recording, TRACE_FILE, WORLD_FILE};
+use super::recording::{Recording, TRACE_FILE, WORLD_FILE, before_shrinking};
 use super::traces::{Replay, is_audit, protocol_of, read_trace};
 use super::{
     Exit, Failure, Resolved, again, check, interrupt, interrupted, seed, unless_interrupted,
@@ -98,6 +100,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "PAGE")]
     html: Option<PathBuf>,
 
+    /// Replay an audit as it was before shrinking
+    #[arg(long, conflicts_with_all = ["seed", "guided_seed"])]
+    original: bool,
+
     #[command(flatten)]
     plan: PlanArgs,
 
@@ -120,7 +126,15 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     } else {
         &[]
     };
-    let recording = Recording::find(args.trace.as_deref(), &args.report.out)?;
+    let recording = match Recording::find(args.trace.as_deref(), &args.report.out)? {
+        Recording::World(folder) if args.original => Recording::World(before_shrinking(&folder)),
+        _ if args.original => {
+            let why = "--original needs an audit in virtual time; the steps of other failures before shrinking are in \
+                       their trace.full.jsonl";
+            return Err(Failure::usage(why).into());
+        }
+        recording => recording,
+    };
     if !parameters.is_empty() && !matches!(recording, Recording::World(_)) {
         note(
             "warning: `--set` has no effect on this recording; it needs an audit in virtual time, or `--seed`",
@@ -388,12 +402,14 @@ const AUDIT: &str = "replay-audit";
 fn of_world<'a>(
     publisher: &mut Publisher<'_>,
     outcomes: &'a Outcomes,
+    timeline: Option<&'a Timeline>,
     folder: &Path,
 ) -> Report<'a> {
     let name = AUDIT.to_owned();
     let mut kept_in = publisher.path().map(Path::to_owned);
     let report = if outcomes.verdict.answer() == Answer::Invalid {
         let mut failure = Explanation::of(&outcomes.history, &outcomes.verdict, None);
+        timeline.into_iter().for_each(|it| failure.add_timeline(it));
         failure.id = fingerprint(&name, &outcomes.violated);
         failure
             .links
@@ -444,11 +460,22 @@ fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
         }
     };
 
-    let mut report = of_world(&mut publisher, &variant.outcomes, &variant.folder);
+    let timeline = timeline::read(&variant.folder).ok();
+    let mut report = of_world(
+        &mut publisher,
+        &variant.outcomes,
+        timeline.as_ref(),
+        &variant.folder,
+    );
     report.facts.push(Fact::new("replay", likeness));
     report
         .links
         .push(Fact::new("logs", variant.folder.display()));
+    let quoted = command::quoted(&variant.folder.display().to_string());
+    report.links.push(Fact::new(
+        "timeline",
+        format!("{} logs {quoted}", command::program()),
+    ));
     let exit = unless_interrupted(exit_of(&report));
     Ok(publisher.finish(report, exit))
 }
@@ -459,7 +486,10 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
     let again = world::replay(&folder, &interrupted)?;
     let mut publisher =
         Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
-    let mut report = of_world(&mut publisher, &again.outcomes, &folder);
+    let timeline = timeline::read(&folder)
+        .ok()
+        .filter(|_| again.is_identical == Some(true));
+    let mut report = of_world(&mut publisher, &again.outcomes, timeline.as_ref(), &folder);
 
     let calls = counted(again.calls, "system call");
     let comparison = match again.is_identical {

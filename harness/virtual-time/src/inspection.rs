@@ -16,17 +16,20 @@ use crate::hosts::Host;
 /// The virtual time that a command may take.
 pub const COMMAND_LIMIT: Duration = Duration::from_secs(60);
 
-/// A function that returns whether a line of a node's log is the one that is looked for.
-pub type LineFilter = Box<dyn FnMut(Host, &str) -> bool>;
+/// A function that returns whether a line of a node's log is the one that is looked for. It also gets the time since
+/// the test began, if it has.
+pub type LineFilter = Box<dyn FnMut(Host, Option<Duration>, &str) -> bool>;
 
 /// When a world stops.
 pub enum At {
     /// This long after the test [began](crate::hosts::begin), before any thread has run at that time.
     Time(Duration),
-    /// When a node has written a line, before its thread continues.
+    /// When a node writes a line, before its thread continues.
     Line(LineFilter),
-    /// When a server is about to end by a fault of its own.
-    Crash,
+    /// Before the first system call of a host that would end at this time or later.
+    Call(Host, Duration),
+    /// When the server of a host is about to end by a fault of its own, at this time or later.
+    Crash(Host, Option<Duration>),
 }
 
 /// See the [module](self).
@@ -73,7 +76,7 @@ pub enum Notice {
     Reached {
         /// The time since the test began, if it has.
         time: Option<Duration>,
-        /// The node that logged or crashed, and its line or how it ends.
+        /// The node that has brought the moment about, and what it does.
         cause: Option<(String, String)>,
         /// True if the run has differed from the one that was [expected](crate::World::expect).
         differs: bool,

@@ -10,16 +10,17 @@ use std::time::Duration;
 
 use regex_lite::Regex;
 use tribunal_engine::moment::Moment;
+use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
+use tribunal_report::timeline::rows;
 use tribunal_virtual_time::hosts::Host;
 use tribunal_virtual_time::inspection::{At, Inspection, Notice, Target};
 use tribunal_virtual_time::{Ending, Outcome};
 
 use super::places::{host_of_node, node_on};
 use super::recipe::Recipe;
-use super::replay::{in_scratch, refusal, replay};
-use crate::moment::last_answer_us;
+use super::replay::{in_scratch, refusal, timeline};
 
 /// When to stop a replay, and what to do there.
 #[derive(Clone, Copy, Debug)]
@@ -39,10 +40,12 @@ pub struct Request<'a> {
 /// Something that the user has to know while a replay is inspected.
 #[derive(Debug)]
 pub enum Progress {
+    /// The row of the timeline to which the replay is going.
+    Step(String),
     Stopped {
         /// The time since the test began, if it has.
         time: Option<Duration>,
-        /// The node that logged or crashed, and its line or how it ends.
+        /// The node that has brought the moment about, and what it does.
         cause: Option<(String, String)>,
         /// If the replay has differed from the recorded run so far: the variables and files that have changed.
         changes: Option<Vec<String>>,
@@ -122,7 +125,7 @@ pub fn inspect(
         host,
     };
     let mut end = Duration::ZERO;
-    for at in attempt.places(folder, stop)? {
+    for at in attempt.places(folder, tell, stop)? {
         match attempt.run(at, tell, stop)? {
             Ok(inspected) => return Ok(inspected),
             Err(outcome) => end = outcome.time,
@@ -134,15 +137,59 @@ pub fn inspect(
             "no line in the output of {} matches `{pattern}`; `tribunal logs` shows the lines",
             node.as_deref().unwrap_or("any node")
         ),
-        Moment::Failure => {
-            "this run has neither a wrong answer nor a crash; choose a moment with `--at`"
-                .to_owned()
+        Moment::Step(_) | Moment::Failure => {
+            "the replay has not reached that step; `tribunal replay` says whether the run still repeats".to_owned()
         }
         moment => format!(
             "the run ends before {moment}: it takes {:.3}s, including the start of the nodes",
             end.as_secs_f64()
         ),
     }))
+}
+
+/// Returns where to stop for an event. If a node has caused it, that is inside the call by which it did.
+fn place_of(timeline: &Timeline, index: usize) -> Result<At, Failure> {
+    let (earlier, mut event) = (&timeline.events[..index], &timeline.events[index]);
+    if let (Kind::Response, Some(request)) = (event.kind, event.began) {
+        let is_reply =
+            |it: &&Event| it.kind.is_message() && (it.lane, it.to) == (event.lane, event.to);
+        event = earlier
+            .iter()
+            .skip(request)
+            .rfind(is_reply)
+            .unwrap_or(event);
+    }
+    let node = event.lane.filter(|lane| *lane < timeline.nodes);
+    let host = node.map(|node| host_of_node(NodeId::from_index(node)));
+    let time = u64::try_from(event.at_ns).ok().map(Duration::from_nanos);
+
+    Ok(match (event.kind, host, time) {
+        (Kind::Log, Some(host), _) => {
+            // Before the test, only the order of lines is known.
+            let comes_first = |it: &&Event| {
+                (it.kind, it.lane) == (Kind::Log, event.lane)
+                    && (time.is_none() || it.at_ns == event.at_ns)
+            };
+            let mut left = 1 + earlier.iter().filter(comes_first).count();
+            At::Line(Box::new(move |from, now, line| {
+                left -= usize::from(from == host && now >= time && !line.trim().is_empty());
+                left == 0
+            }))
+        }
+        (Kind::Exit, Some(host), _) => At::Crash(host, time),
+        // A message has the time at which its call ends, and a change of the disk that at which it begins.
+        (Kind::Message | Kind::Blocked | Kind::Delayed | Kind::Lost, Some(host), Some(time)) => {
+            At::Call(host, time)
+        }
+        (Kind::Disk | Kind::Name, Some(host), Some(time)) => {
+            At::Call(host, time + Duration::from_nanos(1))
+        }
+        (.., Some(time)) => At::Time(time),
+        (.., None) => {
+            let why = "that step comes before the test begins, where only log lines can be stopped at; choose one nearby";
+            return Err(Failure::usage(why));
+        }
+    })
 }
 
 struct Attempt<'a> {
@@ -154,14 +201,25 @@ struct Attempt<'a> {
 
 impl Attempt<'_> {
     /// Returns where to stop. Each is tried if the run has ended without the one before.
-    fn places(&self, folder: &Path, stop: &dyn Fn() -> bool) -> Result<Vec<At>, Failure> {
+    fn places(
+        &self,
+        folder: &Path,
+        tell: &dyn Fn(Progress),
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Vec<At>, Failure> {
         Ok(match self.request.moment {
             Moment::Time(time) => vec![At::Time(*time)],
-            Moment::Step(_) => return Err(Failure::usage("this run has no numbered steps")),
-            Moment::Failure => {
-                let run = replay(folder, stop)?.outcomes;
-                let answered = last_answer_us(&run.verdict, &run.history);
-                vec![answered.map_or(At::Crash, |us| At::Time(Duration::from_micros(us)))]
+            moment @ (Moment::Step(_) | Moment::Failure) => {
+                let timeline = timeline(folder, stop)?;
+                let index = crate::timeline::find(&timeline, moment);
+                let index = index.map_err(|why| {
+                    Failure::usage(format!("{why}; choose another moment with `--at`"))
+                })?;
+                rows(&timeline, &[index], false)
+                    .into_iter()
+                    .map(Progress::Step)
+                    .for_each(tell);
+                vec![place_of(&timeline, index)?]
             }
             Moment::Line { node, pattern } => {
                 let pattern = Regex::new(pattern).map_err(|error| {
@@ -177,7 +235,7 @@ impl Attempt<'_> {
                 };
                 let line_of = |wanted: Option<Host>| {
                     let pattern = pattern.clone();
-                    At::Line(Box::new(move |host, line| {
+                    At::Line(Box::new(move |host, _, line| {
                         wanted.is_none_or(|wanted| wanted == host) && pattern.is_match(line)
                     }))
                 };

@@ -143,6 +143,7 @@ pub fn replay_with(
 ) -> Result<Variant, Failure> {
     let mut recipe = Recipe::read(folder)?;
     recipe.set(parameters)?;
+    recipe.listens = true;
     let own = parent.join(recipe.seed.to_string());
     let lived = in_scratch(&recipe.clone(), |scratch| {
         recipe.hide_foreign_home(&scratch.with_file_name("home"));

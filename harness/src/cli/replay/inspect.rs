@@ -20,7 +20,7 @@ pub(super) struct InspectArgs {
     ///
     /// A pattern is a regular expression, and stops the thread that writes the first matching line. The lines of the
     /// chosen node come first. n1/PATTERN/ looks only at the lines of n1, and /17/ is a pattern instead of a step.
-    /// `failure` is the wrong answer, or the crash.
+    /// `failure` is the step that the report marks: a node sends the wrong answer, or crashes.
     #[arg(long, value_name = "MOMENT", requires = "inspection")]
     at: Option<Moment>,
 
@@ -66,9 +66,8 @@ impl InspectArgs {
         if self.process.is_some() && self.debug.is_none() && !self.core {
             return Err(Failure::usage("--process needs --debug or --core").into());
         }
-        let moment = self.at.as_ref().unwrap_or(&Moment::Failure);
         let request = Request {
-            moment,
+            moment: self.at.as_ref().unwrap_or(&Moment::Failure),
             node: self.debug.as_deref().or(self.node.as_deref()),
             process: self.process.as_deref(),
             awaits_debugger: self.debug.is_some() && !self.core,
@@ -78,11 +77,7 @@ impl InspectArgs {
         };
 
         interrupt::listen()?;
-        let tell = |progress| {
-            describe(moment, progress)
-                .iter()
-                .for_each(|line| note(line))
-        };
+        let tell = |progress| describe(progress).iter().for_each(|line| note(line));
         match world::inspect(folder, &request, &tell, &interrupted)? {
             Inspected::Done(0) | Inspected::Finished(None) => {}
             Inspected::Done(code) => {
@@ -102,8 +97,12 @@ impl InspectArgs {
 }
 
 /// Returns the lines for the user. They go to standard error, because standard output is that of `--exec`.
-fn describe(moment: &Moment, progress: Progress) -> Vec<String> {
+fn describe(progress: Progress) -> Vec<String> {
     match progress {
+        Progress::Step(row) => vec![format!(
+            "replaying up to step {}",
+            row.trim_start_matches([' ', '✗'])
+        )],
         Progress::Stopped {
             time,
             cause,
@@ -112,13 +111,7 @@ fn describe(moment: &Moment, progress: Progress) -> Vec<String> {
             let when = time.map_or("before the test began".to_owned(), |time| {
                 format!("at {:.6}s", time.as_secs_f64())
             });
-            let why = match (moment, cause) {
-                (Moment::Failure, Some((node, how))) => format!(", as {node} {how}"),
-                (Moment::Failure, None) => ", as the wrong answer arrives".to_owned(),
-                (_, Some((node, line))) => format!(", after {node} logged: {line}"),
-                (Moment::Step(step), None) => format!(", before step {step}"),
-                (_, None) => String::new(),
-            };
+            let why = cause.map(|(node, what)| format!(", as {node} {what}"));
             let warning = changes.map(|changes| match &changes[..] {
                 [] => "warning: the replay has differed from the recorded run".to_owned(),
                 _ => format!(
@@ -126,7 +119,7 @@ fn describe(moment: &Moment, progress: Progress) -> Vec<String> {
                     changes.join(", ")
                 ),
             });
-            let stopped = format!("stopped the cluster {when}{why}");
+            let stopped = format!("stopped the cluster {when}{}", why.unwrap_or_default());
             [stopped].into_iter().chain(warning).collect()
         }
         Progress::Core(target, name, program) => {

@@ -25,7 +25,7 @@ const RESTARTS_WITHOUT_HANDLER: i64 = -514;
 impl Supervisor {
     /// Lets a thread run until it next stops, unless its call makes it wait.
     pub(super) fn give_turn(&mut self, id: i32) -> Turn {
-        if self.continue_loop(id) {
+        if !self.debug_turn(id) || self.continue_loop(id) {
             return Turn::Ran;
         }
         let Some(thread) = self.threads.get_mut(&id) else {

@@ -13,7 +13,7 @@ use crate::calls::{Call, bit};
 use crate::hosts::{Host, NOWHERE};
 use crate::inspection::{At, Notice, Target};
 use crate::supervisor::signals::SignalSets;
-use crate::supervisor::{Supervisor, mounts, program_name};
+use crate::supervisor::{CALL, Stopped, Supervisor, mounts, program_name};
 
 /// The signals by which a program fails.
 const FAULTS: [i32; 5] = [
@@ -30,7 +30,7 @@ const LINE_MAX: usize = 1 << 20;
 /// The thread that has brought the moment about.
 pub(in crate::supervisor) struct Cause {
     thread: i32,
-    /// Its line, or how it ends.
+    /// The words for what it does: `gets SIGABRT`.
     text: String,
     /// The signal that it is about to get, or 0.
     signal: i32,
@@ -51,7 +51,7 @@ pub(super) fn root_and_program(thread: i32) -> (PathBuf, PathBuf) {
 impl Supervisor {
     /// Returns the time since the test began, if it has.
     pub(super) fn test_time(&self) -> Option<Duration> {
-        let since = self.kernel.message_log.since?;
+        let since = self.kernel.journal.since?;
         Some(Duration::from_nanos(self.kernel.now - since))
     }
 
@@ -83,6 +83,7 @@ impl Supervisor {
             .debugger
             .is_some()
             .then(|| self.host_of_thread(call.thread))?;
+        let time = self.test_time();
         let debugger = self.debugger.as_mut().filter(|it| !it.is_reached)?;
         (debugger.inspection.name_of)(host)?;
         let At::Line(is_meant) = &mut debugger.inspection.at else {
@@ -96,16 +97,46 @@ impl Supervisor {
                 let line = std::mem::take(unfinished);
                 let line = String::from_utf8_lossy(&line);
                 let text = line.trim_end_matches(['\r', '\n']);
-                if is_meant(host, text) {
+                if is_meant(host, time, text) {
                     return Some(Cause {
                         thread: call.thread,
-                        text: text.to_owned(),
+                        text: format!("logs: {text}"),
                         signal: 0,
                     });
                 }
             }
         }
         None
+    }
+
+    /// Looks at a thread whose turn begins. Returns false if it may no longer run.
+    pub(in crate::supervisor) fn debug_turn(&mut self, thread: i32) -> bool {
+        let Some(debugger) = self.debugger.as_ref().filter(|it| !it.is_reached) else {
+            return true;
+        };
+        let call = match self.threads.get(&thread).map(|it| &it.stopped) {
+            Some(Stopped::AtCall(call, _)) if call.again.is_none() => *call,
+            _ => return true,
+        };
+
+        let end = self.test_time().map(|now| now + Duration::from_nanos(CALL));
+        let cause = match debugger.inspection.at {
+            At::Call(host, time) if host == self.host_of_thread(thread) && end >= Some(time) => {
+                Some(Cause {
+                    thread,
+                    text: format!("calls {}", call.name()),
+                    signal: 0,
+                })
+            }
+            At::Line(_) => self
+                .written_to_log_file(&call)
+                .and_then(|it| self.debug_output(&call, &it)),
+            _ => None,
+        };
+        if let Some(cause) = cause {
+            self.debug_at(cause);
+        }
+        self.can_run(thread)
     }
 
     /// Begins the inspection.
@@ -159,8 +190,10 @@ impl Supervisor {
 
 impl Debugger {
     fn awaits_crash(&self, world: &Supervisor, thread: i32) -> bool {
-        let is_node = (self.inspection.name_of)(world.host_of_thread(thread)).is_some();
-        is_node && !self.is_reached && matches!(self.inspection.at, At::Crash)
+        let At::Crash(host, time) = self.inspection.at else {
+            return false;
+        };
+        !self.is_reached && host == world.host_of_thread(thread) && world.test_time() >= time
     }
 
     /// Begins the inspection if its time has come.
