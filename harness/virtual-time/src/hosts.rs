@@ -101,6 +101,7 @@ pub(crate) enum Order {
     },
     Begin,
     Nodes(crate::nodes::NodeOrder),
+    Containers(crate::containers::ContainerOrder),
     Carried {
         from: Host,
         to: Host,

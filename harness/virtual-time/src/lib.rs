@@ -43,6 +43,8 @@ mod map;
 mod supervisor;
 
 #[doc(hidden)]
+pub mod containers;
+#[doc(hidden)]
 pub mod hosts;
 #[doc(hidden)]
 pub mod inspection;

@@ -40,9 +40,12 @@ pub(crate) struct Change {
     pub(crate) files: Vec<(String, Vec<u8>)>,
 }
 
+/// The beginning of the names of the files with the notes of branches.
+pub(crate) const NOTE_FILE: &str = "branch-";
+
 /// Returns the name of the file in [`FOLDER`] with the note of a branch.
 pub(crate) fn note_file(index: usize) -> String {
-    format!("branch-{index}")
+    format!("{NOTE_FILE}{index}")
 }
 
 /// A function that serves a disk. It answers the requests that Linux sends to a FUSE device from the content of a

@@ -388,7 +388,10 @@ impl Supervisor {
     }
 
     /// Returns random bytes, which depend only on the seed and on this call.
-    fn random(&self, call: &Call, count: usize) -> Vec<u8> {
+    fn random(&mut self, call: &Call, count: usize) -> Vec<u8> {
+        if let Some(bytes) = self.own_random(call, count) {
+            return bytes;
+        }
         let calls = self
             .threads
             .get(&call.thread)

@@ -11,12 +11,22 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::{Call, Reply};
-use crate::hosts;
 use crate::kernel::{Kind, ObjectId, PipeId};
 use crate::supervisor::{After, Awaited, Supervisor, TEXT_FILE, TEXT_FILE_NAME, memory};
+use crate::{containers, hosts};
 
 /// How long a thread waits before it asks again for a lock that is taken.
 const LOCK_PAUSE: u64 = 1_000_000;
+
+/// The names of standard output and standard error.
+const OUTPUTS: [&str; 6] = [
+    "/dev/stdout",
+    "/dev/stderr",
+    "/dev/fd/1",
+    "/dev/fd/2",
+    "/proc/self/fd/1",
+    "/proc/self/fd/2",
+];
 
 /// Returns the link in /proc to the folder at which a relative path begins.
 fn folder_link(call: &Call, folder: i32) -> PathBuf {
@@ -32,10 +42,30 @@ pub(crate) fn seen_by(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
     if let Ok(own) = path.strip_prefix("/proc/self") {
         return Path::new(&format!("/proc/{}", call.process)).join(own);
     }
-    if let Ok(path) = path.strip_prefix("/") {
-        return Path::new(&format!("/proc/{}/root", call.thread)).join(path);
+    let root = PathBuf::from(format!("/proc/{}/root", call.thread));
+    match (
+        in_other_root(call, &root, folder, path),
+        path.strip_prefix("/"),
+    ) {
+        (Some(path), _) => path,
+        (None, Ok(path)) => root.join(path),
+        (None, Err(_)) => folder_link(call, folder).join(path),
     }
-    folder_link(call, folder).join(path)
+}
+
+/// Follows the links to the folder of a file, if the caller has another root, at which absolute links begin.
+fn in_other_root(call: &Call, root: &Path, folder: i32, path: &Path) -> Option<PathBuf> {
+    let root = fs::read_link(root)
+        .ok()
+        .filter(|root| root.parent().is_some())?;
+    let whole = if path.is_absolute() {
+        path.to_owned()
+    } else {
+        let folder = fs::read_link(folder_link(call, folder)).ok()?;
+        folder.strip_prefix(&root).ok()?.join(path)
+    };
+    let folder = containers::resolve(&root, whole.parent()?).ok()?;
+    Some(folder.join(whole.file_name()?))
 }
 
 /// Returns the absolute path of an argument.
@@ -85,6 +115,21 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
     if let Some(text) = world.text_of(name, call) {
         return world.open_text(call, text, flags);
     }
+    // The output of a container is a pipe elsewhere, so its programs do not expect to empty a log by `> /dev/stderr`.
+    if world.root_of(call).is_some()
+        && OUTPUTS.contains(&name)
+        && call.number != libc::SYS_creat as u64
+    {
+        let mut arguments = call.arguments;
+        let place = 1 + usize::from(call.number == libc::SYS_openat as u64);
+        arguments[place] = (flags & !libc::O_TRUNC | libc::O_APPEND) as u64;
+        let (number, then) = (call.number, After::Nothing);
+        return Ok(Reply::Instead {
+            number,
+            arguments,
+            then,
+        });
+    }
     // Paths below these folders are not real files.
     if ["/proc", "/sys", "/dev"]
         .iter()
@@ -95,7 +140,10 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
     }
 
     let path = match (world.root_of(call), path.strip_prefix("/")) {
-        (Some(root), Ok(inside)) if !path.starts_with(root) => root.join(inside),
+        (Some(root), Ok(inside)) => {
+            let inside = path.strip_prefix(root).unwrap_or(inside);
+            containers::resolve(root, inside).unwrap_or_else(|_| root.join(inside))
+        }
         _ => path,
     };
     let found = fs::metadata(&path);

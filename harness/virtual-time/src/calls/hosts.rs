@@ -64,6 +64,7 @@ impl Supervisor {
                 }
             }
             Order::Nodes(order) => self.obey_nodes(order)?,
+            Order::Containers(order) => self.obey_containers(order)?,
             Order::Mount(folder) => self.disks()?.mount(&folder)?,
             Order::Unmount(folder) => umount2(&folder, MntFlags::MNT_DETACH)?,
             Order::SlowDisk { host, delay } => {

@@ -30,6 +30,7 @@ mod splice;
 pub(crate) mod status;
 pub(crate) mod table;
 mod time;
+pub(crate) mod users;
 
 pub(crate) use call::Call;
 pub(crate) use control::Arrival;
@@ -119,7 +120,7 @@ fn is_open(call: &Call, descriptor: u64) -> bool {
     fs::symlink_metadata(format!("/proc/{}/fd/{}", call.thread, descriptor as i32)).is_ok()
 }
 
-fn errno(error: io::Error) -> Errno {
+pub(crate) fn errno(error: io::Error) -> Errno {
     Errno::try_from(error).unwrap_or(Errno::EIO)
 }
 

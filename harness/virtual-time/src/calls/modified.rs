@@ -11,6 +11,7 @@ use nix::libc;
 
 use super::Call;
 use super::files::seen_by;
+use crate::kernel::FileId;
 use crate::supervisor::{Supervisor, memory};
 
 impl Supervisor {
@@ -26,8 +27,10 @@ impl Supervisor {
             libc::SYS_copy_file_range => call.int(2),
             _ => return,
         };
-        if self.object_of(call, descriptor as u64).is_none() {
-            self.touch_descriptor(call, descriptor);
+        if self.object_of(call, descriptor as u64).is_none()
+            && let Some(file) = self.touch_descriptor(call, descriptor)
+        {
+            self.tap(call, file);
         }
     }
 
@@ -47,22 +50,21 @@ impl Supervisor {
         match memory::read_text(call.thread, path) {
             Ok(path) => self.touch(call, &seen_by(call, folder, &path)),
             Err(_) => self.touch_descriptor(call, folder),
-        }
+        };
     }
 
-    fn touch_descriptor(&mut self, call: &Call, descriptor: i32) {
+    fn touch_descriptor(&mut self, call: &Call, descriptor: i32) -> Option<FileId> {
         self.touch(
             call,
             Path::new(&format!("/proc/{}/fd/{descriptor}", call.thread)),
-        );
+        )
     }
 
-    fn touch(&mut self, call: &Call, path: &Path) {
-        if let Ok(file) = fs::metadata(path) {
-            let date = self.beginning(call.process) + self.kernel.now;
-            self.file_status
-                .modified
-                .insert((file.dev(), file.ino()), date);
-        }
+    /// Notes that a file is modified now, and returns its id.
+    fn touch(&mut self, call: &Call, path: &Path) -> Option<FileId> {
+        let file = fs::metadata(path).ok().map(|it| (it.dev(), it.ino()))?;
+        let date = self.beginning(call.process) + self.kernel.now;
+        self.file_status.modified.insert(file, date);
+        Some(file)
     }
 }

@@ -2,7 +2,6 @@
 
 use nix::errno::Errno;
 use nix::libc::{self, IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_NETLINK, SOL_SOCKET};
-use nix::unistd::{getgid, getuid};
 
 use super::sockets::own;
 use super::time::{split, timeval};
@@ -185,14 +184,15 @@ pub(super) fn getsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, E
         (SOL_SOCKET, libc::SO_LINGER) => {
             ints(&[socket.linger.is_some().into(), socket.linger.unwrap_or(0)])
         }
-        (SOL_SOCKET, libc::SO_PEERCRED) => match socket
-            .peer_process
-            .filter(|_| !socket.is_internet())
-        {
-            // A world has a single user.
-            Some(process) => ints(&[process, getuid().as_raw() as i32, getgid().as_raw() as i32]),
-            None => ints(&[0, -1, -1]),
-        },
+        (SOL_SOCKET, libc::SO_PEERCRED) => {
+            match socket.peer_process.filter(|_| !socket.is_internet()) {
+                Some(process) => {
+                    let [user, group] = world.user_of(process);
+                    ints(&[process, user as i32, group as i32])
+                }
+                None => ints(&[0, -1, -1]),
+            }
+        }
         // No packet has IP options. Java and OpenSSH ask.
         (IPPROTO_IP, libc::IP_OPTIONS) if socket.is_internet() => Vec::new(),
         // The state, and zeros for the statistics.

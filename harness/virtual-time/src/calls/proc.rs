@@ -40,6 +40,7 @@ impl Supervisor {
             "sys/vm/max_map_count" => "65530\n".to_owned(),
             "sys/vm/overcommit_memory" => "1\n".to_owned(),
             "sys/kernel/osrelease" => format!("{RELEASE}\n"),
+            "sys/kernel/hostname" => format!("{}\n", self.host_name_of(own)),
             "version" => format!("Linux version {RELEASE}\n"),
             "cgroups" => "#subsys_name\thierarchy\tnum_cgroups\tenabled\n".to_owned(),
             "mounts" => mounts(false),
@@ -208,9 +209,10 @@ fn mounts(is_detailed: bool) -> String {
     lines.collect()
 }
 
-pub(super) fn uname(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let fields = ["Linux", NAME, RELEASE, "#1 SMP", "x86_64", "(none)"]
-        .map(|field| format!("{field:\0<65}"));
+pub(super) fn uname(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+    let name = world.host_name_of(call.process);
+    let fields = ["Linux", name, RELEASE, "#1 SMP", "x86_64", "(none)"]
+        .map(|field| format!("{field:\0<65.64}"));
     memory::write(call.thread, call.arguments[0], fields.concat().as_bytes())?;
     Ok(Reply::Result(0))
 }

@@ -13,7 +13,7 @@ use nix::libc;
 use super::{Call, Reply, field};
 use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, SECOND, Time};
 use crate::map::Map;
-use crate::supervisor::{After, Supervisor, USER, memory};
+use crate::supervisor::{After, Supervisor, memory};
 
 /// The offsets of fields in a `stat` or `statx`.
 struct Layout {
@@ -199,8 +199,9 @@ impl Supervisor {
         let word = |at| field(&real, at).map(u64::from_ne_bytes);
         let mut set = |at: usize, value: &[u8]| bytes[at..at + value.len()].copy_from_slice(value);
 
-        // A world has a single user. Which files are really that user's depends on who has started it.
-        set(layout.owner, &[USER.to_ne_bytes(); 2].concat());
+        // Every file seems to be the caller's. Which files really are depends on who has started the world.
+        let owner = self.user_of(call.process).map(u32::to_ne_bytes);
+        set(layout.owner, &owner.concat());
 
         // A stand-in has the type of an `eventfd`, and an inode that the whole machine counts.
         let mode = u32::from(u16::from_ne_bytes(field(&real, layout.mode)?)) & libc::S_IFMT;

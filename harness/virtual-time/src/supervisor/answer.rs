@@ -14,7 +14,7 @@ use super::signals::SignalSets;
 use super::system::Until;
 use super::{After, Awaited, CALL, Stopped, Supervisor, Turn, Wait};
 use crate::calls::table::{self, Row};
-use crate::calls::{Call, Reply, status};
+use crate::calls::{Call, Reply, status, users};
 
 /// A result that tells the kernel "a signal arrived". The kernel then restarts the call or lets it fail with `EINTR`,
 /// as the program's handler demands. After [`RESTARTS_WITHOUT_HANDLER`], it never restarts a call for which a handler
@@ -107,7 +107,7 @@ impl Supervisor {
 
         let reply = match table::row(call.number) {
             Some(Row::Answer(handler)) => handler(self, call),
-            Some(Row::Kernel) => Ok(Reply::Kernel),
+            Some(Row::Kernel) => users::answer(self, call),
             Some(Row::Succeeds) => Ok(Reply::Result(0)),
             Some(Row::Absent) => Err(Errno::ENOSYS),
             Some(Row::Without(error)) => Err(self.refuse(call, "", error)),

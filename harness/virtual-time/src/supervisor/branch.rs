@@ -16,7 +16,7 @@ use super::{Awaited, Stopped, Supervisor, Thread, Wait};
 use crate::FOLDER;
 use crate::draw::{Domain, Draws};
 use crate::kernel::{NEVER, Time};
-use crate::world::Change;
+use crate::world::{Change, NOTE_FILE};
 
 /// How long a branch waits for the world to settle. A thread that was paused in the middle of a `fork` never does.
 const PATIENCE: Time = 100_000_000;
@@ -40,6 +40,11 @@ impl Supervisor {
         self.randomness = Draws::new(seed, Domain::Random);
         self.kernel.reseed(seed);
         self.nodes.reseed(seed);
+    }
+
+    /// Returns the time since the test began, or 0 before that.
+    pub(super) fn since_beginning(&self) -> Time {
+        self.kernel.now - self.branches.began.unwrap_or(self.kernel.now)
     }
 
     /// Records that a thread has begun the test. Returns what the thread has to wait for.
@@ -76,6 +81,9 @@ impl Supervisor {
                 self.reseed(seed);
             }
             for (name, text) in change.files {
+                if name.starts_with(NOTE_FILE) {
+                    self.containers.branches.add_bytes(&text);
+                }
                 // If the folder is full, it is so in every run.
                 let _ = fs::write(Path::new(FOLDER).join(name), text);
             }

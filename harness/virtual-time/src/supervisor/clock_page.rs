@@ -73,7 +73,7 @@ impl Entry {
     }
 }
 
-const PATH: &str = "/dev/shm/world-clock";
+const PATH: &str = crate::containers::CLOCK_FILE;
 
 /// The file that a program opens in place of a simulated one, and the address at which programs have its path.
 pub(crate) const TEXT_FILE: &str = "/dev/shm/world-text";

@@ -289,6 +289,8 @@ impl Supervisor {
                 self.kernel.journal.take_file(),
             );
         }
+        let files = std::mem::take(&mut self.files).into_iter();
+        self.files = files.map(|path| self.containers.origin(path)).collect();
         // A report is JSON, which has no other paths.
         self.files.retain(|path| path.to_str().is_some());
         Some(Outcome {

@@ -8,6 +8,7 @@ mod answer;
 mod branch;
 mod checksums;
 mod clock_page;
+pub(crate) mod containers;
 mod debugger;
 mod disks;
 mod exec;
@@ -28,6 +29,7 @@ mod spin;
 mod start;
 mod stops;
 pub(crate) mod system;
+mod taps;
 mod waits;
 mod watchdog;
 
@@ -105,6 +107,7 @@ pub(crate) struct Supervisor {
     stops_for_nothing: BTreeSet<i32>,
     waits: waits::Waits,
     nodes: nodes::Nodes,
+    containers: containers::Containers,
     debugger: Option<Box<debugger::Debugger>>,
 }
 
@@ -158,6 +161,7 @@ impl Supervisor {
             stops_for_nothing: BTreeSet::new(),
             waits: waits::Waits::default(),
             nodes: nodes::Nodes::new(world),
+            containers: containers::Containers::default(),
             debugger: None,
         }
     }

@@ -35,7 +35,7 @@ fn has_timestamp(line: &[u8]) -> bool {
     has(b"0:00:00") || has(b"0000000000") || after_seconds.take(4).eq(b".000")
 }
 
-fn written(call: &Call) -> Option<Buffers> {
+pub(super) fn written(call: &Call) -> Option<Buffers> {
     let [_, address, length, ..] = call.arguments;
     match call.number as i64 {
         libc::SYS_write => Some(Buffers::one(address, length)),

@@ -176,6 +176,7 @@ pub(crate) struct Process {
     pub(crate) root: Option<std::path::PathBuf>,
     /// The stack pointer with which its program began.
     pub(super) stack: u64,
+    pub(crate) identity: crate::containers::Identity,
     pub(super) monitor: Option<super::monitor::Monitor>,
     pub(crate) shortcuts: super::shortcuts::Shortcuts,
 }

@@ -173,9 +173,10 @@ impl Supervisor {
                 process.host,
                 process.root.clone(),
                 process.stack,
+                process.identity.clone(),
             )
         });
-        let (descriptors, host, root, stack) = known.unwrap_or_default();
+        let (descriptors, host, root, stack, identity) = known.unwrap_or_default();
         descriptors
             .values()
             .for_each(|descriptor| self.kernel.hold(descriptor.object));
@@ -185,6 +186,7 @@ impl Supervisor {
             descriptors,
             root,
             stack,
+            identity,
             ..Process::default()
         };
         self.processes.insert(child, born);

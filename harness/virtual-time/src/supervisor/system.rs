@@ -9,7 +9,7 @@
     reason = "fork, pre_exec and system calls without a safe interface"
 )]
 
-use std::ffi::CStr;
+use std::ffi::{CStr, CString};
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
@@ -76,6 +76,24 @@ pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) 
         filters.try_for_each(|filter| seccompiler::apply_filter(filter).map_err(io::Error::other))
     };
     // SAFETY: the supervisor has a single thread, so its child may do whatever a process may do.
+    unsafe { command.pre_exec(prepare) };
+}
+
+/// Starts a program of a world in another root and folder, with one more filter for its calls.
+pub(super) fn confine(command: &mut Command, root: CString, folder: CString, filter: BpfProgram) {
+    let prepare = move || {
+        let program = libc::sock_fprog {
+            len: filter.len() as u16,
+            filter: filter.as_ptr().cast_mut().cast(),
+        };
+        nix::unistd::chroot(&*root)?;
+        nix::unistd::chdir(&*folder)?;
+        let mode = libc::c_ulong::from(libc::SECCOMP_MODE_FILTER);
+        // SAFETY: the call only reads the filter, which has the layout of `sock_filter` and outlives it.
+        checked(unsafe { libc::prctl(libc::PR_SET_SECCOMP, mode, &raw const program) }.into())
+            .map(drop)
+    };
+    // SAFETY: the child makes three system calls, and neither allocates nor takes a lock.
     unsafe { command.pre_exec(prepare) };
 }
 

@@ -235,6 +235,7 @@ impl Supervisor {
             }
             None => on_path(call).map(|(path, action)| (path.clone(), path, action))?,
         };
+        let (name, file, action) = self.behind_mounts(name, file, action);
         let mut nodes = self.nodes.nodes.iter();
         let node = nodes.position(|state| name.starts_with(&state.node.folder))?;
         Some(FileCall {
@@ -272,6 +273,28 @@ impl Supervisor {
             Action::Map => return,
         };
         self.journal(call.process, kind, length, &bytes);
+    }
+
+    /// Replaces the paths of a call in a container by those at which its changes are stored.
+    fn behind_mounts(
+        &self,
+        name: PathBuf,
+        file: PathBuf,
+        mut action: Action,
+    ) -> (PathBuf, PathBuf, Action) {
+        let is_name = matches!(action, Action::Names { .. });
+        let Some(upper) = self.containers.upper(&name, is_name) else {
+            return (name, file, action);
+        };
+        if let Action::Names { from, .. } = &mut action {
+            *from = from
+                .take()
+                .and_then(|from| self.containers.upper(&from, true));
+        }
+
+        // Only its descriptor leads to a file that was removed.
+        let is_there = is_name || upper.exists();
+        (upper.clone(), if is_there { upper } else { file }, action)
     }
 
     /// Returns how long a call takes. A sync with nothing to write takes no time.

@@ -185,6 +185,9 @@ impl Supervisor {
         if !self.is_settled() {
             return unsupported("a thread stays inside the kernel");
         }
+        if !self.containers.is_empty() {
+            return unsupported("the world has containers");
+        }
         // All continuations would share these.
         if own_descriptors() != descriptors {
             return unsupported("a program uses inotify, or is sending a descriptor to another");
