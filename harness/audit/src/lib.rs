@@ -23,6 +23,8 @@ pub mod embedded;
 mod ending;
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/folder.rs")]
 mod folder;
+#[cfg(target_os = "linux")]
+mod image;
 pub mod live;
 #[doc(hidden)]
 pub mod maelstrom;

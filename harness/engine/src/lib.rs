@@ -5,6 +5,8 @@
 #[doc(hidden)]
 pub mod anomaly;
 #[doc(hidden)]
+pub mod assertions;
+#[doc(hidden)]
 pub mod command;
 #[doc(hidden)]
 pub mod compat;

@@ -15,6 +15,7 @@ use tribunal_checkers::properties::PropertyInfo;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_histories::NodeId;
 
+use crate::assertions::Assertions;
 use crate::coverage::Demands;
 use crate::guide::{Corpus, Situations};
 use crate::judge::Outcomes;
@@ -66,6 +67,12 @@ pub trait Subject: Send + Sync {
     /// Returns a node's name, and where to find what it did in the run of a seed.
     fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
         (node.to_string(), format!("see seed {seed}"))
+    }
+
+    /// Returns the results of the assertions inside the system, for a run that has just ended.
+    #[doc(hidden)]
+    fn assertions(&self, _run: &Outcomes) -> Assertions {
+        Assertions::default()
     }
 
     /// Returns what a run has left behind, apart from its outcomes. Once it was shrunk, this is about the shrunk run.

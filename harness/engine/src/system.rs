@@ -84,6 +84,12 @@ pub trait SystemUnderTest {
         Vec::new()
     }
 
+    /// Returns whether the system has asked that no fault begins at the moment.
+    #[doc(hidden)]
+    fn is_quiet(&self) -> bool {
+        false
+    }
+
     /// Returns the interface for killing nodes, if the system supports it.
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {
         None

@@ -3,6 +3,8 @@
 //! This crate is an implementation detail of `tribunal` and `tribunal-simulator`. Use those instead.
 
 #[doc(hidden)]
+pub mod assertions;
+#[doc(hidden)]
 pub mod columns;
 #[cfg(feature = "cli")]
 #[doc(hidden)]

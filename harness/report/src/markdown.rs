@@ -24,6 +24,10 @@ pub fn render(report: &Report<'_>) -> String {
         text += &format!("\n{}\n", inline(note));
     }
 
+    if !report.table.is_empty() {
+        text += &format!("\n{}", fenced("text", &report.table.join("\n")));
+    }
+
     let facts = table(report.facts.iter().chain(&report.statistics));
     for (index, failure) in report.failures.iter().enumerate() {
         let [short, long] = [Detail::Normal, Detail::Verbose]

@@ -160,7 +160,7 @@ fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
         let [file, workload, variables @ ..] = &arguments[..] else {
             anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
         };
-        run_client(&Settings::read(file)?, workload, variables)?;
+        run_client(&Settings::read(file, &[])?, workload, variables)?;
         return Ok(Exit::Valid);
     }
 

@@ -21,7 +21,7 @@ use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::{Ending, RunFolder, write_history, write_trace};
 use tribunal_report::progress::{Progress, note};
 use tribunal_report::terminal::{self, Detail};
-use tribunal_report::{Fact, Report, json, summary};
+use tribunal_report::{Fact, Report, assertions, json, summary};
 
 use super::interrupt::INTERRUPTED;
 use super::plan::ANY;
@@ -148,17 +148,19 @@ impl<'a> SweepCommand<'a> {
             runs: requested,
             accept_untested: &self.answer.accept_untested,
         };
-        let conclusion = Conclusion::of(
+        let mut conclusion = Conclusion::of(
             subjects,
             swept.totals,
             swept.finish,
             swept.elapsed + self.earlier,
             expected,
         );
+        conclusion.require(&observer.assertions, expected);
         let (failures, findings) = self.explain(&found, conclusion.totals.runs);
 
         let mut report = Report::of_sweep(&self.name, what, &conclusion, failures);
         report.checked.extend(observer.checked());
+        report.table = assertions::table(&observer.assertions);
         report
             .facts
             .extend(self.divergence(subjects, options.twice_every, &conclusion));
@@ -187,8 +189,13 @@ impl<'a> SweepCommand<'a> {
         }
 
         let exit = self.answer.exit(&conclusion);
+        let mut verdict =
+            json!({ "conclusion": json::conclusion(&conclusion, what), "findings": findings });
+        if !observer.assertions.is_empty() {
+            verdict["conclusion"]["assertions"] = json!(observer.assertions);
+        }
         let ending = Ending {
-            verdict: &json!({ "conclusion": json::conclusion(&conclusion, what), "findings": findings }),
+            verdict: &verdict,
             extra: observer.pictures(found.first().map(|(finding, _)| finding), options.run_limit),
             runs: conclusion.totals.runs,
             exit,
@@ -299,6 +306,9 @@ impl<'a> SweepCommand<'a> {
         self.events.finish();
 
         self.folder.finish(&mut report, ending);
+        if !flags.verbose {
+            assertions::shorten(&mut report.table);
+        }
         if flags.message_format == MessageFormat::Human {
             terminal::print_report(&report, flags.detail());
         }

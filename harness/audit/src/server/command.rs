@@ -13,9 +13,32 @@ impl Plan {
         let mut parts = vec![
             format!("tribunal audit file {}", quoted(&path)),
             format!("--workload {}", self.workload.name),
-            format!("--nodes {}", self.nodes),
-            format!("--network {}", self.network.name()),
         ];
+        let choices = &self.settings.choices;
+        let nodes = if self.settings.has_names() {
+            choices.nodes
+        } else {
+            Some(self.nodes)
+        };
+        parts.extend(nodes.map(|nodes| format!("--nodes {nodes}")));
+        parts.push(format!("--network {}", self.network.name()));
+        parts.extend(
+            choices
+                .images
+                .iter()
+                .map(|image| format!("--image {}", quoted(image))),
+        );
+        parts.extend(
+            choices
+                .image_bytes_max
+                .map(|bytes| format!("--max-image-size {}KiB", bytes >> 10)),
+        );
+        parts.extend(
+            choices
+                .templates
+                .iter()
+                .map(|name| format!("--template {}", quoted(name))),
+        );
 
         match &self.repeated {
             Some(earlier) => {
@@ -27,7 +50,12 @@ impl Plan {
             None => {}
         }
 
-        for (name, value) in &self.settings.parameters {
+        let parameters = self
+            .settings
+            .parameters
+            .iter()
+            .map(|(name, value)| (name.get_ref(), value));
+        for (name, value) in parameters.chain(&self.settings.variables) {
             parts.push(format!("--set {}", quoted(&format!("{name}={value}"))));
         }
         parts.extend(load_flags(

@@ -3,6 +3,10 @@
 //! | module | job |
 //! |---|---|
 //! | `config` | reads and validates the subject file, and fills in its placeholders |
+//! | `compose` | reads a Compose file in place of a subject file |
+//! | `container` | the root folder of a node with an image |
+//! | `assertions` | receives the assertions inside programs |
+//! | `test_template` | finds test commands, and chooses those of a run |
 //! | `process` | starts, watches and kills processes, and sets their clocks |
 //! | `network` | gives nodes addresses, and partitions and disturbs their links |
 //! | `disk` | disks that lose unsynced changes, slow down, fill up or fail |
@@ -19,10 +23,13 @@
     reason = "external programs run in real time"
 )]
 
+mod assertions;
 mod client;
 mod cluster;
 mod command;
+mod compose;
 mod config;
+mod container;
 mod disk;
 mod earlier_faults;
 mod judge;
@@ -35,11 +42,13 @@ mod process;
 mod run;
 mod search;
 mod subject;
+mod test_template;
 
 pub use client::{CLIENT, run_client};
 pub use cluster::codec::operations;
 pub use config::built_in;
 pub use config::claims::{claimed, needs_disks, register_named};
+pub use config::layout::Choices;
 pub use config::settings::Settings;
 pub use earlier_faults::EarlierFaults;
 pub use namespaces::{

@@ -122,7 +122,8 @@ impl Plan {
         for file in files.into_iter().flatten().flatten() {
             let name = file.file_name().to_string_lossy().into_owned();
             if let Some(process) = client_of_log(&name)
-                && process % self.options.concurrency % self.nodes == node.index()
+                && process % self.threads() < self.clients()
+                && self.settings.node_of_client(process % self.threads()) == node
             {
                 clients.push((process, name));
             }
@@ -151,7 +152,8 @@ impl Plan {
             }
             stop()
         });
-        if let Some(failure) = cluster.failure.take() {
+        // An assertion that fails so early is a finding of the run.
+        if let Some(failure) = cluster.failure.take_if(|_| cluster.violated.is_none()) {
             cluster.stop();
             return Err(match failure.judgement {
                 Judgement::Unknown { why, .. } => why,

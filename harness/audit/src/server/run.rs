@@ -11,6 +11,7 @@ use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::drive::{Driven, Options, drive};
 use tribunal_histories::EventRecord;
 
+use super::assertions::Received;
 use super::cluster::Cluster;
 use super::earlier_faults;
 use super::logs::lines::LogLengths;
@@ -48,6 +49,11 @@ pub struct EndedRun {
     pub(super) had_disk_errors: bool,
     /// For a run in virtual time, what it has reached.
     pub(super) feedback: Option<Feedback>,
+    /// The messages of the programs' SDKs.
+    pub(super) received: Received,
+    /// The name of the violation, if the `ending` is an assertion or a test command that has failed.
+    pub(super) violated: Option<String>,
+    pub(super) remarks: Vec<String>,
 }
 
 /// Makes the run of a seed. What programs wrote remains in its folder.
@@ -77,7 +83,7 @@ pub(super) fn make(
     let options = Options {
         generator: workload.generator.until(Arc::clone(&cluster.is_over)),
         final_generator: phases([settle, reads]),
-        concurrency: plan.options.concurrency,
+        concurrency: plan.threads(),
         seed,
         nemesis: plan.nemesis(seed).expect("the plan was checked"),
         timeout_us: plan.settings.timeout_us(),
@@ -91,7 +97,7 @@ pub(super) fn make(
         &folder,
         &cluster.run_log,
         &driven,
-        plan.options.concurrency,
+        plan.threads(),
     );
     cluster.end();
     cluster.stop();
@@ -129,6 +135,9 @@ impl EndedRun {
             damage: cluster.damages.remark(),
             had_disk_errors: cluster.damages.had_errors,
             feedback: cluster.search.map(|search| search.feedback),
+            received: cluster.channels.received,
+            violated: cluster.violated,
+            remarks: cluster.remarks,
             bypass,
             traffic: cluster.network.traffic().into(),
             faults: driven.faults,

@@ -1,6 +1,7 @@
 //! A server as a subject of the engine.
 
 use tribunal_checkers::{CheckerEntry, Verdict};
+use tribunal_engine::assertions::{Assertions, VIOLATED};
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
@@ -8,6 +9,7 @@ use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, R
 use tribunal_engine::timeline::Timeline;
 use tribunal_histories::NodeId;
 
+use super::assertions::stored;
 use super::judge::judge;
 use super::plan::Plan;
 use super::process::failure::PROCESSES;
@@ -34,7 +36,11 @@ impl Subject for Plan {
             ..Demands::of_simulation(self.workload)
         };
 
+        let served = &self.settings.served;
+        let is_in_turn = self.clients() == self.threads()
+            && NodeId::all(served.len()).eq(served.iter().copied());
         Description {
+            claim: (!self.has_clients()).then_some("all assertions hold"),
             has_faults: !matches!(self.nemesis, Selection::None),
             required_probes: self
                 .settings
@@ -43,9 +49,9 @@ impl Subject for Plan {
                 .iter()
                 .map(|it| it.0)
                 .collect(),
-            affinity: Some(Affinity {
+            affinity: is_in_turn.then_some(Affinity {
                 clients: self.options.concurrency,
-                nodes: self.nodes,
+                nodes: served.len(),
             }),
             ..Description::new(SUBJECT, demands)
         }
@@ -66,13 +72,18 @@ impl Subject for Plan {
     fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
         let logs = self.logs_of(seed, node);
         let folder = self.directory.join(seed.to_string());
-        (node.to_string(), logs_in(&folder, &logs))
+        (self.settings.label(node), logs_in(&folder, &logs))
+    }
+
+    fn assertions(&self, run: &Outcomes) -> Assertions {
+        stored(&self.directory.join(run.seed.to_string()))
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let model = self.workload.model;
         let is_built_in = CheckerEntry::named(model).is_some()
             && !self.settings.tables.checker.contains_key(&run.violated)
+            && !run.violated.starts_with(VIOLATED)
             && !self.settings.output.has(&run.violated);
         let check = HistoryCheck {
             model,

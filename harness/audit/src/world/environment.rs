@@ -59,11 +59,15 @@ enum Recorded {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Environment(SortedMap<String, Recorded>);
 
+/// Returns whether a run stores the value of a variable.
+pub(crate) fn is_recorded(name: &str) -> bool {
+    PUBLIC.contains(&name) || name.starts_with("LC_") || name.starts_with(OWN)
+}
+
 impl Environment {
     pub(super) fn record(variables: Variables) -> Self {
         let record = |(name, value): (String, String)| {
-            let is_public =
-                PUBLIC.contains(&name.as_str()) || name.starts_with("LC_") || name.starts_with(OWN);
+            let is_public = is_recorded(&name);
             (
                 name,
                 if is_public {

@@ -18,6 +18,7 @@ const FEEDBACK: &str = "feedback.json";
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Feedback {
     pub(crate) situations: Vec<(u64, u64)>,
+    pub(crate) goals: Vec<(u64, u64)>,
     pub(crate) aimed: Vec<u64>,
     pub(crate) branches_until_us: u64,
 }
@@ -46,6 +47,7 @@ pub(super) fn take(folder: &Path) -> (Timeline, Vec<u64>) {
 
     let timeline = Timeline {
         situations: [reached.situations, feedback.situations].concat(),
+        goals: feedback.goals,
         blocks: reached.blocks,
         aimed: feedback.aimed,
         branches_until_us: feedback.branches_until_us,

@@ -27,6 +27,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::assertions::Assertions;
 use tribunal_engine::guide::{Corpus, Lineage, Situations, Timeline};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::script::{Attempt, Script, Scripted};
@@ -35,6 +36,7 @@ use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
+pub(crate) use environment::is_recorded;
 use feedback::Blocks;
 pub(crate) use feedback::Feedback;
 pub use inner::{JudgedApart, inner_run, is_in_world};
@@ -290,6 +292,10 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
     fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
         self.plan.describe_node(seed, node)
+    }
+
+    fn assertions(&self, run: &Outcomes) -> Assertions {
+        self.plan.assertions(run)
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {

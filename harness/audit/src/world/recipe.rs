@@ -122,6 +122,8 @@ fn environment() -> SortedMap<String, String> {
         // A variable that is not valid text cannot be stored in the file.
         Some((name.into_string().ok()?, value.into_string().ok()?))
     });
+    #[cfg(target_os = "linux")]
+    let variables = variables.chain(crate::image::variable());
     variables.filter(|(name, _)| is_wanted(name)).collect()
 }
 
@@ -200,6 +202,16 @@ impl Recipe {
             && (!recorded.exists() || is_changed && own.file_name() == recorded.file_name())
         {
             recipe.moved.0.push((recipe.program.clone(), own));
+        }
+
+        #[cfg(target_os = "linux")]
+        {
+            let variables = recipe.variables.restore(&SortedMap::new());
+            let images = crate::image::restore(&variables, &|path| recipe.moved.now(path));
+            recipe
+                .moved
+                .0
+                .splice(..0, images.map_err(Failure::unavailable)?);
         }
         Ok(recipe)
     }

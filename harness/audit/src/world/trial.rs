@@ -31,19 +31,51 @@ pub struct FirstRun {
 }
 
 impl<E: Subject> InVirtualTime<E> {
+    fn first_run(
+        &self,
+        seed: u64,
+        patience: Option<Duration>,
+        stop: &dyn Fn() -> bool,
+    ) -> FirstRun {
+        let began = now();
+        let (outcomes, timeline) = self.run_with(
+            seed,
+            Extras {
+                patience,
+                ..Extras::default()
+            },
+            stop,
+        );
+        FirstRun {
+            outcomes,
+            timeline,
+            took: began.elapsed(),
+        }
+    }
+
+    /// Makes the run of a seed, for a subject that clients say nothing about, or that cannot run in real time.
+    ///
+    /// # Errors
+    ///
+    /// If the run never began. The error says why.
+    pub fn try_start(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
+        let run = self.first_run(seed, None, stop);
+        match &run.outcomes.verdict.judgement {
+            Judgement::Unknown { why, .. } if !stop() && run.outcomes.simulated_us == 0 => {
+                Err(why.clone())
+            }
+            _ => Ok(run),
+        }
+    }
+
     /// Makes the run of a seed.
     ///
     /// # Errors
     ///
     /// If virtual time does not work for the subject. The error says why.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
-        let began = now();
-        let extras = Extras {
-            patience: Some(PATIENCE),
-            ..Extras::default()
-        };
-        let (outcomes, timeline) = self.run_with(seed, extras, stop);
-        let took = began.elapsed();
+        let run = self.first_run(seed, Some(PATIENCE), stop);
+        let outcomes = &run.outcomes;
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
@@ -58,18 +90,10 @@ impl<E: Subject> InVirtualTime<E> {
                 let is_suspect = !serves || self.folder.join(REFUSED_CALLS).exists();
                 match silent_node(&outcomes.faults).filter(|_| is_suspect) {
                     Some(node) => Err(format!("no client of {node} succeeded in virtual time")),
-                    None => Ok(FirstRun {
-                        outcomes,
-                        timeline,
-                        took,
-                    }),
+                    None => Ok(run),
                 }
             }
-            _ => Ok(FirstRun {
-                outcomes,
-                timeline,
-                took,
-            }),
+            _ => Ok(run),
         }
     }
 

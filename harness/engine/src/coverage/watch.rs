@@ -148,7 +148,7 @@ impl CoverageWatch {
             self.absences.push(Absence {
                 kind,
                 since_us: now_us,
-                leaves_majority: nodes - absent.len() > nodes / 2,
+                leaves_majority: nodes.saturating_sub(absent.len()) > nodes / 2,
                 nodes: absent,
                 outlasted_us: None,
             });

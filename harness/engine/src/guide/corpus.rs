@@ -3,6 +3,8 @@
 //! For example, only seed 5 has logged `installs a snapshot`, at 2.1 s, whereas 40 runs have logged `starts`. So the
 //! next run is likely to be a [branch](super::Lineage) of seed 5 at that moment. The more runs reach a situation, the
 //! less often it is chosen (after Go-Explore: Ecoffet and others, Nature 2021).
+//!
+//! *Goals* are situations that the user has named. They are few, so they get their own share of the runs.
 
 use std::ops::Range;
 
@@ -19,6 +21,9 @@ use super::{Recipe, Situations};
 const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
 
+/// The share of runs that continue from a goal, per million, while fewer than half of all runs have reached it.
+const GOALS_PPM: u32 = 600_000;
+
 /// The knowledge that a search has gathered. It can be stored, and a later search can continue from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Corpus {
@@ -26,6 +31,8 @@ pub struct Corpus {
     pub next_seed: u64,
     runs: u64,
     situations: SortedMap<u64, Known>,
+    #[serde(default)]
+    goals: SortedMap<u64, Known>,
     /// The basic blocks that were executed, sorted.
     blocks: Vec<u64>,
     /// The branches that were run.
@@ -33,7 +40,7 @@ pub struct Corpus {
 }
 
 /// A situation that some run has reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Known {
     /// The number of runs that have reached it, or have branched off at it.
     visits: u64,
@@ -46,11 +53,16 @@ impl Corpus {
     pub fn merge(&mut self, other: &Self) {
         self.next_seed = self.next_seed.max(other.next_seed);
         self.runs = self.runs.max(other.runs);
-        for (situation, theirs) in &other.situations {
-            // Both may count the visits of a common ancestor.
-            let known = self.situations.entry(*situation).or_insert(*theirs);
-            known.visits = known.visits.max(theirs.visits);
-            known.place = known.place.or(theirs.place);
+        for (ours, others) in [
+            (&mut self.situations, &other.situations),
+            (&mut self.goals, &other.goals),
+        ] {
+            for (situation, theirs) in others {
+                // Both may count the visits of a common ancestor.
+                let known = ours.entry(*situation).or_insert(*theirs);
+                known.visits = known.visits.max(theirs.visits);
+                known.place = known.place.or(theirs.place);
+            }
         }
         add_sorted(&mut self.blocks, other.blocks.iter().copied());
         self.tried.extend(other.tried.iter().copied());
@@ -121,10 +133,17 @@ impl Brancher {
             return None;
         }
 
+        if number > 0
+            && !self.searched.corpus.goals.is_empty()
+            && self.draw.chance(GOALS_PPM)
+            && let Some(branch) = self.branch(true)
+        {
+            return Some(branch);
+        }
         let share = BRANCHES_PPM * self.searched.corpus.runs.min(EARLY_RUNS) / EARLY_RUNS;
         if number > 0
             && self.draw.chance(share as u32)
-            && let Some(branch) = self.branch()
+            && let Some(branch) = self.branch(false)
         {
             return Some(branch);
         }
@@ -143,13 +162,24 @@ impl Brancher {
         Some((plan, Recipe(seed)))
     }
 
-    /// Picks a rare situation, and returns a branch just before or after it.
-    fn branch(&mut self) -> Option<Choice> {
+    /// Picks a rare situation, and returns a branch just before or after it. A branch always comes after a goal.
+    fn branch(&mut self, is_goal: bool) -> Option<Choice> {
         let Corpus {
-            situations, tried, ..
+            situations,
+            goals,
+            tried,
+            runs,
+            ..
         } = &mut self.searched.corpus;
+        let (situations, visits_max) = if is_goal {
+            (goals, *runs / 2)
+        } else {
+            (situations, u64::MAX)
+        };
         let weight = |known: &Known| match known.place {
-            Some((plan, ..)) if plan < self.plans => (1 << 30) / known.visits.max(1).pow(2),
+            Some((plan, ..)) if plan < self.plans && known.visits <= visits_max => {
+                (1 << 30) / known.visits.max(1).pow(2)
+            }
             _ => 0,
         };
         let mut left = self.draw.below(situations.values().map(weight).sum());
@@ -161,7 +191,7 @@ impl Brancher {
 
         known.visits += 1;
         let (plan, seed, moment) = known.place?;
-        let moment = moment.saturating_add(self.draw.below(2) as u8);
+        let moment = moment.saturating_add(if is_goal { 1 } else { self.draw.below(2) as u8 });
         let seed = Lineage::of(seed).branch(moment, self.draw.between(1, VARIATIONS))?;
         tried.insert(seed).then_some((plan, Recipe(seed)))
     }
@@ -187,19 +217,27 @@ impl Brancher {
         situations.extend(blocks.iter().map(moment_of));
         add_sorted(&mut corpus.blocks, blocks.iter().map(|(block, _)| *block));
 
-        let (before, mut seen) = (corpus.situations.len(), SortedSet::new());
-        for (situation, at_us) in situations {
-            if !seen.insert(situation) {
-                continue;
-            }
-            let known = corpus.situations.entry(situation).or_insert(Known {
-                visits: 0,
-                place: None,
-            });
+        let place = |at_us: u64| {
             let moment = u8::try_from(at_us / MOMENT_US).ok();
-            let moment = moment.filter(|_| at_us < timeline.branches_until_us);
+            moment
+                .filter(|_| at_us < timeline.branches_until_us)
+                .map(|moment| (plan, seed, moment))
+        };
+        let (before, mut seen) = (corpus.situations.len(), SortedSet::new());
+        for (situation, at_us) in situations.into_iter().filter(|it| seen.insert(it.0)) {
+            let known = corpus.situations.entry(situation).or_default();
             known.visits += 1;
-            known.place = known.place.or(moment.map(|moment| (plan, seed, moment)));
+            known.place = known.place.or(place(at_us));
+        }
+        for (goal, at_us) in timeline.goals {
+            let known = corpus.goals.entry(goal).or_default();
+            known.visits += 1;
+            // The sooner a run reaches a goal, the more time its branches have.
+            known.place = known
+                .place
+                .into_iter()
+                .chain(place(at_us))
+                .min_by_key(|it| it.2);
         }
         news.push((corpus.situations.len() - before) as u64);
     }

@@ -37,6 +37,8 @@ pub struct Situations {
 pub struct Timeline {
     /// Digests of log lines, messages and their orders, each with the time at which it first appeared.
     pub situations: Vec<(u64, u64)>,
+    /// The same for the conditions that the user wants to hold sometimes.
+    pub goals: Vec<(u64, u64)>,
     /// The same for basic blocks. Those that earlier runs have executed may be left out.
     pub blocks: Vec<(u64, u64)>,
     /// The places at which faults were aimed.

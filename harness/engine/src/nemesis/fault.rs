@@ -314,7 +314,8 @@ impl Fault {
     }
 
     /// Returns the fault that ends this one, or `None` if that depends on which nodes are down or paused.
-    pub(super) fn remedy(&self) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn remedy(&self) -> Option<Self> {
         match self {
             Self::Partition(_) => Some(Self::Heal),
             Self::ClockRate { .. } | Self::ClockBump { .. } => Some(Self::ClockReset),

@@ -339,7 +339,8 @@ impl Lane {
             draw,
             duration_us,
         });
-        if scheduled.is_some() {
+        if let Some(round) = &scheduled {
+            round.aim(&mut plan, &seen.leaders);
             exactly(&mut plan, duration_us);
         }
 

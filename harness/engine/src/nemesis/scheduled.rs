@@ -5,7 +5,7 @@ use tribunal_protocols::draw::Draw;
 
 use super::families::PRIMARIES;
 use super::patience::Choice;
-use super::{Family, Fault, Grudge, NemesisContext, Plan, Variant};
+use super::{Capability, Family, Fault, Grudge, NemesisContext, Plan, Variant};
 
 /// A round of faults that begins at a given time.
 #[derive(Clone, Debug)]
@@ -43,7 +43,8 @@ const APART: Variant = Variant::new("apart", "these nodes, against all others", 
 impl Family {
     /// Returns whether the family's faults can hit given nodes, or the leader.
     pub fn can_be_aimed(&self) -> bool {
-        self.aimed().is_some()
+        let of_links = [Capability::Partition, Capability::Packet, Capability::Late];
+        self.aimed().is_some() || !self.needs.iter().any(|need| of_links.contains(need))
     }
 
     /// Returns the variant that hits the leader.
@@ -61,6 +62,9 @@ impl ScheduledRound {
         let mut context = context.clone();
         if let Target::Nodes(nodes) = &self.target {
             context.leaders.clone_from(nodes);
+            // There may be more nodes than random faults hit.
+            let known = nodes.iter().chain(&context.up).map(|node| node.index() + 1);
+            context.nodes = known.fold(context.nodes, usize::max);
         }
         let variant = match self.target {
             Target::Drawn => None,
@@ -71,6 +75,27 @@ impl ScheduledRound {
             variant: variant.unwrap_or_else(|| draw.pick(self.family.variants)),
             duration_us: self.duration_us,
             context,
+        }
+    }
+
+    /// Moves the faults of a family without a variant for leaders to the `targets`.
+    pub(super) fn aim(&self, plan: &mut Plan, targets: &[NodeId]) {
+        if self.target == Target::Drawn || self.family.aimed().is_some() {
+            return;
+        }
+        for (_, fault) in plan {
+            if let Fault::Kill { nodes, .. }
+            | Fault::Restart { nodes }
+            | Fault::Pause { nodes }
+            | Fault::Resume { nodes }
+            | Fault::ClockRate { nodes, .. }
+            | Fault::ClockBump { nodes, .. }
+            | Fault::DiskSlow { nodes, .. }
+            | Fault::DiskFull { nodes }
+            | Fault::Own { nodes, .. } = fault
+            {
+                *nodes = targets.iter().copied().collect();
+            }
         }
     }
 
@@ -143,6 +168,7 @@ mod tests {
             round(5, "kill", 10, Target::Leaders),
             round(2, "partition", 4, Target::Nodes(vec![NodeId(0)])),
             round(20, "pause", 1, two),
+            round(30, "kill:one", 1, Target::Nodes(vec![NodeId(1)])),
         ];
         insta::assert_snapshot!(played(&rounds), @r"
         2 partition n1 | n2 n3
@@ -151,6 +177,8 @@ mod tests {
         15 restart n3
         20 pause n1 n2
         21 resume n1 n2
+        30 kill n2, losing nothing
+        31 restart n2
         ");
     }
 

@@ -184,6 +184,9 @@ impl Orchestrated for AuditDriver<'_> {
     }
 
     fn inject(&mut self, fault: Fault) -> Result<bool, CannotInject> {
+        if self.subject.is_quiet() && !fault.is_end() {
+            return Ok(false);
+        }
         self.subject.ledger().fault(&fault);
         inject(self.subject, &fault).map(|()| true)
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use maud::{Markup, html};
 use tribunal_audit::AVAILABILITY;
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
+use tribunal_engine::assertions::{Assertions, VIOLATED};
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::judge::{LIVENESS, Outcomes, violated_by};
@@ -34,6 +35,8 @@ pub(super) struct Observer<'a> {
     checkers: SortedSet<String>,
     /// The run with the most successful operations. The page draws it if nothing fails.
     busiest: Option<(Run, Outcomes)>,
+    /// The assertions inside the system, over all runs.
+    pub(super) assertions: Assertions,
 }
 
 impl<'a> Observer<'a> {
@@ -45,6 +48,7 @@ impl<'a> Observer<'a> {
             verbose,
             checkers: SortedSet::new(),
             busiest: None,
+            assertions: Assertions::default(),
         }
     }
 
@@ -66,6 +70,10 @@ impl<'a> Observer<'a> {
         };
 
         self.add_checkers(&outcomes.verdict);
+        self.assertions.add_run(
+            outcomes.seed,
+            &self.subjects[ended.run.plan].assertions(outcomes),
+        );
         let is_busier = |(run, busiest): &(Run, Outcomes)| {
             (outcomes.operations.ok, *run) > (busiest.operations.ok, ended.run)
         };
@@ -98,10 +106,16 @@ impl<'a> Observer<'a> {
 
     /// Lists what was checked, apart from cluster properties.
     pub(super) fn checked(&self) -> impl Iterator<Item = Checked> {
-        self.checkers.iter().map(|name| Checked {
-            id: name.clone(),
-            name: name.clone(),
-        })
+        let assertions = self.assertions.iter().filter(|it| !it.is_missed());
+        let assertions = assertions.map(|it| format!("{VIOLATED}{}", it.message));
+        self.checkers
+            .iter()
+            .cloned()
+            .chain(assertions)
+            .map(|name| Checked {
+                id: name.clone(),
+                name,
+            })
     }
 
     /// Draws a run over time: the failing one if there is one, and otherwise the busiest.

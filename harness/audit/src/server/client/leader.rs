@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::Value as Json;
-use tribunal_histories::NodeId;
 
 use super::reply::{Condition, Reply};
 use super::{Client, Error};
@@ -23,7 +22,7 @@ pub(crate) const WATCH: &str = "--leader";
 const PAUSE: Duration = Duration::from_millis(200);
 const TIMEOUT: Duration = Duration::from_millis(300);
 
-/// Prints a line whenever the leaders change. `variables` has the number of nodes, and then their placeholders.
+/// Prints a line whenever the leaders change. `variables` has the list of nodes, and then their placeholders.
 pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()> {
     let table = tables.leader.as_ref().map(|table| table.get_ref());
     let parts =
@@ -32,11 +31,10 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
     let condition = Condition::parse(when.get_ref()).map_err(anyhow::Error::msg)?;
     let (nodes, variables) = variables
         .split_first()
-        .context("the number of nodes is missing")?;
-    let (nodes, mut clients) = (nodes.parse::<usize>()?, Vec::new());
-    for node in NodeId::all(nodes) {
-        let variables =
-            &variables[node.index() * variables.len() / nodes..][..variables.len() / nodes];
+        .context("the list of nodes is missing")?;
+    let (count, mut clients) = (variables.len() / nodes.split(',').count(), Vec::new());
+    for (index, node) in nodes.split(',').enumerate() {
+        let variables = &variables[index * count..][..count];
         let client = Client {
             tables,
             workload: WATCH,
@@ -57,7 +55,7 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
                 | Err(Error::Definite(why) | Error::Indeterminate(why)) => Err(why),
             };
             match leads {
-                Ok(true) => leaders.push(node.to_string()),
+                Ok(true) => leaders.push(*node),
                 Err(why) if why != *last_error => {
                     writeln!(io::stderr(), "{node}: {why}")?;
                     *last_error = why;

@@ -42,7 +42,7 @@ const CAS: &str = r#"{"f":"cas","value":[3,4]}"#;
 
 fn parse(file: &str) -> Result<Settings, String> {
     let settings = Settings::parse("a.toml", file.to_owned())?;
-    settings.check(3).map(|()| settings)
+    settings.check().map(|()| settings)
 }
 
 /// Performs an operation against a server that sends this reply. Returns the request and the outcome.

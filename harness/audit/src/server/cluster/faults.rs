@@ -36,6 +36,9 @@ impl Kill for Cluster {
             node.retries.is_allowed = self.is_mixed;
         }
         let started = node.start().map_err(|why| {
+            if node.container.is_some() {
+                return format!("cannot start {}: {why}", self.plan.settings.label(node.id));
+            }
             match self.plan.settings.path_hint(&node.start.command[0]) {
                 Some(hint) => format!("{why}\n{hint}"),
                 None => why,
@@ -71,10 +74,11 @@ impl Damage for Cluster {
         if loss == DiskLoss::Disk {
             self.damages.recovering.insert(node);
             let folder = self.data(node);
-            self.damaged(
-                node,
-                clear(&folder).and_then(|()| fs::write(folder.join(REPLACED), "")),
-            );
+            let wiped = match &self.nodes[node.index()].container {
+                Some(container) => container.wipe(),
+                None => clear(&folder).and_then(|()| fs::write(folder.join(REPLACED), "")),
+            };
+            self.damaged(node, wiped);
             self.order_disk(node, &DiskOrder::Sync);
             return;
         }
@@ -118,7 +122,7 @@ impl Cluster {
     }
 
     /// Gives an order to the disk of a node, if it has one. Returns the number of changes that it has lost last.
-    fn order_disk(&mut self, node: NodeId, order: &DiskOrder) -> usize {
+    pub(super) fn order_disk(&mut self, node: NodeId, order: &DiskOrder) -> usize {
         let report = self
             .damages
             .disks

@@ -1,9 +1,12 @@
 //! A running subject that a file describes: its nodes, the network between them, and its clients.
 
+mod assertions;
 pub(super) mod client;
 pub(super) mod codec;
+mod commands;
 mod damages;
 mod faults;
+mod machines;
 mod operations;
 mod supervision;
 
@@ -17,20 +20,24 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use rustix::process::Signal;
 use tribunal_checkers::Verdict;
+use tribunal_engine::generator::seq;
 use tribunal_engine::system::{RunLog, SystemUnderTest};
 use tribunal_engine::workload::Workload;
 use tribunal_histories::{NodeId, SortedMap};
 use tribunal_report::progress::note;
-use tribunal_virtual_time::{hosts, nodes};
+use tribunal_virtual_time::hosts;
 
 use self::client::{ClientLine, ClientThread};
+use self::commands::Commands;
 use self::damages::Damages;
+use super::assertions::Channels;
 use super::client::{CLIENT, arguments, leader};
-use super::config::claims::needs_disks;
 use super::config::error::Text;
 use super::config::template::TemplateVars;
-use super::disk::NodeDisk;
+use super::container;
+use super::disk::DiskOrder;
 use super::logs::lines::LogLengths;
 use super::network::{Network, NetworkKind, NetworkSetup};
 use super::plan::Plan;
@@ -39,9 +46,9 @@ use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::process::clock::ClockBackend;
 use super::process::failure::{Crash, failed, failed_with_log};
-use super::process::node::{HealthCheck, Retries, ServerNode, accepts};
+use super::process::node::ServerNode;
 use super::process::owner::{ProcessOwner, Processes};
-use super::process::program::ProgramStart;
+use super::process::program::{Inside, ProgramStart};
 use super::process::remote;
 use super::search::Search;
 use crate::Time;
@@ -85,6 +92,14 @@ pub(super) struct Cluster {
     pub(super) last_poll: Instant,
     ticks: u64,
     pub(super) log_lengths: LogLengths,
+    pub(super) channels: Channels,
+    commands: Commands,
+    /// The name of the violation, if an assertion or a test command has failed.
+    pub(super) violated: Option<String>,
+    /// Sentences for the verdict.
+    pub(super) remarks: Vec<String>,
+    /// The end of the last time without faults for which the current faults were ended.
+    calmed_until_us: u64,
 }
 
 /// Holds the cluster of the first run between its startup and that run.
@@ -116,7 +131,14 @@ fn start_network(
     folder: &Path,
     processes: &Processes,
 ) -> io::Result<Network> {
+    let named = NodeId::all(plan.nodes)
+        .filter(|_| plan.settings.has_names())
+        .map(|node| {
+            let group = plan.settings.group_of(node);
+            (group.address, group.host_names(node).join(" "))
+        });
     let setup = NetworkSetup {
+        named: named.collect(),
         nodes: plan.nodes,
         ports: plan.settings.ports.len(),
         seed,
@@ -158,6 +180,11 @@ impl Cluster {
         let mut cluster = Self {
             plan: plan.clone(),
             seed,
+            channels: Channels::new(&folder, plan.time),
+            commands: Commands::new(plan.turns(seed)),
+            violated: None,
+            remarks: Vec::new(),
+            calmed_until_us: 0,
             folder,
             processes,
             network,
@@ -167,9 +194,7 @@ impl Cluster {
             first_crash: None,
             crashed: BTreeSet::new(),
             is_over: Arc::default(),
-            clients: (0..plan.options.concurrency)
-                .map(|_| Default::default())
-                .collect(),
+            clients: (0..plan.threads()).map(|_| Default::default()).collect(),
             sender,
             receiver,
             silent_exits: Some(0),
@@ -186,86 +211,12 @@ impl Cluster {
             log_lengths: LogLengths::default(),
         };
 
-        for node in NodeId::all(plan.nodes) {
-            let disk = cluster.machine(node);
-            let disk =
-                disk.map_err(|error| format!("cannot set up the disk of {node}: {error}"))?;
-            cluster.damages.disks.extend(disk);
-            let node = cluster.node(node)?;
-            cluster.nodes.push(node);
+        NodeId::all(plan.nodes).try_for_each(|node| cluster.add_node(node))?;
+        if !plan.settings.templates.is_empty() {
+            let opened = cluster.channels.open(None);
+            opened.map_err(|error| format!("cannot set up the file for assertions: {error}"))?;
         }
         Ok(cluster)
-    }
-
-    /// Prepares the machine of a node. Returns its disk, if any fault needs one.
-    fn machine(&self, node: NodeId) -> io::Result<Option<NodeDisk>> {
-        let (folder, has_disk) = (self.data(node), needs_disks(&self.plan.claimed));
-        if self.plan.time != Time::Virtual {
-            return has_disk.then(|| NodeDisk::mount(&folder)).transpose();
-        }
-
-        let host = ProcessOwner::Node(node).host();
-        fs::create_dir_all(&folder)?;
-        let disk = has_disk
-            .then(|| NodeDisk::in_world(&folder, host))
-            .transpose()?;
-        let processors = self.plan.processors(self.seed);
-        nodes::add(nodes::Node {
-            host,
-            folder,
-            has_disk,
-            processors,
-        })?;
-        Ok(disk)
-    }
-
-    fn node(&self, id: NodeId) -> Result<ServerNode, String> {
-        let (settings, tables) = (&self.plan.settings, &self.plan.settings.tables);
-        let (owner, environment) = (Some(ProcessOwner::Node(id)), &tables.node.environment);
-        let more = match id.index() {
-            0 => &tables.node.first,
-            _ => &tables.node.others,
-        };
-
-        let command = tables.node.command.get_ref().iter().chain(more);
-        let health = tables.health.get_ref();
-        let health_check: HealthCheck = match settings.health_port {
-            Some(port) => {
-                let beside = self.network.host(Some(ProcessOwner::Client(id)));
-                let addresses = &self.network.addresses;
-                let place = (
-                    addresses.hosts[id.index()],
-                    addresses.listen[id.index()][port],
-                );
-                Arc::new(move |timeout| accepts(place.into(), beside.as_deref(), timeout))
-            }
-            None => {
-                let command = health.command.iter().flat_map(|command| command.get_ref());
-                let log = format!("{id}.health");
-                let mut start = self.program(owner, command, environment, &log)?;
-                // The health check has no owner, so no cut separates it from the node.
-                start.owner = None;
-                Arc::new(move |timeout| start.run(timeout))
-            }
-        };
-
-        let mut start = self.program(owner, command, environment, &id.to_string())?;
-        if tables.hosts.as_ref().is_some_and(|hosts| hosts.attach) {
-            // The node already runs, and this program stands for it.
-            start.command = ["sleep", "infinity"].map(str::to_owned).to_vec();
-        }
-
-        Ok(ServerNode {
-            id,
-            start,
-            health_check,
-            health_timeout: settings.health_timeout(),
-            program: None,
-            health: Arc::default(),
-            is_paused: false,
-            log_start: 0,
-            retries: Retries::default(),
-        })
     }
 
     pub(super) fn data(&self, node: NodeId) -> PathBuf {
@@ -314,21 +265,19 @@ impl Cluster {
             arguments,
         ]
         .concat();
+        start.environment.clone_from(&self.plan.settings.variables);
         Ok(start)
     }
 
     /// Describes how to start the built-in client so that it names the leader.
     fn built_in_leader(&self) -> Result<ProgramStart, String> {
-        let mut all = Vec::new();
-        for node in NodeId::all(self.nodes.len()) {
+        let (mut all, served) = (Vec::new(), &self.plan.settings.served);
+        let names: Vec<_> = served.iter().map(NodeId::to_string).collect();
+        for node in served {
             let own =
-                arguments(&self.vars(Some(ProcessOwner::Client(node)))).map_err(|(_, why)| why)?;
+                arguments(&self.vars(Some(ProcessOwner::Client(*node)))).map_err(|(_, why)| why)?;
             if all.is_empty() {
-                all = vec![
-                    own[0].clone(),
-                    leader::WATCH.to_owned(),
-                    self.nodes.len().to_string(),
-                ];
+                all = vec![own[0].clone(), leader::WATCH.to_owned(), names.join(",")];
             }
             all.extend_from_slice(&own[2..]);
         }
@@ -365,6 +314,7 @@ impl Cluster {
                 }
                 _ => None,
             },
+            inside: Inside::default(),
         })
     }
 
@@ -377,24 +327,35 @@ impl Cluster {
 
     /// Starts the nodes, waits for their health checks, runs the setup, and starts the clients.
     pub(super) fn start(&mut self, stop: &dyn Fn() -> bool) {
-        let nodes = self.nodes.len();
-        let first = if self.plan.settings.tables.node.in_order {
-            1
-        } else {
-            nodes
-        };
-        (first..=nodes).for_each(|count| self.wait_until_healthy(count, stop));
+        self.declare_commands();
+        self.wait_until_healthy(stop);
+        if self.failure.is_none() && !stop() {
+            self.declare_catalogs();
+            self.wait_for_setup(stop);
+        }
         if self.failure.is_none() && !stop() {
             self.set_up();
             self.watch_leaders();
+            self.run_first(stop);
             self.warm_up(stop);
             self.wait_for_leader(stop);
         }
+        self.poll_assertions();
+    }
+
+    fn has_commands_or_containers(&self) -> bool {
+        !self.plan.settings.templates.is_empty() || self.plan.settings.has_containers()
     }
 
     /// Begins the run.
     pub(super) fn begin(&mut self) {
         self.has_begun = true;
+        if self.has_commands_or_containers() {
+            // Few entry points and `first_` commands sync what they install.
+            for node in NodeId::all(self.nodes.len()) {
+                self.order_disk(node, &DiskOrder::Sync);
+            }
+        }
         if self.plan.time == Time::Virtual {
             // From here on, the world records messages if it was asked to.
             let _ = hosts::begin();
@@ -409,6 +370,7 @@ impl Cluster {
 
     /// Ends the run. What the nodes do while they are stopped is not part of it.
     pub(super) fn end(&mut self) {
+        self.poll_assertions();
         self.log_lengths.note(self.now_us());
         if self.search.is_some() {
             let asked = Feedback::ask_supervisor(&self.folder);
@@ -427,12 +389,19 @@ impl Cluster {
     /// If the user's program for the operations fails.
     pub(super) fn workload(&self) -> Result<Workload, String> {
         let (entry, options) = (self.plan.workload, &self.plan.options_of(self.seed));
-        let Some(table) = self.plan.settings.own_workload(entry) else {
-            return Ok(entry.workload(options));
+        let of_clients = match self.plan.settings.own_workload(entry) {
+            Some(table) => plugins::workload::build(entry.name, table, options, |command| {
+                self.program(None, command.get_ref(), &SortedMap::new(), "operations")
+            })?,
+            None if self.plan.has_clients() => entry.workload(options),
+            None => Workload {
+                generator: seq([]),
+                final_generator: seq([]),
+            },
         };
-        plugins::workload::build(entry.name, table, options, |command| {
-            self.program(None, command.get_ref(), &SortedMap::new(), "operations")
-        })
+        Ok(self
+            .plan
+            .with_commands(of_clients, &self.commands.turns, self.seed))
     }
 
     fn set_up(&mut self) {
@@ -482,12 +451,17 @@ impl Cluster {
         self.clients.clear();
         self.leader = None;
         self.own_faults = OwnFaults::default();
-        let settings = Arc::clone(&self.plan.settings);
-        let timeout = Duration::from_millis(settings.tables.stop.timeout_ms.unwrap_or(2_000));
+        self.commands.kill_all();
         for node in &mut self.nodes {
-            node.stop(settings.stop_signal, timeout);
+            let group = self.plan.settings.group_of(node.id);
+            node.stop(
+                group.stop_signal.unwrap_or(Signal::TERM),
+                group.stop_timeout,
+            );
         }
         self.damages.disks.clear();
+        self.channels.close();
+        container::clean_up(&self.folder);
         self.fetch_data();
     }
 }

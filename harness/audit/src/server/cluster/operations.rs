@@ -84,7 +84,7 @@ impl Cluster {
             let status = ended.map_or(closed, |status| status.to_string());
             if let Some(silent_exits) = &mut self.silent_exits {
                 *silent_exits += 1;
-                if *silent_exits >= SILENT_EXITS_MAX.min(self.clients.len()) {
+                if *silent_exits >= SILENT_EXITS_MAX.min(self.plan.clients()) {
                     let what = format!("the client exited before its first reply ({status})");
                     let log = self.client_log(thread);
                     self.failure = Some(failed_with_log([what], &log));
@@ -128,11 +128,15 @@ impl Cluster {
     /// Makes each client carry out an operation that is not recorded, if the workload has a harmless one, so that all
     /// clients have started when the run begins.
     pub(crate) fn warm_up(&mut self, stop: &dyn Fn() -> bool) {
+        let count = self.plan.clients();
+        if count == 0 {
+            return;
+        }
         if codec::is_own(self.plan.workload) {
             // Any operation of this workload may change something, so the clients are only started. In a world, that
             // takes no time.
             if self.plan.time != Time::Virtual {
-                (0..self.clients.len()).for_each(|thread| self.start_client(thread));
+                (0..count).for_each(|thread| self.start_client(thread));
                 let clients = self.clients.iter_mut();
                 clients.for_each(|client| client.wait_until_ready(stop));
             }
@@ -141,7 +145,7 @@ impl Cluster {
         let options = Options {
             generator: once(codec::warm_up_call(self.plan.workload)).each_thread(),
             final_generator: sleep(0),
-            concurrency: self.clients.len(),
+            concurrency: count,
             seed: self.seed,
             nemesis: Nemesis::scripted([]),
             timeout_us: self.plan.settings.timeout_us(),
@@ -174,8 +178,7 @@ impl Cluster {
         let (process, call) = (operation.process, operation.call);
         self.run_log.complete(process, kind, &call, &value);
         if kind == Kind::Ok {
-            let node = thread % self.nodes.len();
-            self.nodes[node].has_served();
+            self.nodes[self.plan.settings.node_of_client(thread).index()].has_served();
         }
         Completion {
             thread,
@@ -201,8 +204,13 @@ impl Cluster {
 }
 
 impl SystemUnderTest for Cluster {
+    /// Only those that random faults may hit.
     fn nodes(&self) -> usize {
-        self.nodes.len()
+        let exposed = &self.nodes[..self.plan.settings.exposed_nodes()];
+        exposed
+            .iter()
+            .rposition(|node| !node.has_completed)
+            .map_or(1, |last| last + 1)
     }
 
     fn now_us(&self) -> u64 {
@@ -210,7 +218,10 @@ impl SystemUnderTest for Cluster {
     }
 
     fn up(&self) -> BTreeSet<NodeId> {
-        let up = self.nodes.iter().filter(|node| node.is_up());
+        let up = self
+            .nodes
+            .iter()
+            .filter(|node| node.is_up() || node.has_completed);
         up.map(|node| node.id).collect()
     }
 
@@ -221,6 +232,9 @@ impl SystemUnderTest for Cluster {
 
     fn call(&mut self, invocation: &Invocation) {
         let (thread, call) = (invocation.thread, &invocation.call);
+        if thread >= self.plan.clients() {
+            return self.call_command(invocation);
+        }
         if self.clients[thread].program.is_none() {
             // The clients of the warm-up are not in the history, and share the logs of the first ones that are.
             let process = if self.has_begun {
@@ -246,7 +260,8 @@ impl SystemUnderTest for Cluster {
     }
 
     fn has_begun(&self, thread: usize) -> bool {
-        !self.clients[thread].is_starting()
+        // Test commands have their own time limit.
+        thread < self.plan.clients() && !self.clients[thread].is_starting()
     }
 
     fn give_up(&mut self, thread: usize) -> Completion {
@@ -268,6 +283,10 @@ impl SystemUnderTest for Cluster {
             self.poll_nodes();
         }
         self.note_begun();
+        let ended = self.poll_commands();
+        if !ended.is_empty() {
+            return ended;
+        }
         // The wait ends at a whole microsecond, so that a script repeats the run exactly.
         let until = until_us.map_or(Duration::MAX, Duration::from_micros);
         let left = until.saturating_sub(self.start.elapsed()).min(TICK);
@@ -290,7 +309,7 @@ impl SystemUnderTest for Cluster {
         self.nodes
             .iter_mut()
             .for_each(ServerNode::retry_health_check);
-        self.wait_until_healthy(self.nodes.len(), stop);
+        self.wait_until_healthy(stop);
     }
 
     fn is_broken(&self) -> bool {
@@ -298,13 +317,20 @@ impl SystemUnderTest for Cluster {
     }
 
     fn beside(&self, thread: usize) -> Option<NodeId> {
-        Some(NodeId::from_index(thread % self.nodes.len()))
+        (thread < self.plan.clients()).then(|| self.plan.settings.node_of_client(thread))
     }
 
     fn leaders(&self) -> Vec<NodeId> {
-        self.leader
+        let mut leaders = self
+            .leader
             .as_ref()
-            .map_or(Vec::new(), LeaderWatch::leaders)
+            .map_or(Vec::new(), LeaderWatch::leaders);
+        leaders.retain(|node| node.index() < self.nodes() || !self.plan.schedule.is_empty());
+        leaders
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.now_us() < self.channels.received.quiet_until_us
     }
 
     fn idle_faults(&self) -> SortedMap<&'static str, u64> {
@@ -314,6 +340,9 @@ impl SystemUnderTest for Cluster {
     }
 
     fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
+        if let Some(ends) = self.calming() {
+            return vec![ends];
+        }
         if self.search.is_none() {
             return Vec::new();
         }
@@ -321,7 +350,7 @@ impl SystemUnderTest for Cluster {
         // The nemesis leaves out what is impossible when the time has come, so the state of the nodes does not matter.
         let context = NemesisContext {
             time_us: self.now_us(),
-            nodes: self.nodes.len(),
+            nodes: self.nodes(),
             leaders: self.leaders(),
             up: BTreeSet::new(),
             paused: BTreeSet::new(),

@@ -3,12 +3,15 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use tribunal_checkers::Verdict;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::system::{Kill, SystemUnderTest};
 use tribunal_histories::NodeId;
 
 use super::Cluster;
 use crate::Time;
+use crate::server::config::group::{Condition, Dependency, Probe, Restart};
+use crate::server::config::settings::JOB_TIMEOUT;
 use crate::server::process::failure::{
     Crash, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
 };
@@ -54,24 +57,77 @@ impl Cluster {
         }
     }
 
-    /// Starts those of the first `count` nodes that are down, and waits until all are healthy or one times out.
-    pub(crate) fn wait_until_healthy(&mut self, count: usize, stop: &dyn Fn() -> bool) {
+    /// Returns whether the nodes that come before a node are ready.
+    fn may_start(&self, node: NodeId) -> bool {
+        let (settings, group) = (&self.plan.settings, self.plan.settings.group_of(node));
+        if self.nodes[node.index()].retries.is_waiting() && group.restart != Restart::Never {
+            return false;
+        }
+        let is_met = |dependency: &Dependency| {
+            let others = settings
+                .groups
+                .iter()
+                .filter(|it| it.name == dependency.group);
+            others
+                .flat_map(|it| &self.nodes[it.nodes.clone()])
+                .all(|other| match dependency.condition {
+                    Condition::Started => other.is_up() || other.has_completed,
+                    Condition::Healthy => other.is_healthy(),
+                    Condition::Completed => other.has_completed,
+                })
+        };
+        let earlier = &self.nodes[group.nodes.start..node.index()];
+        let is_turn = !group.in_order || earlier.iter().all(ServerNode::is_healthy);
+        self.has_begun || is_turn && group.after.iter().all(is_met)
+    }
+
+    /// Returns whether a node is ready for the run, or why it never will be.
+    fn is_ready(&self, node: &ServerNode) -> Result<bool, Box<Verdict>> {
+        let (settings, log) = (&self.plan.settings, &node.start.log);
+        let (group, name) = (settings.group_of(node.id), settings.label(node.id));
+        match node.health.get() {
+            _ if group.is_job && node.is_up() && node.began.elapsed() >= JOB_TIMEOUT => {
+                let why = format!(
+                    "{name} did not complete within {} s, and others depend on that",
+                    JOB_TIMEOUT.as_secs()
+                );
+                Err(failed_with_log([why], log).into())
+            }
+            _ if group.is_job => Ok(node.has_completed),
+            Some(Err(why)) => Err(health_check_failed(
+                &name,
+                node.health_timeout,
+                why,
+                &settings.health_hint(group),
+                log,
+            )
+            .into()),
+            // A service that is started again whenever it has completed need not stay up.
+            _ => Ok(node.is_healthy() || group.may_complete() && node.has_succeeded),
+        }
+    }
+
+    /// Starts the nodes that are down, in their order, and waits until all are healthy or one times out.
+    pub(crate) fn wait_until_healthy(&mut self, stop: &dyn Fn() -> bool) {
         while !stop() && self.failure.is_none() {
             // A node that ended while others were starting is started again.
-            NodeId::all(count).for_each(|node| self.restart(node));
-            self.poll_nodes();
-            for node in &self.nodes {
-                if let Some(Err(why)) = node.health.get() {
-                    let (hint, log) = (self.plan.settings.health_hint(), &node.start.log);
-                    let failure =
-                        health_check_failed(node.id, node.health_timeout, why, &hint, log);
-                    self.failure.get_or_insert(failure);
+            for node in NodeId::all(self.nodes.len()) {
+                if self.may_start(node) {
+                    self.restart(node);
                 }
             }
-            if self.nodes[..count].iter().all(ServerNode::is_healthy) {
-                return;
+            self.poll_nodes();
+
+            match self
+                .nodes
+                .iter()
+                .map(|node| self.is_ready(node))
+                .collect::<Result<Vec<_>, _>>()
+            {
+                Ok(ready) if ready.contains(&false) => std::thread::sleep(TICK / 2),
+                Ok(_) => return,
+                Err(failure) => drop(self.failure.get_or_insert(*failure)),
             }
-            std::thread::sleep(TICK / 2);
         }
     }
 
@@ -86,6 +142,9 @@ impl Cluster {
         if self.ticks.is_multiple_of(TICKS_PER_SCAN) {
             self.refresh_clocks();
             self.log_lengths.note(self.now_us());
+        }
+        if self.ticks.is_multiple_of(TICKS_PER_SCAN) || self.has_commands_or_containers() {
+            self.poll_assertions();
         }
         // In a world, one question costs less than one for each program.
         let may_have_ended = self.plan.time != Time::Virtual || has_ended_child();
@@ -108,8 +167,10 @@ impl Cluster {
             {
                 self.handle_exit(id, served, &end);
             }
-            if self.nodes[index].retries.is_due() {
-                self.restart(id);
+        }
+        for node in NodeId::all(self.nodes.len()) {
+            if self.nodes[node.index()].retries.is_due() {
+                self.restart(node);
             }
         }
     }
@@ -117,25 +178,42 @@ impl Cluster {
     /// Handles a node that exited although no fault killed it. During the workload that is a finding, and the node is
     /// restarted once so that clients can do their final reads.
     fn handle_exit(&mut self, node: NodeId, served: bool, end: &NodeExit) {
-        let log = &self.nodes[node.index()].start.log;
-        let status = end.status;
+        // An assertion that has failed just before says more.
+        self.poll_assertions();
+        let (settings, server, status) = (
+            &self.plan.settings,
+            &mut self.nodes[node.index()],
+            end.status,
+        );
+        let (group, name) = (settings.group_of(node), settings.label(node));
+        let crash = Crash::new(node, status, &server.start.log, server.log_start);
+        let has_given_up = status.code().is_some() && crash.signature.is_none();
+        if has_given_up && server.plan_restart(group.restart, status) {
+            return;
+        }
+        if status.success() && group.may_complete() {
+            server.has_completed = true;
+            return;
+        }
+
+        let log = &server.start.log;
         if !end.left.is_empty() {
             let failure = went_to_background(node, end, log);
             self.failure.get_or_insert(failure);
         } else if !self.has_begun {
-            let what = if served {
-                format!("{node} passed its health check and then exited ({status})")
+            let what = if matches!(group.health.probe, Probe::None) {
+                format!("{name} exited before the run began ({status})")
+            } else if served {
+                format!("{name} passed its health check and then exited ({status})")
             } else {
-                format!("{node} exited before its health check passed ({status})")
+                format!("{name} exited before its health check passed ({status})")
             };
-            let hint = self.plan.settings.start_hint().filter(|_| !served);
+            let hint = settings.start_hint(group).filter(|_| !served);
             let failure = exited_early(what, status, hint.as_deref(), log);
             self.failure.get_or_insert(failure);
         } else {
-            let server = &mut self.nodes[node.index()];
-            let crash = Crash::new(node, status, &server.start.log, server.log_start);
             // A server may refuse to start while it cannot reach the others. It must start once the faults have ended.
-            if status.code().is_some() && crash.signature.is_none() && server.retries.plan() {
+            if has_given_up && server.retries.plan() {
                 return;
             }
 

@@ -154,11 +154,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         for name in names() {
             let (path, parameter) = unpack(name, folder.path()).unwrap().unwrap();
-            let mut settings = Settings::read(&path).unwrap();
+            let mut settings = Settings::read(&path, &[]).unwrap();
             if let Some((name, value)) = parameter {
                 settings.set(name, value).unwrap();
             }
-            settings.check(settings.nodes).unwrap();
+            settings.check().unwrap();
             assert!(is_named(name), "{name}");
         }
         assert!(!is_named("client") && !is_named("file"));

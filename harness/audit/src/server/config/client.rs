@@ -7,6 +7,7 @@ use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::{SortedMap, Value};
 
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
+use super::schedule::Names;
 use crate::server::client::reply::{Condition, ReplyPath};
 use crate::server::cluster::codec;
 
@@ -33,6 +34,8 @@ pub(crate) struct ClientTable {
     pub(super) workloads: Option<CommandLine>,
     /// True if a partition also applies to the clients of the partitioned nodes.
     pub(crate) cut: Option<bool>,
+    /// The groups whose nodes have clients.
+    pub(super) on: Option<Spanned<Names>>,
 }
 
 /// How the built-in client performs one kind of operation.
@@ -96,6 +99,24 @@ impl LeaderTable {
 pub(crate) type Operations = SortedMap<Text, OperationTable>;
 
 impl ClientTable {
+    /// Returns the table of a file that has none.
+    pub(super) fn missing() -> Spanned<Self> {
+        let table = Self {
+            command: None,
+            http: None,
+            redis: None,
+            built_in: None,
+            headers: SortedMap::new(),
+            definite: Vec::new(),
+            environment: SortedMap::new(),
+            timeout_ms: default_ms::<5_000>(),
+            workloads: None,
+            cut: None,
+            on: None,
+        };
+        Spanned::new(0..0, table)
+    }
+
     /// Returns the server's address, if the built-in client is used.
     pub(crate) fn address(&self) -> Option<&Text> {
         self.http.as_ref().or(self.redis.as_ref())

@@ -25,10 +25,29 @@ pub(crate) fn ensure<T>(
     condition.then_some(()).ok_or_else(|| wrong(place, why))
 }
 
-/// Returns the text of a mistake, with the line that it is in.
-pub(crate) fn with_line(path: &Path, text: &str, (place, why): ConfigError) -> String {
-    let line = 1 + text[..place].matches('\n').count();
-    format!("{}, line {line}: {why}", path.display())
+/// Returns a text in which braces are no placeholders.
+pub(crate) fn literal(place: usize, text: &str) -> Text {
+    Spanned::new(place..place, text.replace('{', "{{").replace('}', "}}"))
+}
+
+/// The TOML that positions refer to.
+#[derive(Debug, Default)]
+pub(crate) struct Source {
+    pub(crate) text: String,
+    /// If it was made from another file, the line in that file for each of its lines.
+    pub(crate) lines: Vec<usize>,
+}
+
+impl Source {
+    /// Returns the text of a mistake, with the line that it is in.
+    pub(crate) fn located(&self, path: &Path, (place, why): ConfigError) -> String {
+        let index = self
+            .text
+            .get(..place)
+            .map_or(place, |before| before.matches('\n').count());
+        let line = self.lines.get(index).copied().unwrap_or(index + 1);
+        format!("{}, line {line}: {why}", path.display())
+    }
 }
 
 /// Looks up a name. `what` says what kind of name it is, for the error.

@@ -4,14 +4,17 @@
 use std::path::Path;
 
 use super::error::Text;
+use super::group::Group;
 use super::settings::Settings;
 use crate::server::network::NetworkKind;
 
 impl Settings {
     /// Returns advice for a node that has not started, if its command has one of the usual mistakes.
-    pub(crate) fn start_hint(&self) -> Option<String> {
-        let node = &self.tables.node;
-        let mut texts: Vec<&Text> = node.command.get_ref().iter().collect();
+    pub(crate) fn start_hint(&self, node: &Group) -> Option<String> {
+        if node.container.is_some() {
+            return None;
+        }
+        let mut texts: Vec<&Text> = node.command.iter().flatten().collect();
         texts.extend(node.first.iter().chain(&node.others));
         if let Some(hint) = texts.iter().find_map(|word| self.path_hint(word.get_ref())) {
             return Some(hint);
@@ -19,7 +22,7 @@ impl Settings {
 
         texts.extend(node.environment.values());
         let has = |part| texts.iter().any(|text| text.get_ref().contains(part));
-        let hint = if texts.is_empty() || self.ports.is_empty() {
+        let hint = if texts.is_empty() || node.ports.is_empty() {
             return None;
         } else if has("{port}") && !has("{listen") {
             "node.command has {port}, where others reach the node, but not {listen}. The server must listen on {listen}."
@@ -35,9 +38,14 @@ impl Settings {
     }
 
     /// Returns advice for a node whose health check has timed out.
-    pub(crate) fn health_hint(&self) -> String {
-        let usual = || "If it needs longer, raise timeout_ms in [health].".to_owned();
-        self.start_hint().unwrap_or_else(usual)
+    pub(crate) fn health_hint(&self, node: &Group) -> String {
+        let key = if node.is_service {
+            "start_period in its healthcheck"
+        } else {
+            "timeout_ms in [health]"
+        };
+        self.start_hint(node)
+            .unwrap_or_else(|| format!("If it needs longer, raise {key}."))
     }
 
     /// Returns advice if a word of a command, such as `server.py` or `--config=node.conf`, names a file beside the
@@ -96,7 +104,8 @@ mod tests {
                 "raise timeout_ms",
             ),
         ] {
-            let given = parse(command).unwrap().health_hint();
+            let settings = parse(command).unwrap();
+            let given = settings.health_hint(&settings.groups[0]);
             assert!(given.contains(hint), "{command}: {given}");
         }
         for command in ["'run {listen}'", "['run {listen}']"] {

@@ -3,12 +3,15 @@
 pub mod built_in;
 pub(super) mod claims;
 pub(super) mod client;
+pub(super) mod container;
 pub(super) mod error;
 mod fault_tables;
+pub(super) mod group;
 mod hints;
 mod hosts;
+pub(super) mod layout;
 pub(super) mod output;
-mod schedule;
+pub(super) mod schedule;
 pub(super) mod settings;
 pub(super) mod tables;
 pub(super) mod template;

@@ -12,9 +12,9 @@ use serde::Deserialize;
 use toml::Spanned;
 use tribunal_engine::nemesis::{ScheduledRound, Selection, Target};
 use tribunal_engine::quantity;
-use tribunal_histories::NodeId;
 
 use super::error::{ConfigError, Text, ensure, wrong};
+use super::settings::Settings;
 
 /// The word that stands for the current leader.
 const LEADER: &str = "leader";
@@ -33,16 +33,25 @@ pub(crate) struct ScheduleTable {
 #[derive(Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "expected \"leader\", a node such as \"n2\", or a list of nodes"
+    expecting = "expected the name of a node or a group, or a list of names"
 )]
-enum Names {
+pub(crate) enum Names {
     One(String),
     Many(Vec<String>),
 }
 
+/// Returns each name with its position in the file.
+pub(crate) fn names(given: &Spanned<Names>) -> impl Iterator<Item = (&str, usize)> {
+    let names = match given.get_ref() {
+        Names::One(name) => std::slice::from_ref(name),
+        Names::Many(names) => names,
+    };
+    names.iter().map(|name| (name.as_str(), given.span().start))
+}
+
 impl ScheduleTable {
-    /// Returns the round that this entry describes, for a cluster of this size.
-    pub(crate) fn round(&self, nodes: usize) -> Result<ScheduledRound, ConfigError> {
+    /// Returns the round that this entry describes.
+    pub(crate) fn round(&self, settings: &Settings) -> Result<ScheduledRound, ConfigError> {
         let selection: Selection = self
             .fault
             .get_ref()
@@ -62,7 +71,7 @@ impl ScheduleTable {
                     family.name
                 );
                 ensure(family.can_be_aimed(), of, why)?;
-                target(of, nodes)?
+                target(of, settings)?
             }
         };
         Ok(ScheduledRound {
@@ -74,20 +83,24 @@ impl ScheduleTable {
     }
 }
 
-fn target(of: &Spanned<Names>, nodes: usize) -> Result<Target, ConfigError> {
-    let names = match of.get_ref() {
-        Names::One(name) if name == LEADER => return Ok(Target::Leaders),
-        Names::One(name) => std::slice::from_ref(name),
-        Names::Many(names) => names,
-    };
-    let node = |name: &String| {
-        let node: Option<NodeId> = name.parse().ok();
-        node.filter(|node| node.index() < nodes).ok_or_else(|| {
-            let why = format!("unknown node `{name}`; expected n1 to n{nodes}, or `{LEADER}`");
-            wrong(of, why)
-        })
-    };
-    let named = names.iter().map(node).collect::<Result<Vec<_>, _>>()?;
+fn target(of: &Spanned<Names>, settings: &Settings) -> Result<Target, ConfigError> {
+    if matches!(of.get_ref(), Names::One(name) if name == LEADER) {
+        return Ok(Target::Leaders);
+    }
+    let mut named = Vec::new();
+    for (name, place) in names(of) {
+        named.extend(settings.nodes_named(name).ok_or_else(|| {
+            let groups = settings.groups.iter().filter(|it| !it.name.is_empty());
+            let groups: String = groups.map(|it| format!(", {}", it.name)).collect();
+            (
+                place,
+                format!(
+                    "unknown node `{name}`; expected n1 to n{}{groups}, or `{LEADER}`",
+                    settings.nodes
+                ),
+            )
+        })?);
+    }
     ensure(
         !named.is_empty(),
         of,

@@ -6,23 +6,30 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rustix::process::Signal;
 use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::workload::{Entry, System};
-use tribunal_histories::SortedMap;
+use tribunal_histories::{NodeId, SortedMap};
 use tribunal_report::exit::Failure;
 
-use super::error::{ConfigError, Text, with_line, wrong};
+use super::error::{ConfigError, Source, Text, wrong};
+use super::group::Group;
 use super::hints::syntax_hint;
+use super::layout::Choices;
 use super::output::OutputProperties;
-use super::tables::{CLIENT, Tables};
+use super::tables::Tables;
 use super::template::TemplateVars;
 use super::workload::WorkloadTable;
 use crate::server::client;
+use crate::server::compose::{self, is_compose};
 use crate::server::network::NetworkKind;
 use crate::server::network::addresses::Addresses;
+use crate::server::process::owner::ProcessOwner;
 use crate::server::process::remote::RemoteHost;
+use crate::server::test_template::{NO_CLIENTS, Templates};
+
+/// How long a service that others wait for may take to complete.
+pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A subject that a file describes.
 #[derive(Debug)]
@@ -32,8 +39,18 @@ pub struct Settings {
     pub path: PathBuf,
     /// The folder that contains the file.
     pub(crate) here: PathBuf,
-    /// The number of nodes, unless the user asks for another.
+    /// The number of nodes in all groups.
     pub nodes: usize,
+    /// The groups, in the order of their nodes.
+    pub(crate) groups: Vec<Group>,
+    /// The nodes that have clients.
+    pub(crate) served: Vec<NodeId>,
+    pub(crate) choices: Choices,
+    pub(crate) templates: Templates,
+    /// Things in the file that are probably mistakes.
+    pub warnings: Vec<String>,
+    /// The variables of a Compose file that the command line has set.
+    pub(crate) variables: SortedMap<String, String>,
     /// The network of the nodes, if the machine supports it.
     pub network: NetworkKind,
     /// The file's own parameters, and their values.
@@ -42,10 +59,8 @@ pub struct Settings {
     pub(crate) remote_hosts: Vec<RemoteHost>,
     /// The faults that it claims to survive, in addition to those of processes and links.
     pub survives: Vec<&'static Family>,
+    /// The names of the ports of all groups.
     pub(crate) ports: Vec<String>,
-    /// The index of the port that a TCP health check connects to.
-    pub(crate) health_port: Option<usize>,
-    pub(crate) stop_signal: Signal,
     /// The workloads whose operations the client understands. The first is the default.
     pub workloads: Vec<&'static Entry>,
     /// How long faults last, and the calm between them.
@@ -53,14 +68,14 @@ pub struct Settings {
     pub(crate) output: OutputProperties,
     /// The tables of the file, with everything that needs no other form.
     pub(crate) tables: Tables,
-    /// The text of the whole file.
-    text: String,
+    source: Source,
 }
 
 impl Settings {
-    /// Reads and validates a subject file. An error names the line, what is wrong with it, and what to do.
+    /// Reads and validates a subject file, or a Compose file with these `variables`. An error names the line, what is
+    /// wrong with it, and what to do.
     // This and `parse` are generic, so the large TOML deserializer is compiled with the caller, unoptimised.
-    pub fn read(path: impl AsRef<Path>) -> Result<Self, Failure> {
+    pub fn read(path: impl AsRef<Path>, variables: &[(String, String)]) -> Result<Self, Failure> {
         let path = path.as_ref();
         let text = std::fs::read_to_string(path).map_err(|error| {
             let hint = match error.kind() {
@@ -69,55 +84,117 @@ impl Settings {
             };
             Failure::cannot("read", path)(format!("{error}{hint}"))
         })?;
-        Self::parse(path, text).map_err(Failure::usage)
+        Self::parse_with(path, text, variables).map_err(Failure::usage)
     }
 
+    #[cfg(test)]
     pub(crate) fn parse(path: impl AsRef<Path>, text: String) -> Result<Self, String> {
+        Self::parse_with(path, text, &[])
+    }
+
+    pub(crate) fn parse_with(
+        path: impl AsRef<Path>,
+        text: String,
+        variables: &[(String, String)],
+    ) -> Result<Self, String> {
         let path = path.as_ref();
-        let tables: Tables = toml::from_str(&text).map_err(|error| {
-            let hint = error.span().and_then(|span| syntax_hint(&text, span.start));
+        let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+        let here = absolute.parent().unwrap_or(Path::new("/"));
+        let mut composed = None;
+        let source = if is_compose(path) {
+            let read = compose::read(&text, here, variables.iter().cloned().collect());
+            let read = read.map_err(|error| Source::default().located(path, error))?;
+            std::mem::take(&mut composed.insert(read).source)
+        } else {
+            Source {
+                text,
+                lines: Vec::new(),
+            }
+        };
+
+        let tables: Tables = toml::from_str(&source.text).map_err(|error| {
+            let place = error.span().map(|span| span.start);
+            if composed.is_some() {
+                return source.located(
+                    path,
+                    (
+                        place.unwrap_or(0),
+                        format!("x-tribunal: {}", error.message()),
+                    ),
+                );
+            }
+            let hint = place.and_then(|place| syntax_hint(&source.text, place));
             format!("{}: {error}{}", path.display(), hint.unwrap_or_default())
         })?;
-        let settings = Self::of(path, &text, tables);
-        settings.map_err(|error| with_line(path, &text, error))
+        let settings =
+            Self::of(path, here, tables, composed).map_err(|error| source.located(path, error))?;
+        Ok(Self { source, ..settings })
     }
 
-    fn of(path: &Path, text: &str, tables: Tables) -> Result<Self, ConfigError> {
+    fn of(
+        path: &Path,
+        here: &Path,
+        tables: Tables,
+        composed: Option<compose::Composed>,
+    ) -> Result<Self, ConfigError> {
         tables.check()?;
-        let ports = tables.ports()?;
-        let hosts = match &tables.hosts {
-            Some(hosts) => hosts.hosts()?,
-            None => Vec::new(),
-        };
-        let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-
-        Ok(Self {
-            name: tables.name.clone().unwrap_or_else(|| stem.into_owned()),
-            path: path.to_owned(),
-            here: absolute.parent().unwrap_or(Path::new("/")).to_owned(),
-            nodes: tables.nodes.as_ref().map_or_else(
-                || if hosts.is_empty() { 3 } else { hosts.len() },
-                |nodes| *nodes.get_ref(),
+        let hosts = tables
+            .hosts
+            .as_ref()
+            .map(|hosts| hosts.hosts())
+            .transpose()?;
+        let stem = path
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        let (name, (groups, ports), variables, warnings) = match composed {
+            Some(it) => (
+                it.project,
+                (it.groups, Vec::new()),
+                it.variables,
+                it.warnings,
             ),
-            remote_hosts: hosts,
+            None => (stem, tables.groups(here)?, SortedMap::new(), Vec::new()),
+        };
+
+        let mut settings = Self {
+            name: tables.name.clone().unwrap_or(name),
+            path: path.to_owned(),
+            here: here.to_owned(),
+            nodes: 0,
+            groups,
+            served: Vec::new(),
+            choices: Choices::default(),
+            templates: Templates::default(),
+            warnings,
+            variables,
+            remote_hosts: hosts.unwrap_or_default(),
             network: tables.network()?,
             parameters: tables.parameters.clone(),
             survives: tables.survives()?,
-            health_port: tables.health_port(&ports)?,
             ports,
-            stop_signal: tables.stop_signal()?,
             workloads: tables.workloads()?,
             pace: tables.pace()?,
             output: tables.output.properties()?,
             tables,
-            text: text.to_owned(),
-        })
+            source: Source::default(),
+        };
+        if settings.has_containers() {
+            settings.network = NetworkKind::Namespaces;
+        }
+        settings.arrange()?;
+        Ok(settings)
     }
 
-    /// Checks that every placeholder has a meaning in a cluster with this many nodes.
-    pub fn check(&self, nodes: usize) -> Result<(), String> {
-        let hosts = self.remote_hosts.len();
+    /// Returns the text of a mistake, with its file and line.
+    pub(crate) fn located(&self, error: ConfigError) -> String {
+        self.source.located(&self.path, error)
+    }
+
+    /// Checks that every placeholder has a meaning.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let (hosts, nodes) = (self.remote_hosts.len(), self.nodes);
         if (1..nodes).contains(&hosts) {
             let (path, listed) = (self.path.display(), counted(hosts as u64, "host"));
             return Err(format!(
@@ -134,26 +211,44 @@ impl Settings {
         };
 
         let vars = TemplateVars {
-            owner: CLIENT,
+            owner: Some(ProcessOwner::Client(self.served[0])),
             seed: 0,
             workload: "",
             folder: Path::new("/"),
             settings: self,
             addresses: &addresses,
         };
-        let located = |error| with_line(&self.path, &self.text, error);
-        for (owner, text) in self.tables.templates() {
+        let fill = |owner, text: &Text| {
             let filled = TemplateVars { owner, ..vars }.fill(text.get_ref());
-            filled.map_err(|why| located(wrong(text, why)))?;
+            filled
+                .map(drop)
+                .map_err(|why| self.located(wrong(text, why)))
+        };
+        let first = |group: &Group| group.ids().next().map(ProcessOwner::Node);
+        for group in &self.groups {
+            group
+                .texts()
+                .try_for_each(|text| fill(first(group), text))?;
         }
-        client::arguments(&vars).map(drop).map_err(located)
+        for (owner, text) in self.tables.templates() {
+            match owner {
+                // A fault of the user's may be meant for only one of the groups.
+                Some(ProcessOwner::Node(_))
+                    if self.groups.iter().any(|it| fill(first(it), text).is_ok()) => {}
+                Some(ProcessOwner::Client(_)) => fill(vars.owner, text)?,
+                _ => fill(owner, text)?,
+            }
+        }
+        client::arguments(&vars)
+            .map(drop)
+            .map_err(|error| self.located(error))
     }
 
-    /// Returns the faults that the file wants at given times, for a cluster with this many nodes.
-    pub fn schedule(&self, nodes: usize) -> Result<Vec<ScheduledRound>, String> {
-        let rounds = self.tables.schedule.iter().map(|table| table.round(nodes));
+    /// Returns the faults that the file wants at given times.
+    pub fn schedule(&self) -> Result<Vec<ScheduledRound>, String> {
+        let rounds = self.tables.schedule.iter().map(|table| table.round(self));
         let rounds: Result<_, ConfigError> = rounds.collect();
-        rounds.map_err(|error| with_line(&self.path, &self.text, error))
+        rounds.map_err(|error| self.located(error))
     }
 
     /// Sets a parameter to another value.
@@ -162,10 +257,15 @@ impl Settings {
             value.clone_into(parameter);
             return Ok(());
         }
+        if self.variables.contains_key(name) {
+            return Ok(());
+        }
         let names = self.parameters.keys().map(Text::to_string);
         let names: Vec<_> = names.collect();
         let (path, all) = (self.path.display(), names.join(", "));
-        Err(if names.is_empty() {
+        Err(if names.is_empty() && is_compose(&self.path) {
+            format!("cannot set `{name}`: {path} has no ${{{name}}}")
+        } else if names.is_empty() {
             format!("cannot set `{name}`: {path} has no [parameters] table")
         } else {
             format!("{path} has no parameter `{name}`; expected one of: {all}")
@@ -177,6 +277,16 @@ impl Settings {
         let supported = |name: &str| self.workloads.iter().find(|known| known.name == name);
         if let Some(workload) = supported(name) {
             return Ok(workload);
+        }
+
+        if name == NO_CLIENTS.name {
+            return Ok(&NO_CLIENTS);
+        }
+        if self.workloads[0].name == NO_CLIENTS.name {
+            return Err(format!(
+                "workload `{name}` needs a client, and {} describes none",
+                self.path.display()
+            ));
         }
 
         // The name may be a synonym, such as `lin-kv` for `kv`.
@@ -217,17 +327,33 @@ impl Settings {
         Some(own.into_iter().chain(started).collect())
     }
 
-    /// Returns the timeout of the health check.
+    /// Returns the longest timeout of a health check.
     pub(crate) fn health_timeout(&self) -> Duration {
-        Duration::from_millis(*self.tables.health.get_ref().timeout_ms.get_ref())
+        self.groups
+            .iter()
+            .map(|it| it.health.timeout)
+            .max()
+            .unwrap_or_default()
     }
 
-    /// Returns the longest possible time from the start of the nodes to the first operation, as far as the file decides
-    /// it.
+    /// Returns the longest possible time of a run outside its time limit, as far as the file decides it.
     pub fn start_limit(&self) -> Duration {
         let setup = self.tables.setup.as_ref();
         let setup_ms = setup.map_or(0, |setup| *setup.timeout_ms.get_ref());
-        2 * self.health_timeout() + Duration::from_millis(setup_ms)
+        let groups = self.groups.iter().map(|it| {
+            if it.is_job {
+                JOB_TIMEOUT
+            } else {
+                it.health.timeout
+            }
+        });
+        // A run may wait for the end of the setup, for its first command, for its drivers, and for its last command.
+        let commands =
+            self.tables.template.timeout() * if self.templates.is_empty() { 0 } else { 4 };
+        groups.sum::<Duration>()
+            + self.health_timeout()
+            + Duration::from_millis(setup_ms)
+            + commands
     }
 
     /// Returns how long a client waits for an answer, in microseconds.
@@ -239,6 +365,7 @@ impl Settings {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::server::config::group::Probe;
 
     const GOOD: &str = r#"
 [node]
@@ -254,7 +381,7 @@ workloads = ["register"]
 
     fn parse(text: &str) -> Result<Settings, String> {
         let settings = Settings::parse(Path::new("x/a.toml"), text.to_owned())?;
-        settings.check(settings.nodes).map(|()| settings)
+        settings.check().map(|()| settings)
     }
 
     #[test]
@@ -266,7 +393,7 @@ workloads = ["register"]
         assert_eq!(settings.workloads[0].name, "register");
 
         let settings = parse("[node]\ncommand = ['a']\n[client]\ncommand = ['b']").unwrap();
-        assert_eq!(settings.health_port, Some(0));
+        assert!(matches!(settings.groups[0].health.probe, Probe::Port(0)));
         assert_eq!(settings.workloads[0].name, "kv");
         settings.workload("set").unwrap();
     }
@@ -296,9 +423,11 @@ workloads = ["register"]
     #[test]
     fn placeholders_must_name_existing_nodes() {
         let text = GOOD.replace("{port}", "{port.n5}");
-        let settings = Settings::parse(Path::new("a.toml"), text).unwrap();
-        settings.check(5).unwrap();
-        settings.check(4).unwrap_err();
+        let mut settings = Settings::parse(Path::new("a.toml"), text).unwrap();
+        for (nodes, exists) in [(5, true), (4, false)] {
+            settings.resize(nodes).unwrap();
+            assert_eq!(settings.check().is_ok(), exists);
+        }
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! The tables of a subject file, as they are in TOML, and what each of them may contain.
 
-use rustix::process::Signal;
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_engine::nemesis::{FAMILIES, Family, Pace, add_disk_family};
@@ -20,6 +19,7 @@ use crate::server::NODES_MAX;
 use crate::server::logs::format::LogFormat;
 use crate::server::network::NetworkKind;
 use crate::server::process::owner::ProcessOwner;
+use crate::server::test_template::{NO_CLIENTS, TemplateTable};
 
 /// The file as TOML. `docs/reference/subject-file.md` explains its keys.
 #[derive(Debug, Deserialize)]
@@ -31,12 +31,20 @@ pub(crate) struct Tables {
     pub(crate) hosts: Option<HostsTable>,
     #[serde(default)]
     pub(crate) parameters: SortedMap<Text, String>,
-    pub(crate) node: NodeTable,
+    pub(crate) node: Option<Spanned<NodeTable>>,
+    #[serde(default)]
+    pub(crate) group: SortedMap<Text, NodeTable>,
+    /// The paths of images, by their names.
+    #[serde(default)]
+    pub(crate) images: SortedMap<String, Text>,
+    #[serde(default)]
+    pub(crate) template: TemplateTable,
     #[serde(default = "default_health")]
     pub(crate) health: Spanned<HealthTable>,
     #[serde(default)]
     pub(crate) stop: StopTable,
     pub(crate) setup: Option<SetupTable>,
+    #[serde(default = "ClientTable::missing")]
     pub(crate) client: Spanned<ClientTable>,
     /// The requests of the built-in client, by the names of their operations.
     #[serde(default)]
@@ -61,28 +69,41 @@ pub(crate) struct Tables {
     pub(crate) workload: SortedMap<Text, WorkloadTable>,
 }
 
+/// `[node]`, or `[group.NAME]`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeTable {
-    /// Empty if the audit attaches to running nodes.
-    #[serde(default = "nothing")]
-    pub(crate) command: CommandLine,
+    /// `None` if the image has it, or if the audit attaches to running nodes.
+    pub(crate) command: Option<CommandLine>,
     #[serde(default)]
     pub(crate) first: Vec<Text>,
     #[serde(default)]
     pub(crate) others: Vec<Text>,
     #[serde(default)]
     pub(crate) environment: SortedMap<String, Text>,
-    ports: Option<Vec<Text>>,
+    pub(crate) ports: Option<Vec<Text>>,
     /// True if each node starts only after the previous ones are healthy.
     #[serde(default)]
     pub(crate) in_order: bool,
+    pub(crate) count: Option<usize>,
+    /// The groups that must be healthy first.
+    #[serde(default)]
+    pub(crate) after: Vec<Text>,
+    pub(crate) faults: Option<bool>,
+    pub(crate) health: Option<Spanned<HealthTable>>,
+    pub(crate) stop: Option<StopTable>,
+    pub(crate) image: Option<Text>,
+    pub(crate) entrypoint: Option<CommandLine>,
+    pub(crate) user: Option<String>,
+    pub(crate) working_dir: Option<String>,
+    #[serde(default)]
+    pub(crate) volumes: Vec<Text>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct HealthTable {
-    tcp: Option<Text>,
+    pub(crate) tcp: Option<Text>,
     pub(crate) command: Option<CommandLine>,
     #[serde(default = "default_ms::<30_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
@@ -91,7 +112,7 @@ pub(crate) struct HealthTable {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StopTable {
-    signal: Option<Text>,
+    pub(crate) signal: Option<Text>,
     pub(crate) timeout_ms: Option<u64>,
 }
 
@@ -133,38 +154,55 @@ fn default_health() -> Spanned<HealthTable> {
 /// The workload of a client that lists none.
 const DEFAULT_WORKLOAD: &str = "kv";
 
-fn nothing() -> CommandLine {
-    Spanned::new(0..0, Vec::new())
-}
-
-/// The signals by which a node may be asked to end.
-const SIGNALS: [(&str, Signal); 5] = [
-    ("TERM", Signal::TERM),
-    ("INT", Signal::INT),
-    ("QUIT", Signal::QUIT),
-    ("HUP", Signal::HUP),
-    ("KILL", Signal::KILL),
-];
-
 /// An arbitrary node and client. They show which placeholders a text may have.
 const NODE: Option<ProcessOwner> = Some(ProcessOwner::Node(NodeId(0)));
-pub(super) const CLIENT: Option<ProcessOwner> = Some(ProcessOwner::Client(NodeId(0)));
+const CLIENT: Option<ProcessOwner> = Some(ProcessOwner::Client(NodeId(0)));
 
-fn is_word(name: &str) -> bool {
+pub(super) fn is_word(name: &str) -> bool {
     let mut letters = name.bytes();
     letters.all(|letter| letter.is_ascii_lowercase() || letter == b'_')
 }
 
+/// Finds mistakes in a command that runs on this machine.
+pub(super) fn check_command(command: &CommandLine) -> Result<(), ConfigError> {
+    let none = || {
+        wrong(
+            command,
+            "`command` is missing or empty; write `command = [\"PROGRAM\", …]`",
+        )
+    };
+    let program = command.get_ref().first().ok_or_else(none)?;
+    let name = program.get_ref();
+    let why = format!(
+        "`{name}` is not a program; no shell splits the command, so write one string for each word"
+    );
+    let first_word = name.split_once(' ').map(|(word, _)| word);
+    ensure(
+        first_word.is_none_or(|word| word.contains(['/', '{'])),
+        program,
+        why,
+    )?;
+
+    let why = format!(
+        "`{name}` is a relative path; write `{{here}}/{name}` for a path relative to this file, or use an absolute path"
+    );
+    // `redis-server` is looked up in the PATH, and `/usr/bin/redis-server` is found from any folder. `./server`
+    // is not, because each node is started in its own folder.
+    ensure(
+        !name.contains('/') || name.starts_with(['/', '{']),
+        program,
+        why,
+    )
+}
+
 impl Tables {
-    /// Returns every command with its owner.
+    /// Returns every command outside the groups, with its owner.
     fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
-        let health = self.health.get_ref().command.as_ref();
-        let own = self
+        let of_nodes = self
             .faults
             .own
             .iter()
             .flat_map(|(_, fault)| [&fault.begin].into_iter().chain(&fault.end));
-        let of_nodes = [&self.node.command].into_iter().chain(health).chain(own);
 
         let setup = self.setup.as_ref().map(|setup| &setup.command);
         let leader = self
@@ -192,11 +230,10 @@ impl Tables {
             .chain(unowned)
     }
 
-    /// Returns every text that may have placeholders, with its owner.
+    /// Returns every text outside the groups that may have placeholders, with its owner.
     pub(crate) fn templates(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &Text)> {
-        let node = self.node.first.iter().chain(&self.node.others);
-        let node = node.chain(self.node.environment.values());
-        let node = node.chain(self.logs.values()).map(|text| (NODE, text));
+        let node = self.logs.values().chain(self.template.environment.values());
+        let node = node.map(|text| (NODE, text));
         let client = self.client.get_ref().environment.values();
         let words = self.commands().flat_map(|(owner, command)| {
             let words = command.get_ref().iter();
@@ -205,54 +242,33 @@ impl Tables {
         words.chain(node).chain(client.map(|text| (CLIENT, text)))
     }
 
+    fn has_client(&self) -> bool {
+        !self.client.span().is_empty()
+    }
+
     /// Finds mistakes in values that need no conversion.
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
         let (client, has_own_workloads) = (self.client.get_ref(), !self.workload.is_empty());
-        client.check(self.client.span().start, &self.operation, has_own_workloads)?;
+        if self.has_client() || has_own_workloads || !self.operation.is_empty() {
+            client.check(self.client.span().start, &self.operation, has_own_workloads)?;
+        } else if let Some(node) = self.node.as_ref().filter(|it| it.get_ref().image.is_none()) {
+            let why = "nothing tests the nodes; add [client] with `command = [\"PROGRAM\", …]`, or [template] with `folder`";
+            ensure(self.template.folder.is_some(), node, why)?;
+        }
+        self.template.check()?;
         if let Some(leader) = &self.leader {
             leader.get_ref().check(leader.span().start, client)?;
         }
 
-        let is_attached = self.hosts.as_ref().is_some_and(|hosts| hosts.attach);
         for (_, command) in self.commands() {
-            if is_attached && command.span() == self.node.command.span() {
-                continue;
-            }
-            let none = || {
-                wrong(
-                    command,
-                    "`command` is missing or empty; write `command = [\"PROGRAM\", …]`",
-                )
-            };
-            let program = command.get_ref().first().ok_or_else(none)?;
-            let name = program.get_ref();
-            let why = format!(
-                "`{name}` is not a program; no shell splits the command, so write one string for each word"
-            );
-            let first_word = name.split_once(' ').map(|(word, _)| word);
-            ensure(
-                first_word.is_none_or(|word| word.contains(['/', '{'])),
-                program,
-                why,
-            )?;
-
-            let why = format!(
-                "`{name}` is a relative path; write `{{here}}/{name}` for a path relative to this file, or use an absolute path"
-            );
-            // `redis-server` is looked up in the PATH, and `/usr/bin/redis-server` is found from any folder. `./server`
-            // is not, because each node is started in its own folder.
-            let is_found = !name.contains('/') || name.starts_with(['/', '{']);
-            ensure(is_found, program, why)?;
+            check_command(command)?;
         }
 
-        let health = &self.health.get_ref().timeout_ms;
         let setup = self.setup.as_ref().map(|setup| &setup.timeout_ms);
         let checkers = self.checker.values().map(|checker| &checker.timeout_ms);
         let models = self.model.values().map(|model| &model.timeout_ms);
         let faults = self.faults.own.iter().map(|(_, fault)| &fault.timeout_ms);
-        let all = [health, &self.client.get_ref().timeout_ms]
-            .into_iter()
-            .chain(setup);
+        let all = [&self.client.get_ref().timeout_ms].into_iter().chain(setup);
         for timeout in all.chain(checkers).chain(models).chain(faults) {
             ensure(
                 *timeout.get_ref() > 0,
@@ -289,45 +305,6 @@ impl Tables {
         Ok(())
     }
 
-    pub(crate) fn ports(&self) -> Result<Vec<String>, ConfigError> {
-        let Some(ports) = &self.node.ports else {
-            return Ok(vec!["client".to_owned()]);
-        };
-        let mut names: Vec<String> = Vec::new();
-        for port in ports {
-            let name = port.get_ref();
-            let why = format!(
-                "invalid port name `{name}`; names must be unique, with only lowercase letters and `_`"
-            );
-            let is_new = !name.is_empty() && is_word(name) && !names.contains(name);
-            ensure(is_new, port, why)?;
-            names.push(name.clone());
-        }
-        Ok(names)
-    }
-
-    pub(crate) fn health_port(&self, ports: &[String]) -> Result<Option<usize>, ConfigError> {
-        let health = self.health.get_ref();
-        let why = "[health] cannot have both `tcp` and `command`; remove one of them";
-        ensure(
-            health.tcp.is_none() || health.command.is_none(),
-            &self.health,
-            why,
-        )?;
-        if health.tcp.is_none() && health.command.is_none() {
-            let why = "node.ports is empty, so [health] needs `command = [\"PROGRAM\", …]`";
-            ensure(!ports.is_empty(), &self.health, why)?;
-            return Ok(Some(0));
-        }
-
-        let numbers: Vec<_> = ports.iter().map(String::as_str).zip(0..).collect();
-        let port = health
-            .tcp
-            .as_ref()
-            .map(|port| named("port", port, &numbers));
-        port.transpose()
-    }
-
     pub(crate) fn network(&self) -> Result<NetworkKind, ConfigError> {
         let kinds =
             [NetworkKind::Loopback, NetworkKind::Namespaces].map(|kind| (kind.name(), kind));
@@ -350,17 +327,12 @@ impl Tables {
         claimed.collect()
     }
 
-    pub(crate) fn stop_signal(&self) -> Result<Signal, ConfigError> {
-        let Some(given) = &self.stop.signal else {
-            return Ok(Signal::TERM);
-        };
-        let short = given.get_ref().trim_start_matches("SIG").to_owned();
-        named("signal", &Spanned::new(given.span(), short), &SIGNALS)
-    }
-
     pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
         if let Some(test) = crate::embedded::host() {
             return Ok(vec![test.workload]);
+        }
+        if !self.has_client() {
+            return Ok(vec![&NO_CLIENTS]);
         }
         let Some(names) = &self.client.get_ref().workloads else {
             // `--workload` may choose any other.

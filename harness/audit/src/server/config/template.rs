@@ -10,6 +10,7 @@ use tribunal_histories::NodeId;
 pub(crate) use self::suggest::is_taken;
 use self::suggest::{ADDRESS, NAMES, NODE, check_list_pattern, meant};
 use super::settings::Settings;
+use crate::server::container::DATA;
 use crate::server::network::addresses::Addresses;
 use crate::server::process::owner::ProcessOwner;
 
@@ -68,43 +69,66 @@ impl TemplateVars<'_> {
 
         let parts: Vec<_> = name.split('.').collect();
         let (first, parts) = (parts[0], &parts[1..]);
-        let (hosts, proxy_ports) = (&self.addresses.hosts, &self.addresses.proxy_ports);
-        let nodes = NodeId::all(hosts.len());
+        let Addresses {
+            hosts,
+            listen,
+            proxy_ports,
+        } = self.addresses;
         let own = self.owner.map(ProcessOwner::place);
         let is_node = matches!(self.owner, Some(ProcessOwner::Node(_)));
+        // Without a name, a list has the node's own group, or the nodes that have clients.
+        let nodes: Vec<NodeId> = match own.filter(|_| is_node) {
+            Some(own) => self.settings.group_of(own).ids().collect(),
+            None => self.settings.served.clone(),
+        };
+        let is_name = |name: &str| is_node_name(name) || self.settings.nodes_named(name).is_some();
         // No parameter has one of the names below, because that was checked when the file was read.
         if let Some(value) = self.settings.parameters.get(name) {
             return Ok(value.clone());
         }
 
         Ok(match (first, parts, own) {
-            ("nodes", [], _) => hosts.len().to_string(),
+            ("nodes", [], _) => nodes.len().to_string(),
+            ("nodes", [group], _) if is_name(group) => self.named(name, group)?.len().to_string(),
             ("seed", [], _) => self.seed.to_string(),
             ("workload", [], _) => self.workload.to_owned(),
             ("here", [], _) => self.settings.here.display().to_string(),
-            ("host", [], _) => hosts[own.map_or(0, NodeId::index)].to_string(),
-            ("host", [node], _) if is_node_name(node) => hosts[self.named(name, node)?].to_string(),
+            ("host", [], _) => hosts[own.unwrap_or(nodes[0]).index()].to_string(),
+            ("host", [node], _) if is_name(node) => {
+                hosts[self.named(name, node)?[0].index()].to_string()
+            }
             ("node", [], Some(own)) => own.to_string(),
-            ("index", [], Some(own)) => own.index().to_string(),
+            ("index", [], Some(own)) => nodes
+                .iter()
+                .position(|it| *it == own)
+                .unwrap_or(0)
+                .to_string(),
             ("data", [], Some(own)) if is_node => {
-                self.folder.join(own.to_string()).display().to_string()
+                let mut folder = self.folder.join(own.to_string());
+                folder.extend(self.settings.group_of(own).container.as_ref().map(|_| DATA));
+                folder.display().to_string()
             }
             ("listen", port @ ([] | [_]), Some(own)) if is_node => {
-                self.addresses.listen[own.index()][self.port(name, port)?].to_string()
+                self.port(name, port, own, listen)?.to_string()
             }
-            ("port", [node, port @ ..], _) if is_node_name(node) && port.len() < 2 => {
-                proxy_ports[self.named(name, node)?][self.port(name, port)?].to_string()
-            }
+            ("port", [node, port @ ..], _) if is_name(node) && port.len() < 2 => self
+                .port(name, port, self.named(name, node)?[0], proxy_ports)?
+                .to_string(),
             ("port", port @ ([] | [_]), Some(own)) => {
-                proxy_ports[own.index()][self.port(name, port)?].to_string()
+                self.port(name, port, own, proxy_ports)?.to_string()
             }
-            ("hosts", [], _) => self.list(pattern, None, nodes),
-            ("all", port @ ([] | [_]), _) => {
-                self.list(pattern, Some(self.port(name, port)?), nodes)
+            ("hosts", [], _) => self.list(name, pattern, None, &nodes)?,
+            ("hosts", [group], _) if is_name(group) => {
+                self.list(name, pattern, None, &self.named(name, group)?)?
             }
+            ("all", [group, port @ ..], _) if is_name(group) && port.len() < 2 => {
+                self.list(name, pattern, Some(port), &self.named(name, group)?)?
+            }
+            ("all", port @ ([] | [_]), _) => self.list(name, pattern, Some(port), &nodes)?,
             ("peers", port @ ([] | [_]), Some(own)) => {
-                let others = nodes.filter(|node| *node != own);
-                self.list(pattern, Some(self.port(name, port)?), others)
+                self.port(name, port, own, proxy_ports)?;
+                let others: Vec<_> = nodes.into_iter().filter(|node| *node != own).collect();
+                self.list(name, pattern, Some(port), &others)?
             }
             _ => return Err(self.unknown(name, first)),
         })
@@ -137,52 +161,77 @@ impl TemplateVars<'_> {
         )
     }
 
-    fn named(&self, whole: &str, node: &str) -> Result<usize, String> {
-        let (number, nodes) = (node[1..].parse().unwrap_or(0), self.addresses.hosts.len());
-        if (1..=nodes).contains(&number) {
-            return Ok(number - 1);
-        }
-        let nodes = counted(nodes as u64, "node");
-        Err(format!(
-            "{{{whole}}} refers to {node}, but the cluster has {nodes}; set `nodes = {number}` or use `--nodes {number}`"
-        ))
+    /// Returns the nodes with a name, which are at least one.
+    fn named(&self, whole: &str, node: &str) -> Result<Vec<NodeId>, String> {
+        self.settings.nodes_named(node).ok_or_else(|| {
+            let (number, nodes) = (&node[1..], counted(self.settings.nodes as u64, "node"));
+            format!(
+                "{{{whole}}} refers to {node}, but the cluster has {nodes}; set `nodes = {number}` or use `--nodes {number}`"
+            )
+        })
     }
 
-    /// Returns the position of the named port, or of the first port if none is named.
-    fn port(&self, whole: &str, name: &[&str]) -> Result<usize, String> {
-        let ports = &self.settings.ports;
-        let found = match name {
-            [name, ..] => ports.iter().position(|port| port == name),
-            [] => ports.first().map(|_| 0),
+    /// Returns the named port of a node, or its first port if none is named. `numbers` has those of all nodes.
+    fn port(
+        &self,
+        whole: &str,
+        name: &[&str],
+        node: NodeId,
+        numbers: &[Vec<u16>],
+    ) -> Result<u16, String> {
+        let group = self.settings.group_of(node);
+        let ports: Vec<&str> = group
+            .ports
+            .iter()
+            .map(|port| &*self.settings.ports[*port])
+            .collect();
+        let found = match (name, group.fixed_port) {
+            ([name, ..], _) => ports.iter().position(|port| port == name),
+            ([], Some(port)) => return Ok(port),
+            ([], None) => ports.first().map(|_| 0),
         };
-        found.ok_or_else(|| match name {
+
+        let table = if group.name.is_empty() {
+            "node".to_owned()
+        } else {
+            format!("group.{}", group.name)
+        };
+        found.map(|index| numbers[node.index()][group.ports[index]]).ok_or_else(|| match name {
+            _ if group.is_service => format!("{{{whole}}} needs a port of `{}`; write its number instead", group.name),
             [name, ..] => format!(
-                "unknown port `{name}` in {{{whole}}}; add it to node.ports, or use one of: {}",
+                "unknown port `{name}` in {{{whole}}}; add it to {table}.ports, or use one of: {}",
                 ports.join(", ")
             ),
-            [] => format!("{{{whole}}} needs a port, but node.ports is empty"),
+            [] => format!("{{{whole}}} needs a port, but {table}.ports is empty"),
         })
     }
 
     /// Returns the addresses of nodes, with or without a port, each inserted into a pattern.
     fn list(
         &self,
+        whole: &str,
         pattern: &str,
-        port: Option<usize>,
-        nodes: impl Iterator<Item = NodeId>,
-    ) -> String {
-        let address = |node: NodeId| {
+        port: Option<&[&str]>,
+        nodes: &[NodeId],
+    ) -> Result<String, String> {
+        let address = |node: &NodeId| {
             let host = &self.addresses.hosts[node.index()];
-            let port = port.map(|port| self.addresses.proxy_ports[node.index()][port]);
+            let port = port
+                .map(|port| self.port(whole, port, *node, &self.addresses.proxy_ports))
+                .transpose()?;
             let port = port.map_or(String::new(), |port| format!(":{port}"));
             let named = pattern.replace(NODE, &node.to_string());
-            named.replace(ADDRESS, &format!("{host}{port}"))
+            Ok(named.replace(ADDRESS, &format!("{host}{port}")))
         };
-        nodes.map(address).collect::<Vec<_>>().join(",")
+        Ok(nodes
+            .iter()
+            .map(address)
+            .collect::<Result<Vec<_>, String>>()?
+            .join(","))
     }
 }
 
-fn is_node_name(name: &str) -> bool {
+pub(super) fn is_node_name(name: &str) -> bool {
     let digits = name.strip_prefix('n').unwrap_or_default();
     !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }

@@ -13,10 +13,13 @@ use std::time::Duration;
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
-use tribunal_histories::{History, NodeId, SortedMap};
+use tribunal_histories::{EventRecord, History, Process, SortedMap};
+use tribunal_report::directory::kept;
+use tribunal_report::exit::Failure;
 
 use self::cleanup::tidy;
 use self::success::succeeded;
+use super::assertions::store;
 use super::config::error::{CommandLine, Text};
 use super::config::template::TemplateVars;
 use super::logs::JudgedLogs;
@@ -24,8 +27,9 @@ use super::plan::Plan;
 use super::plugins::{checker, model};
 use super::process::failure::{PROCESSES, failed};
 use super::process::owner::{ProcessOwner, Processes};
-use super::process::program::ProgramStart;
+use super::process::program::{Inside, ProgramStart};
 use super::run::EndedRun;
+use super::test_template::NO_CLIENTS;
 use crate::embedded;
 use crate::ending::judge_availability;
 use crate::{Time, timeline};
@@ -47,6 +51,9 @@ pub(super) fn judge(
     if let Some(test) = embedded::host() {
         (test.restore)(&mut run.events);
     }
+    if plan.has_clients() {
+        drop_commands(plan, &mut run);
+    }
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
     let judge = Judge {
@@ -61,11 +68,18 @@ pub(super) fn judge(
     let (verdict, violated, exercised) = judge.verdict(&history, output.violation, stop);
     if let Some(mut feedback) = run.feedback.clone() {
         feedback.situations.extend(output.situations);
+        feedback
+            .goals
+            .extend(output.goals.into_iter().chain(run.received.goals.clone()));
         // Without the file, the search learns less from this run.
         let _ = feedback.write(&judge.folder);
     }
 
     tidy(&judge.folder, verdict.answer() != Answer::Valid);
+    kept(
+        store(&judge.folder, &run.received.assertions)
+            .map_err(Failure::cannot("write to", &judge.folder)),
+    );
     let mut outcomes = unjudged(plan, seed, verdict, history);
     outcomes.probes.extend(output.probes);
     let folder = judge.folder;
@@ -84,6 +98,15 @@ pub(super) fn judge(
         let _ = timeline::write(&folder, plan, &outcomes, &journal, false);
     }
     outcomes
+}
+
+/// Removes the test commands from the events of a run, because the checker of the clients does not know them.
+fn drop_commands(plan: &Plan, run: &mut EndedRun) {
+    let is_kept = |event: &EventRecord| !matches!(event.process, Process::Client(it) if it as usize % plan.threads() >= plan.clients());
+    run.healed_after = run
+        .healed_after
+        .map(|count| run.events[..count].iter().filter(|it| is_kept(it)).count());
+    run.events.retain(is_kept);
 }
 
 /// Returns the outcomes of a run, as far as they follow from its history.
@@ -130,7 +153,7 @@ impl Judge<'_> {
             ending, crashed, ..
         } = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, stop);
-        remarks.extend(self.run.damage.clone());
+        remarks.extend(self.run.damage.iter().chain(&self.run.remarks).cloned());
         let is_definite = !JUDGED_AT_THE_END.contains(&&*judged.violated);
         if ending.answer() != Answer::Valid && !is_definite {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
@@ -139,9 +162,12 @@ impl Judge<'_> {
 
         // What clients saw comes first. A node that has ended may have lost acknowledged operations before that.
         let is_wrong = !judged.violated.is_empty();
+        if let Some(assertion) = self.run.violated.as_ref().filter(|_| !is_wrong) {
+            judged.violated.clone_from(assertion);
+        }
         if let Some(crashed) = crashed {
             judged.parts.push(crashed.verdict());
-            if !is_wrong {
+            if judged.violated.is_empty() {
                 judged.violated = crashed.violated();
             }
         }
@@ -150,7 +176,11 @@ impl Judge<'_> {
             judged.violated = name;
         }
 
-        if ending.answer() == Answer::Valid {
+        judged.parts.extend(self.check_assertions());
+        if ending.answer() == Answer::Valid && !self.plan.has_clients() {
+            judged.parts.push(ending.clone());
+            judged.parts.extend(self.run.bypass.clone());
+        } else if ending.answer() == Answer::Valid {
             let (success, warnings) = succeeded(history);
             if success.answer() == Answer::Valid {
                 remarks.extend(warnings);
@@ -180,14 +210,48 @@ impl Judge<'_> {
         (verdict, violated, exercised)
     }
 
+    /// Judges whether the assertions could be read, and whether anything checks a run without clients.
+    fn check_assertions(&self) -> Option<Verdict> {
+        let (received, settings) = (&self.run.received, &self.plan.settings);
+        let is_checked = !received.assertions.is_empty()
+            || !settings.output.never.is_empty()
+            || !settings.output.agree.is_empty();
+        let why = match &received.unreadable {
+            Some(line) => format!("cannot read this assertion: {line}"),
+            None if self.plan.has_clients() || self.run.ending.answer() != Answer::Valid => {
+                return None;
+            }
+            None if is_checked => return Some(holds(NO_CLIENTS.model, "no assertion failed", 1)),
+            None => {
+                "nothing checks the system; add assertions, a test template or a client".to_owned()
+            }
+        };
+        Some(Verdict::unknown(
+            NO_CLIENTS.model,
+            why,
+            vec!["the assertions".to_owned()],
+        ))
+    }
+
     /// Appends a node's crash and any power failures to a verdict about something else.
     fn add_context(&self, verdict: &mut Verdict, is_wrong: bool, violated: &str) {
-        if let Some(crashed) = self.run.crashed.as_ref().filter(|_| is_wrong) {
+        if let Some(crashed) = self
+            .run
+            .crashed
+            .as_ref()
+            .filter(|_| is_wrong || self.run.violated.is_some())
+        {
             verdict.sentences.extend(crashed.aside());
+        }
+        if self.plan.settings.has_names() && !violated.is_empty() {
+            verdict.sentences.push(format!(
+                "The nodes are {}.",
+                self.plan.settings.describe_nodes()
+            ));
         }
 
         // A server that does not start again may have lost more than can be seen.
-        if violated.starts_with(PROCESSES)
+        if (violated.starts_with(PROCESSES) || self.run.violated.is_some())
             && let Some(damage) = &self.run.damage
         {
             verdict
@@ -281,6 +345,7 @@ impl Judge<'_> {
             log: self.folder.join(format!("{log}.log")),
             host: None,
             remote: None,
+            inside: Inside::default(),
         })
     }
 
@@ -290,7 +355,12 @@ impl Judge<'_> {
             return Ok(None);
         };
         let folder = |node| self.filled(Some(ProcessOwner::Node(node)), folder);
-        let folders = NodeId::all(self.plan.nodes).map(|node| folder(node).map(PathBuf::from));
+        let folders = self
+            .plan
+            .settings
+            .served
+            .iter()
+            .map(|node| folder(*node).map(PathBuf::from));
         let folders: Result<Vec<_>, _> = folders.collect();
         format.judge(&folders.map_err(io::Error::other)?).map(Some)
     }

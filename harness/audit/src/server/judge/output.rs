@@ -21,8 +21,10 @@ pub(super) struct JudgedOutput {
     pub(super) violation: Option<(String, Verdict)>,
     /// The number of matching lines for each property that must sometimes hold.
     pub(super) probes: SortedMap<&'static str, u64>,
-    /// Digests of the templates of lines and of those properties, each with the time at which it first appeared.
+    /// Digests of the templates of lines, each with the time at which it first appeared.
     pub(super) situations: SortedMap<u64, u64>,
+    /// The same for those properties.
+    pub(super) goals: SortedMap<u64, u64>,
 }
 
 fn quoted(line: &Line) -> String {
@@ -44,7 +46,7 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
 
         if judged.situations.len() < TEMPLATES_MAX {
             let start = &line.text[..line.text.floor_char_boundary(TEMPLATE_LENGTH)];
-            judged.note(&template(start), line);
+            note(&mut judged.situations, &template(start), line);
         }
         for (name, _) in properties
             .sometimes
@@ -52,7 +54,7 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
             .filter(|it| it.1.is_match(&line.text))
         {
             *judged.probes.entry(name).or_default() += 1;
-            judged.note(name, line);
+            note(&mut judged.goals, name, line);
         }
 
         if judged.violation.is_none() {
@@ -64,12 +66,10 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
     judged
 }
 
-impl JudgedOutput {
-    fn note(&mut self, situation: &str, line: &Line) {
-        self.situations
-            .entry(Digest::default().then(situation).0)
-            .or_insert(line.at_us);
-    }
+fn note(reached: &mut SortedMap<u64, u64>, situation: &str, line: &Line) {
+    reached
+        .entry(Digest::default().then(situation).0)
+        .or_insert(line.at_us);
 }
 
 fn forbidden(properties: &OutputProperties, line: &Line) -> Option<(String, Verdict)> {
@@ -188,8 +188,12 @@ mod tests {
             "installs a snapshot up to 90",
         ]);
         assert_eq!(
-            (reached.probes["snapshots"], reached.situations.len()),
-            (2, 2)
+            (
+                reached.probes["snapshots"],
+                reached.situations.len(),
+                reached.goals.len()
+            ),
+            (2, 1, 1)
         );
     }
 }

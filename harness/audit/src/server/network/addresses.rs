@@ -44,12 +44,16 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     Ok(ports)
 }
 
-/// Adds the names of the nodes, such as `n2`, to the `/etc/hosts` that the audit sees. `replace` covers its first
+/// Adds the names of the nodes, such as `n2`, and `more` lines to the `/etc/hosts` that the audit sees. `replace` covers its first
 /// path with the second.
-pub(crate) fn register_host_names(folder: &Path, replace: fn(&Path, &Path) -> io::Result<()>) {
+pub(crate) fn register_host_names(
+    folder: &Path,
+    more: &str,
+    replace: fn(&Path, &Path) -> io::Result<()>,
+) {
     let known = fs::read_to_string(HOSTS).unwrap_or_default();
     let names = (1..=NODES_MAX).map(|node| format!("10.0.0.{node} n{node}\n"));
-    let names: String = names.collect();
+    let names = more.to_owned() + &names.collect::<String>();
     // Another run in the same namespace has already added them.
     if known.ends_with(&names) {
         return;

@@ -43,6 +43,8 @@ pub(crate) struct NetworkSetup<'a> {
     pub(crate) nodes: usize,
     /// The number of ports of each node.
     pub(crate) ports: usize,
+    /// For each node, if the nodes are in groups: the address that it must have, if any, and its host names.
+    pub(crate) named: Vec<(Option<Ipv4Addr>, String)>,
     pub(crate) seed: u64,
     /// The folder of the run.
     pub(crate) folder: &'a Path,
@@ -50,6 +52,26 @@ pub(crate) struct NetworkSetup<'a> {
 }
 
 impl NetworkSetup<'_> {
+    /// Returns the address of each host in a network of namespaces.
+    fn hosts(&self) -> impl Iterator<Item = (Option<ProcessOwner>, Ipv4Addr)> {
+        let fixed = self
+            .named
+            .iter()
+            .map(|it| it.0)
+            .chain(std::iter::repeat(None));
+        switch::addresses(self.nodes)
+            .zip(fixed)
+            .map(|((owner, usual), fixed)| (owner, fixed.unwrap_or(usual)))
+    }
+
+    /// Returns the lines of `/etc/hosts` for the nodes of groups.
+    fn host_names(&self) -> String {
+        self.hosts()
+            .zip(&self.named)
+            .map(|((_, address), (_, names))| format!("{address} {names}\n"))
+            .collect()
+    }
+
     /// Returns the addresses of nodes that each have their own host, and so can all use the same ports.
     fn separate_addresses(&self, hosts: impl Iterator<Item = Ipv4Addr>) -> Addresses {
         let listen = vec![Vec::from_iter((FIRST_PORT..).take(self.ports)); self.nodes];
@@ -105,7 +127,7 @@ impl Network {
 
     /// Starts a network namespace for each node. With `capture`, delivered packets are written to `packets.pcap`.
     pub(crate) fn switched(setup: &NetworkSetup<'_>, capture: bool) -> io::Result<Self> {
-        register_host_names(setup.folder, bind_mount);
+        register_host_names(setup.folder, &setup.host_names(), bind_mount);
         let relay = Relay::new(setup.seed);
         let pcap = capture.then(|| setup.folder.join("packets.pcap"));
         let hosts = switch::start(&relay, setup.nodes, setup.processes, pcap.as_deref())?;
@@ -134,12 +156,11 @@ impl Network {
         let addresses = match kind {
             NetworkKind::Loopback => setup.loopback_addresses()?,
             NetworkKind::Namespaces => {
-                register_host_names(setup.folder, hosts::replace);
-                let addresses = switch::addresses(setup.nodes);
-                for (owner, address) in addresses.clone() {
+                register_host_names(setup.folder, &setup.host_names(), hosts::replace);
+                for (owner, address) in setup.hosts() {
                     hosts::give_address(owner.map_or(NOWHERE, ProcessOwner::host), address)?;
                 }
-                setup.separate_addresses(addresses.map(|(_, address)| address))
+                setup.separate_addresses(setup.hosts().map(|(_, address)| address))
             }
         };
 

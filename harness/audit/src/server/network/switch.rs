@@ -45,9 +45,7 @@ struct Switch {
 }
 
 /// Returns the addresses of the nodes, of their clients, and of the host that is never cut off.
-pub(crate) fn addresses(
-    nodes: usize,
-) -> impl Iterator<Item = (Option<ProcessOwner>, Ipv4Addr)> + Clone {
+pub(crate) fn addresses(nodes: usize) -> impl Iterator<Item = (Option<ProcessOwner>, Ipv4Addr)> {
     let nodes = NodeId::all(nodes).zip(0..);
     let of_clients = nodes.clone();
     let of_clients = of_clients.map(|(node, n)| (Some(ProcessOwner::Client(node)), CLIENTS + n));

@@ -140,6 +140,7 @@ mod tests {
             log: folder.path().join("log"),
             host: None,
             remote: None,
+            inside: Default::default(),
         };
         let mut faults = OwnFaults::default();
         faults.orders.push(Order {

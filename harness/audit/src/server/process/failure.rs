@@ -32,7 +32,7 @@ pub(crate) fn failed_with_log(sentences: impl Into<Vec<String>>, log: &Path) -> 
 
 /// Returns the verdict on a node whose health check timed out, for this reason.
 pub(crate) fn health_check_failed(
-    node: NodeId,
+    node: &str,
     timeout: Duration,
     why: &str,
     hint: &str,

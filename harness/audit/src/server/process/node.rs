@@ -10,10 +10,16 @@ use tribunal_histories::NodeId;
 
 use super::netns::NetworkHost;
 use super::program::{Program, ProgramStart};
+use crate::server::config::group::{self, Restart, Timing};
+use crate::server::container::Container;
 
 const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(30);
 
 const FIRST_RETRY: Duration = Duration::from_millis(100);
+
+/// The most restarts in a row by a service's own policy. A longer life than [`SETTLED`] ends a row.
+const RESTARTS_MAX: u32 = 30;
+const SETTLED: Duration = Duration::from_secs(10);
 
 /// Runs a node's health check once, with a timeout. The error says why it failed.
 pub(crate) type HealthCheck = Arc<dyn Fn(Duration) -> Result<(), String> + Send + Sync>;
@@ -33,6 +39,14 @@ pub(crate) struct ServerNode {
     pub(crate) start: ProgramStart,
     pub(crate) health_check: HealthCheck,
     pub(crate) health_timeout: Duration,
+    health_timing: Option<Timing>,
+    pub(crate) container: Option<Container>,
+    /// True if it has done its work and exited.
+    pub(crate) has_completed: bool,
+    /// True if it has ever exited with code 0.
+    pub(crate) has_succeeded: bool,
+    /// When it was last started.
+    pub(crate) began: Instant,
     pub(crate) program: Option<Program>,
     pub(crate) health: Arc<Health>,
     pub(crate) is_paused: bool,
@@ -55,10 +69,18 @@ impl Retries {
     /// Plans another start, each after twice as long. Returns false if none is allowed.
     pub(crate) fn plan(&mut self) -> bool {
         if self.is_allowed {
-            self.due = Some(Instant::now() + FIRST_RETRY * (1 << self.count.min(3)));
-            self.count += 1;
+            self.wait();
         }
         self.is_allowed
+    }
+
+    fn wait(&mut self) {
+        self.due = Some(Instant::now() + FIRST_RETRY * (1 << self.count.min(3)));
+        self.count += 1;
+    }
+
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.due.is_some() && !self.is_due()
     }
 
     pub(crate) fn is_due(&self) -> bool {
@@ -67,28 +89,77 @@ impl Retries {
 }
 
 impl ServerNode {
-    /// Starts the process and its health check. Does nothing if the node is up.
+    pub(crate) fn new(
+        id: NodeId,
+        start: ProgramStart,
+        container: Option<Container>,
+        check: HealthCheck,
+        health: &group::Health,
+    ) -> Self {
+        Self {
+            id,
+            start,
+            health_check: check,
+            health_timeout: health.timeout,
+            health_timing: health.timing,
+            container,
+            has_completed: false,
+            has_succeeded: false,
+            began: Instant::now(),
+            program: None,
+            health: Arc::default(),
+            is_paused: false,
+            log_start: 0,
+            retries: Retries::default(),
+        }
+    }
+
+    /// Starts the process and its health check. Does nothing if the node is up or has completed.
     pub(crate) fn start(&mut self) -> Result<(), String> {
-        if !self.is_up() {
+        if !self.is_up() && !self.has_completed {
+            let reset = self.container.iter().try_for_each(Container::reset);
+            reset.map_err(|error| format!("cannot reset the container: {error}"))?;
             self.log_start = self.start.log.metadata().map_or(0, |log| log.len());
-            self.retries.due = None;
+            (self.retries.due, self.began) = (None, Instant::now());
             self.program = Some(self.start.spawn(None)?);
             self.start_health_check();
         }
         Ok(())
     }
 
+    /// Plans another start of a node that has exited, if its policy wants one. Returns whether it does.
+    pub(crate) fn plan_restart(&mut self, policy: Restart, status: ExitStatus) -> bool {
+        let most = match policy {
+            Restart::OnFailure(most) if !status.success() => most.min(RESTARTS_MAX),
+            Restart::Always if status.success() => u32::MAX,
+            Restart::Always => RESTARTS_MAX,
+            _ => return false,
+        };
+        if self.began.elapsed() >= SETTLED {
+            self.retries.count = 0;
+        }
+        let is_wanted = self.retries.count < most;
+        if is_wanted {
+            self.retries.wait();
+        }
+        is_wanted
+    }
+
     /// Repeats the health check in the background until it passes, times out, or is no longer needed.
     fn start_health_check(&mut self) {
         self.health = Arc::default();
         let (health_check, health_timeout) = (Arc::clone(&self.health_check), self.health_timeout);
-        let answer = Arc::downgrade(&self.health);
+        let (answer, timing) = (Arc::downgrade(&self.health), self.health_timing);
         std::thread::spawn(move || {
             let began = Instant::now();
             let left = || health_timeout.saturating_sub(began.elapsed());
             let mut reason = None;
+            if let Some(timing) = timing {
+                std::thread::sleep(timing.pause(Duration::ZERO));
+            }
             while answer.strong_count() > 0 {
-                let health = health_check(left().max(HEALTH_CHECK_INTERVAL));
+                let health =
+                    health_check(timing.map_or(left().max(HEALTH_CHECK_INTERVAL), |it| it.timeout));
                 if health.is_ok() || left().is_zero() {
                     // The time of the last check may have been too short for an answer, but an earlier one says why.
                     let health = health.map_err(|last| reason.unwrap_or(last));
@@ -97,7 +168,8 @@ impl ServerNode {
                 }
                 reason = health.err();
                 // Back off while a node is slow to start.
-                std::thread::sleep(HEALTH_CHECK_INTERVAL.max(began.elapsed() / 10).min(left()));
+                let pause = timing.map_or(began.elapsed() / 10, |it| it.pause(began.elapsed()));
+                std::thread::sleep(HEALTH_CHECK_INTERVAL.max(pause).min(left()));
             }
         });
     }
@@ -121,19 +193,20 @@ impl ServerNode {
     }
 
     pub(crate) fn is_healthy(&self) -> bool {
-        matches!(self.health.get(), Some(Ok(())))
+        self.has_completed || matches!(self.health.get(), Some(Ok(())))
     }
 
     /// If the process has exited unexpectedly, returns how. The node then counts as down.
     pub(crate) fn poll_exit(&mut self) -> Option<NodeExit> {
         let status = self.program.as_mut()?.child.try_wait().ok().flatten()?;
         // These programs are killed with the node, so they must be found before that.
-        let left = if status.success() {
+        let left = if status.success() && self.container.is_none() {
             self.start.processes.running(self.id)
         } else {
             Vec::new()
         };
         self.kill();
+        self.has_succeeded |= status.success();
         Some(NodeExit { status, left })
     }
 

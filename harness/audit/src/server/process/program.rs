@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use tribunal_histories::{NodeId, SortedMap};
+use tribunal_virtual_time::containers::{self, Identity};
 
 use super::guard::Guard;
 use super::netns::NetworkHost;
@@ -40,6 +41,15 @@ pub(crate) struct ProgramStart {
     pub(crate) host: Option<Arc<NetworkHost>>,
     /// The other machine on which it runs, if it does.
     pub(crate) remote: Option<RemoteHost>,
+    pub(crate) inside: Inside,
+}
+
+/// The view of a program in a world.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Inside {
+    /// The root of its container. The program's folder is then in that, and it inherits no variables.
+    pub(crate) root: Option<PathBuf>,
+    pub(crate) identity: Identity,
 }
 
 impl ProgramStart {
@@ -48,7 +58,6 @@ impl ProgramStart {
     pub(crate) fn spawn(&self, listener: Option<Listener>) -> Result<Program, String> {
         let program = &self.command[0];
         let spawn = || {
-            fs::create_dir_all(&self.folder)?;
             let log = File::options().create(true).append(true).open(&self.log)?;
             let (stdin, stdout) = match listener {
                 Some(_) => (Stdio::piped(), Stdio::piped()),
@@ -58,6 +67,9 @@ impl ProgramStart {
                 Some(remote) => remote.shell(),
                 None => {
                     let mut command = Command::new(program);
+                    if self.inside.root.is_some() {
+                        command.env_clear();
+                    }
                     command
                         .args(&self.command[1..])
                         .envs(&self.environment)
@@ -66,18 +78,22 @@ impl ProgramStart {
                 }
             };
             command
-                .current_dir(&self.folder)
                 .stdout(stdout)
                 .stderr(log)
                 // Ctrl-C must reach only us, and we then end the programs.
                 .process_group(0);
-            if let Some(owner) = self.owner {
-                command.env(VARIABLE, self.processes.mark(owner));
-            }
+            self.place(&mut command)?;
             NetworkHost::enter(self.host.as_deref(), || command.spawn())
         };
         let child: io::Result<Child> = spawn();
-        let mut child = child.map_err(|error| cannot_start(program, &error))?;
+        let mut child = child.map_err(|error| match (&self.inside.root, error.kind()) {
+            (Some(_), io::ErrorKind::NotFound) => {
+                format!(
+                    "`{program}` or its interpreter is not in the image; check the command and PATH"
+                )
+            }
+            _ => cannot_start(program, &error),
+        })?;
         if self.remote.is_some() {
             let (folder, pid) = (&self.folder, self.pid_file());
             let script = remote::script(&self.command, &self.environment, folder, &pid);
@@ -86,6 +102,11 @@ impl ProgramStart {
         }
         if let Some(owner) = self.owner {
             self.processes.began(child.id(), owner);
+        }
+        let Identity { ids, seed, .. } = &self.inside.identity;
+        if self.processes.in_world && (ids.is_some() || seed.is_some()) {
+            // This fails only if the program has ended.
+            let _ = containers::identify(child.id(), self.inside.identity.clone());
         }
 
         if let Some((stdout, listener)) = child.stdout.take().zip(listener) {
@@ -103,6 +124,18 @@ impl ProgramStart {
             program.guard = Some(guard.map_err(|error| cannot_start("sh", &error))?);
         }
         Ok(program)
+    }
+
+    /// Makes a command start in its folder, so that its owner can be found.
+    fn place(&self, command: &mut Command) -> io::Result<()> {
+        if let Some(root) = &self.inside.root {
+            return containers::confine(command, root, &self.folder);
+        }
+        if let Some(owner) = self.owner {
+            command.env(VARIABLE, self.processes.mark(owner));
+        }
+        command.current_dir(&self.folder);
+        fs::create_dir_all(&self.folder)
     }
 
     /// Returns whether the program could continue without us. On other hosts, and in virtual time, it cannot.
@@ -168,13 +201,13 @@ pub(crate) struct Program {
 impl Program {
     /// Returns how it ended, if it ends within this time.
     pub(crate) fn ended_within(&mut self, timeout: Duration) -> Option<ExitStatus> {
-        let deadline = Instant::now() + timeout;
+        let began = Instant::now();
         loop {
             let status = self.child.try_wait().ok().flatten();
-            if status.is_some() || Instant::now() >= deadline {
+            if status.is_some() || began.elapsed() >= timeout {
                 return status;
             }
-            std::thread::sleep(Duration::from_millis(2));
+            std::thread::sleep((began.elapsed() / 8).clamp(TICK / 10, TICK * 5));
         }
     }
 }
@@ -205,6 +238,7 @@ mod tests {
             log: folder.path().join("log"),
             host: None,
             remote: None,
+            inside: Inside::default(),
         };
         let (sender, receiver) = std::sync::mpsc::channel();
         let listener = Box::new(move |line| sender.send(line).unwrap());

@@ -97,7 +97,7 @@ impl Plan {
         self.is_mixed(seed).then(|| Ingredients {
             families,
             needs_all: !matches!(self.nemesis, Selection::All),
-            nodes: self.nodes,
+            nodes: self.settings.exposed_nodes().max(1),
             scale_us,
             longest_us: if is_limited { scale_us } else { u64::MAX },
             operation_us: 1_000_000 / u64::from(self.options.rate_per_s.max(1)),

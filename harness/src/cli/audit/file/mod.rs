@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
-use tribunal_audit::server::{NODES_MAX, NetworkKind, PROCESSES, Technique};
+use tribunal_audit::server::{NODES_MAX, NetworkKind, PROCESSES, Technique, inside};
 use tribunal_audit::world::{FirstRun, as_search, in_virtual_time, inner_run};
 use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
-use tribunal_engine::sweep;
+use tribunal_engine::{quantity, sweep};
 use tribunal_report::directory::run_directory;
 use tribunal_report::folder::RunFolder;
 use tribunal_report::progress::{note, now};
@@ -37,6 +37,10 @@ const HELP: Help = Help {
             "search your server for a minute",
         ),
         (
+            "tribunal audit compose.yaml --image app:v1=app.tar",
+            "containers, without an engine",
+        ),
+        (
             "tribunal audit subject.toml --faults none --time-limit 3",
             "a quick check of the file",
         ),
@@ -51,16 +55,16 @@ const HELP: Help = Help {
     ],
     common: COMMON_FLAGS,
     notes: "See docs/reference/subject-file.md for the keys of a subject file, and `tribunal list file-workloads` for the \
-            operations that its client receives.",
+            operations that its client receives. See docs/guides/compose.md for Compose files, assertions and test templates.",
 };
 
-/// Test a server: a built-in one, or any that a subject file describes
+/// Test a server: a built-in one, or any that a subject file or a Compose file describes
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("clients", |arg| arg.help("Number of clients; 2n means two per node [default: 2n]")))]
 #[command(mut_arg("ops", |arg| arg.help("Maximum number of operations per run, not counting final reads")))]
 #[command(with_help = HELP, next_help_heading = WORKLOAD)]
 pub(super) struct Args {
-    /// A subject file, or a built-in server such as etcd; see `tribunal list servers`
+    /// A subject file, a Compose file, or a built-in server such as etcd; see `tribunal list servers`
     #[arg(value_name = "SUBJECT", help_heading = None::<&str>)]
     file: PathBuf,
 
@@ -105,9 +109,23 @@ pub(super) struct Args {
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_TIME_LIMIT", value_parser = seconds)]
     time_limit: Option<Duration>,
 
-    /// Override one of the subject file's [parameters]
+    /// Override one of the subject file's [parameters], or set a variable of a Compose file
     #[arg(long, value_name = "NAME=VALUE", value_parser = parameter)]
     set: Vec<(String, String)>,
+
+    /// An archive of `docker save`, an OCI layout, or a folder of such; with NAME=, also a plain directory
+    ///
+    /// Other images are looked for in images/ beside the file, and then exported from a local docker or podman.
+    #[arg(long, value_name = "[NAME=]PATH")]
+    image: Vec<String>,
+
+    /// Refuse an image that unpacks to more than this [default: 8GiB]
+    #[arg(long, value_name = "SIZE", env = "TRIBUNAL_MAX_IMAGE_SIZE", value_parser = quantity::bytes)]
+    max_image_size: Option<usize>,
+
+    /// Test templates to run, separated by commas, or none [default: all]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    template: Vec<String>,
 
     /// Run in real time; such runs cannot be replayed
     #[arg(long, env = "TRIBUNAL_REAL_TIME", value_parser = BoolishValueParser::new())]
@@ -185,8 +203,11 @@ impl Args {
         }
 
         self.check_installed()?;
+        if inside().is_none() {
+            audit.settings.warnings.iter().for_each(|it| note(it));
+        }
         let name = format!("file-{}", audit.settings.name);
-        let mut clock = self.clock(&audit);
+        let mut clock = self.clock(&audit)?;
         let corpus = self
             .corpus
             .as_deref()
@@ -276,8 +297,13 @@ impl Args {
         let directory = run_directory(&self.answer.out, name)?;
         let folder = directory.join(NODES);
         let plans = self.plans(audit, &clock, &folder)?;
+        let has_containers = audit.settings.has_containers();
+        let has_clients = audit
+            .settings
+            .load_without_clients(plans[0].workload)
+            .is_none();
         let worlds = in_virtual_time(plans, &folder, self.limit(audit));
-        let (began, is_told) = (now(), Cell::new(false));
+        let (began, is_told) = (now(), Cell::new(has_containers));
         let stop = || {
             if !is_told.get() && began.elapsed() >= SLOW_WORLD {
                 is_told.set(true);
@@ -290,10 +316,15 @@ impl Args {
         };
         // `tribunal serve` lists the audit from now on.
         let listed = RunFolder::at(&self.answer.out, directory.clone(), Default::default());
-        let tried = worlds[0].try_out(seed, &stop);
+        let tried = if has_clients && !has_containers {
+            worlds[0].try_out(seed, &stop)
+        } else {
+            worlds[0].try_start(seed, &stop)
+        };
         drop(listed);
         Ok(match tried {
             Ok(run) => Ok(FirstWorld { directory, run }),
+            Err(why) if has_containers => return Err(Failure::unavailable(why).into()),
             Err(why) => {
                 // The audit goes on even if the logs cannot be kept, or the folder cannot be removed.
                 let logs = directory.with_file_name(FAILED_WORLD);
@@ -305,7 +336,7 @@ impl Args {
                     ));
                 }
                 let _ = std::fs::remove_dir_all(directory);
-                Err(why)
+                Err(why.lines().next().unwrap_or_default().to_owned())
             }
         })
     }

@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use tribunal_audit::server::{
-    EarlierFaults, NetworkKind, Plan, SearchOptions, Settings, built_in, claimed, enter,
+    Choices, EarlierFaults, NetworkKind, Plan, SearchOptions, Settings, built_in, claimed, enter,
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, register_named,
 };
 use tribunal_audit::world::{ARGUMENTS, is_in_world};
@@ -25,8 +25,9 @@ const CLIENTS_MIN: usize = 6;
 /// What to audit: a subject with its parameters, and the faults.
 pub(super) struct Audit {
     pub(super) settings: Arc<Settings>,
-    nodes: usize,
     faults: Faults,
+    /// True if the user has not chosen a rate.
+    has_usual_rate: bool,
 }
 
 /// The faults of a run.
@@ -44,7 +45,7 @@ const AFTER_SCHEDULE: Duration = Duration::from_secs(5);
 impl Args {
     pub(super) fn audit(&self, resolved: &Resolved) -> anyhow::Result<Audit> {
         let (path, preset) = self.subject()?;
-        let mut settings = Settings::read(&path)?;
+        let mut settings = Settings::read(&path, &self.set)?;
         let given = self.set.iter().map(|(name, value)| (&**name, &**value));
         for (name, value) in preset.into_iter().chain(given) {
             settings.set(name, value).map_err(Failure::usage)?;
@@ -57,22 +58,47 @@ impl Args {
             return Err(Failure::usage(why).into());
         }
 
-        let nodes = self.nodes.unwrap_or(settings.nodes);
-        settings.check(nodes).map_err(Failure::usage)?;
-        let faults = self.faults(&settings, nodes, resolved)?;
+        if settings.has_containers() {
+            self.check_containers(&settings)?;
+        }
+        settings.prepare(Choices {
+            nodes: self.nodes,
+            images: self.image.clone(),
+            image_bytes_max: self.max_image_size.map(|bytes| bytes as u64),
+            templates: self.template.clone(),
+        })?;
         Ok(Audit {
+            faults: self.faults(&settings, resolved)?,
             settings: Arc::new(settings),
-            nodes,
-            faults,
+            has_usual_rate: resolved.is_default("rate"),
         })
+    }
+
+    /// Refuses what cannot be combined with images.
+    fn check_containers(&self, settings: &Settings) -> Result<(), Failure> {
+        let obstacles = [
+            (self.real_time, "`--real-time`"),
+            (self.pcap, "`--pcap`"),
+            (
+                self.network == Some(NetworkKind::Loopback),
+                "`--network loopback`",
+            ),
+            (settings.other_machines().is_some(), "[hosts]"),
+        ];
+        match obstacles.iter().find(|it| it.0) {
+            Some((_, what)) => Err(Failure::usage(format!(
+                "nodes with images run only in virtual time, each with its own address; remove {what}"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Returns the time in which runs are made. Unless the user chose one, that is virtual time, if nothing prevents
     /// it.
-    pub(super) fn clock(&self, audit: &Audit) -> Clock {
+    pub(super) fn clock(&self, audit: &Audit) -> Result<Clock, Failure> {
         let settings = &audit.settings;
         let real = |why: &str| Clock::Real(why.to_owned());
-        if self.virtual_time {
+        let clock = if self.virtual_time {
             Clock::Virtual
         } else if self.real_time {
             Clock::real_as_asked()
@@ -84,6 +110,12 @@ impl Args {
             real("needed for --pcap")
         } else {
             Clock::virtual_if_possible()
+        };
+        match clock {
+            Clock::Real(why) if settings.has_containers() => Err(Failure::unavailable(format!(
+                "nodes with images need virtual time ({why}); see `tribunal doctor`"
+            ))),
+            clock => Ok(clock),
         }
     }
 
@@ -168,12 +200,7 @@ impl Args {
     }
 
     /// Returns the faults that the user asked for, or else those of the file's schedule, if it has one.
-    fn faults(
-        &self,
-        settings: &Settings,
-        nodes: usize,
-        resolved: &Resolved,
-    ) -> Result<Faults, Failure> {
+    fn faults(&self, settings: &Settings, resolved: &Resolved) -> Result<Faults, Failure> {
         if let Some(run) = &self.schedule_from {
             LazyLock::force(&ARGUMENTS);
             let why = |why| Failure::usage(format!("--schedule-from: {why}"));
@@ -186,7 +213,7 @@ impl Args {
         }
 
         let schedule = if resolved.is_default("faults") {
-            settings.schedule(nodes).map_err(Failure::usage)?
+            settings.schedule().map_err(Failure::usage)?
         } else {
             Vec::new()
         };
@@ -199,6 +226,14 @@ impl Args {
                 .map_err(|error| Failure::usage(format!("--faults {}: {error}", self.faults)))?,
             rounds => Selection::Families(rounds.iter().map(|round| round.family).collect()),
         };
+        if settings.exposed_nodes() == 0
+            && schedule.is_empty()
+            && !matches!(nemesis, Selection::None)
+        {
+            return Err(Failure::usage(
+                "no node takes faults; set `faults` to true for one, or use `--faults none`",
+            ));
+        }
         Ok(Faults {
             nemesis,
             schedule,
@@ -281,11 +316,7 @@ impl Args {
         clock: &Clock,
         directory: &Path,
     ) -> Result<Vec<Plan>, Failure> {
-        let Audit {
-            settings,
-            nodes,
-            faults,
-        } = audit;
+        let (settings, faults) = (&audit.settings, &audit.faults);
         let network = self.network(settings, clock)?;
         let claimed = self.optional_faults(settings, network, &faults.nemesis, clock)?;
         let time_limit = self.time_limit(audit);
@@ -294,17 +325,28 @@ impl Args {
             names => names.iter().map(|name| name.trim()).collect(),
         };
 
-        let mut options = self.load.options(clock, *nodes, self.rate, time_limit);
+        let mut options = self
+            .load
+            .options(clock, settings.served_nodes(), self.rate, time_limit);
         if self.load.clients.is_none() && *clock == Clock::Virtual {
             options.concurrency = options.concurrency.max(CLIENTS_MIN);
         }
 
         let plan = |name| {
             let workload = settings.workload(name).map_err(Failure::usage)?;
+            let mut options = options;
+            if let Some((commands, rate)) = settings.load_without_clients(workload) {
+                options.concurrency = self.load.clients.map_or(commands, |_| options.concurrency);
+                options.rate_per_s = if audit.has_usual_rate {
+                    rate
+                } else {
+                    self.rate
+                };
+            }
             let plan = Plan {
                 settings: settings.clone(),
                 workload,
-                nodes: *nodes,
+                nodes: settings.nodes,
                 time: clock.time(),
                 network,
                 captures: self.pcap,
@@ -338,17 +380,22 @@ impl Args {
         let parameters = plans[0].settings.parameters.iter();
         let parameters = parameters.map(|(name, value)| format!(", {name} {value}"));
         format!(
-            "{} ({}{}), {}{}, workload {}, {}, {clock}",
+            "{} ({}{}), {}{}, workload {}{}, {}, {clock}",
             plans[0].settings.name,
             plans[0].settings.path.display(),
             parameters.collect::<String>(),
-            counted(plans[0].nodes as u64, "node"),
+            plans[0].settings.describe_nodes(),
             match (plans[0].settings.other_machines(), plans[0].network) {
                 (Some(hosts), _) => format!(" on {hosts}"),
                 (None, NetworkKind::Loopback) => String::new(),
+                _ if plans[0].settings.has_containers() => String::new(),
                 (None, NetworkKind::Namespaces) => " in network namespaces".to_owned(),
             },
             names.join(","),
+            match &*plans[0].settings.template_names() {
+                [] => String::new(),
+                names => format!(", template {}", names.join(",")),
+            },
             match &*plans[0].schedule {
                 [] if plans[0].repeated.is_some() => {
                     format!("the faults of an earlier run ({})", plans[0].nemesis)

@@ -1,0 +1,176 @@
+//! Reacts to the messages of the programs' SDKs: failed assertions, the end of the setup, and requests for calm.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use tribunal_engine::assertions::{AssertionKind, VIOLATED};
+use tribunal_engine::nemesis::Fault;
+use tribunal_engine::system::SystemUnderTest;
+use tribunal_histories::NodeId;
+
+use super::Cluster;
+use crate::ending::invalid;
+use crate::output::shown;
+use crate::server::assertions::{CHANNEL_IN_CONTAINER, Failed, MESSAGES};
+use crate::server::process::failure::failed;
+use crate::server::process::program::{ProgramStart, TICK};
+
+/// How long a run waits for `antithesis_setup` if the file does not say whether one comes.
+const SETUP_PATIENCE: Duration = Duration::from_secs(30);
+
+/// The folder of a container whose Python files have assertions that must be reached.
+const CATALOG: &str = "/opt/antithesis/catalog";
+
+impl Cluster {
+    /// Reads the new messages. The first assertion that fails ends the run.
+    pub(super) fn poll_assertions(&mut self) {
+        let polled = self
+            .channels
+            .poll(if self.has_begun { self.now_us() } else { 0 });
+        self.needed(polled.map_err(|error| format!("cannot read the assertions: {error}")));
+        let Some(Failed {
+            kind,
+            message,
+            location,
+            details,
+            node,
+            at_us,
+        }) = self.channels.received.failed.take()
+        else {
+            return;
+        };
+
+        let what = if kind == AssertionKind::Unreachable {
+            "unreachable code was reached"
+        } else {
+            "assertion failed"
+        };
+        let who = node.map_or("a test command".to_owned(), |node| {
+            self.plan.settings.label(node)
+        });
+        let place = if location.is_empty() {
+            String::new()
+        } else {
+            format!(" in {}", shown(&location))
+        };
+        let when = match at_us {
+            0 => "before the first fault".to_owned(),
+            _ => format!("at {:.3} s", at_us as f64 / 1e6),
+        };
+        let mut sentences = vec![
+            format!("{what}: {}", shown(&message)),
+            format!("{kind}{place}, reported by {who} {when}."),
+        ];
+        sentences.extend(details.map(|details| format!("Details: {}", shown(&details))));
+        self.violate(&message, node, sentences);
+    }
+
+    /// Ends the run as invalid, unless an earlier assertion has.
+    pub(super) fn violate(
+        &mut self,
+        assertion: &str,
+        node: Option<NodeId>,
+        sentences: Vec<String>,
+    ) {
+        if self.violated.is_none() {
+            let name = format!("{VIOLATED}{}", shown(assertion));
+            self.failure = Some(invalid(&name, Vec::from_iter(node), sentences));
+            self.violated = Some(name);
+        }
+    }
+
+    /// Waits until a program has said that the setup is complete, if one is expected to.
+    pub(super) fn wait_for_setup(&mut self, stop: &dyn Fn() -> bool) {
+        let table = &self.plan.settings.tables.template;
+        let is_demanded = table.wait_for_setup == Some(true);
+        let is_likely = self
+            .plan
+            .settings
+            .groups
+            .iter()
+            .any(|it| it.container.is_some() && self.plan.settings.templates.runs_on(&it.name));
+        if !table.wait_for_setup.unwrap_or(is_likely) {
+            return;
+        }
+
+        let patience = if is_demanded {
+            table.timeout()
+        } else {
+            SETUP_PATIENCE
+        };
+        let deadline = Instant::now() + patience;
+        self.poll_assertions();
+        while !self.channels.received.is_set_up && self.failure.is_none() && !stop() {
+            if Instant::now() >= deadline {
+                let what = format!(
+                    "no program sent antithesis_setup within {} s",
+                    patience.as_secs()
+                );
+                if is_demanded {
+                    self.failure = Some(failed(format!(
+                        "{what}; if it needs longer, raise template.timeout_ms"
+                    )));
+                }
+                self.remarks.push(format!("{what}, so the run began without; set template.wait_for_setup to false to skip the wait"));
+                return;
+            }
+            std::thread::sleep(TICK);
+            self.poll_nodes();
+            self.poll_assertions();
+        }
+    }
+
+    /// Lets the Python SDK of each kind of container list its assertions. Unlike the others, it declares none by itself.
+    pub(super) fn declare_catalogs(&mut self) {
+        for group in &self.plan.settings.groups {
+            let names = group.container.iter().map(|it| it.list(Path::new(CATALOG)));
+            let Some(names) = names.into_iter().find(|names| !names.is_empty()) else {
+                continue;
+            };
+            let is_python = |name: &String| name.ends_with(".py") || !name.contains('.');
+            let output = format!("{CHANNEL_IN_CONTAINER}/{MESSAGES}");
+            let start = ProgramStart {
+                command: [
+                    "python3",
+                    "-m",
+                    "antithesis.catalog",
+                    CATALOG,
+                    "-o",
+                    &output,
+                ]
+                .map(str::to_owned)
+                .to_vec(),
+                log: self.log("catalog"),
+                ..self.nodes[group.nodes.start].start.clone()
+            };
+            if names.iter().any(is_python)
+                && start.run(SETUP_PATIENCE).is_err()
+                && names.iter().any(|it| it.ends_with(".py"))
+            {
+                let name = &group.name;
+                self.remarks.push(format!("the Python assertions of {name} that no run reached are not listed; see catalog.log"));
+            }
+        }
+    }
+
+    /// Returns a round that ends all current faults, if a time without faults has just begun.
+    pub(super) fn calming(&mut self) -> Option<Vec<(u64, Fault)>> {
+        let (now_us, until_us) = (self.now_us(), self.channels.received.quiet_until_us);
+        if std::mem::replace(&mut self.calmed_until_us, until_us) == until_us {
+            return None;
+        }
+
+        let mut ends = Vec::new();
+        for (_, fault) in self.run_log.faults() {
+            ends.retain(|end| end != fault);
+            ends.extend(fault.remedy().filter(|end| !ends.contains(end)));
+        }
+        let nodes = || NodeId::all(self.nodes.len()).collect::<BTreeSet<_>>();
+        ends.extend([
+            Fault::Resume { nodes: nodes() },
+            Fault::Restart { nodes: nodes() },
+        ]);
+        Some(ends.into_iter().map(|end| (now_us, end)).collect())
+    }
+}

@@ -1,0 +1,178 @@
+//! Prepares each node of a run from its group: its disk, its container, its command and its health check.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use tribunal_histories::NodeId;
+use tribunal_virtual_time::nodes;
+
+use super::Cluster;
+use crate::Time;
+use crate::server::assertions::{CHANNEL_IN_CONTAINER, variables};
+use crate::server::config::claims::needs_disks;
+use crate::server::config::group::Probe;
+use crate::server::container::{Builder, Container};
+use crate::server::disk::NodeDisk;
+use crate::server::process::node::{HealthCheck, ServerNode, accepts};
+use crate::server::process::owner::ProcessOwner;
+use crate::server::process::program::{Inside, ProgramStart};
+
+impl Cluster {
+    /// Adds the next node. It does not run yet.
+    pub(super) fn add_node(&mut self, id: NodeId) -> Result<(), String> {
+        let name = self.plan.settings.label(id);
+        let cannot = |what: &'static str| {
+            let name = &name;
+            move |error| format!("cannot set up the {what} of {name}: {error}")
+        };
+
+        let disk = self.machine(id).map_err(cannot("disk"))?;
+        self.damages.disks.extend(disk);
+        self.channels
+            .open(Some(id))
+            .map_err(cannot("file for assertions"))?;
+        let container = self.container(id).map_err(cannot("container"))?;
+
+        let start = self.node_program(id, container.as_ref())?;
+        let (check, health) = (
+            self.health_check(id, &start)?,
+            &self.plan.settings.group_of(id).health,
+        );
+        self.nodes
+            .push(ServerNode::new(id, start, container, check, health));
+        Ok(())
+    }
+
+    /// Prepares the machine of a node. Returns its disk, if any fault needs one.
+    fn machine(&self, node: NodeId) -> io::Result<Option<NodeDisk>> {
+        // Only a schedule can hit the other nodes. They come last, so the disks are still in the order of the nodes.
+        let is_scheduled = !self.plan.schedule.is_empty() || self.plan.repeated.is_some();
+        if node.index() >= self.plan.settings.exposed_nodes() && !is_scheduled {
+            return Ok(None);
+        }
+        let (folder, has_disk) = (self.data(node), needs_disks(&self.plan.claimed));
+        if self.plan.time != Time::Virtual {
+            return has_disk.then(|| NodeDisk::mount(&folder)).transpose();
+        }
+
+        let host = ProcessOwner::Node(node).host();
+        fs::create_dir_all(&folder)?;
+        let disk = has_disk
+            .then(|| NodeDisk::in_world(&folder, host))
+            .transpose()?;
+        let processors = self.plan.processors(self.seed);
+        nodes::add(nodes::Node {
+            host,
+            folder,
+            has_disk,
+            processors,
+        })?;
+        Ok(disk)
+    }
+
+    fn container(&self, node: NodeId) -> io::Result<Option<Container>> {
+        let settings = &self.plan.settings;
+        let builder = settings
+            .group_of(node)
+            .container
+            .as_ref()
+            .map(|spec| Builder {
+                settings,
+                addresses: &self.network.addresses,
+                folder: &self.folder,
+                node,
+                spec,
+            });
+        builder
+            .map(|builder| builder.build(&self.channels.of(Some(node))))
+            .transpose()
+    }
+
+    fn node_program(
+        &self,
+        id: NodeId,
+        container: Option<&Container>,
+    ) -> Result<ProgramStart, String> {
+        let (group, owner) = (
+            self.plan.settings.group_of(id),
+            Some(ProcessOwner::Node(id)),
+        );
+        let mut start = self.program(
+            owner,
+            group.command_of(id),
+            &group.environment,
+            &id.to_string(),
+        )?;
+        if self
+            .plan
+            .settings
+            .tables
+            .hosts
+            .as_ref()
+            .is_some_and(|hosts| hosts.attach)
+        {
+            // The node already runs, and this program stands for it.
+            start.command = ["sleep", "infinity"].map(str::to_owned).to_vec();
+        }
+
+        if let Some(container) = container {
+            start.folder.clone_from(&container.directory);
+            start.inside = Inside {
+                root: Some(container.root.clone()),
+                identity: container.identity.clone(),
+            };
+            start
+                .environment
+                .extend(variables(Path::new(CHANNEL_IN_CONTAINER)));
+            let name = container.identity.host_name.clone().unwrap_or_default();
+            start
+                .environment
+                .entry("HOSTNAME".to_owned())
+                .or_insert(name);
+        } else if start.remote.is_none() {
+            let own = std::mem::replace(
+                &mut start.environment,
+                variables(&self.channels.of(Some(id))),
+            );
+            start.environment.extend(own);
+        }
+        Ok(start)
+    }
+
+    /// Returns the health check of a node that is started like this.
+    fn health_check(&self, id: NodeId, node: &ProgramStart) -> Result<HealthCheck, String> {
+        let (group, addresses) = (self.plan.settings.group_of(id), &self.network.addresses);
+        let port = match &group.health.probe {
+            Probe::Port(port) => addresses.listen[id.index()][*port],
+            Probe::FixedPort(port) => *port,
+            Probe::Command(words) => {
+                let mut start = self.program(
+                    node.owner,
+                    words,
+                    &group.environment,
+                    &format!("{id}.health"),
+                )?;
+                if node.inside.root.is_some() {
+                    start = ProgramStart {
+                        command: start.command,
+                        log: start.log,
+                        ..node.clone()
+                    };
+                } else {
+                    // The health check has no owner, so no cut separates it from the node.
+                    start.owner = None;
+                }
+                return Ok(Arc::new(move |timeout| start.run(timeout)));
+            }
+            Probe::Image(_) | Probe::None => return Ok(Arc::new(|_| Ok(()))),
+        };
+
+        let beside = self.network.host(Some(ProcessOwner::Client(id)));
+        let place = (addresses.hosts[id.index()], port);
+        Ok(Arc::new(move |timeout| {
+            accepts(place.into(), beside.as_deref(), timeout)
+        }))
+    }
+}

@@ -1,0 +1,217 @@
+//! Assertions inside the system under test, and their results over many runs.
+//!
+//! For example, a server asserts that it *sometimes* installs a snapshot. No single run fails if it does not. But if no
+//! run of a sweep does, that case was not tested, and the verdict is unknown.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::Answer;
+
+use crate::conclusion::{Conclusion, Doubt, Expectations};
+use crate::coverage::{Gap, Topic};
+
+/// The beginning of the name of the violation, if an assertion or a test command has failed.
+pub const VIOLATED: &str = "assertion: ";
+
+/// The most assertions that a doubt names.
+const NAMED_MAX: usize = 3;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum AssertionKind {
+    Always,
+    AlwaysOrUnreachable,
+    Unreachable,
+    Sometimes,
+    Reachable,
+    /// A test command never fails, and succeeds at least once.
+    Command,
+}
+
+impl AssertionKind {
+    /// Returns whether it names something that the search should reach, and so cannot fail.
+    pub fn is_goal(self) -> bool {
+        matches!(self, Self::Sometimes | Self::Reachable)
+    }
+}
+
+impl fmt::Display for AssertionKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, f)
+    }
+}
+
+/// The runs in which an assertion was true, or those in which it was false.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Occurrences {
+    pub runs: u64,
+    /// The lowest of their seeds.
+    pub seed: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Assertion {
+    pub kind: AssertionKind,
+    pub message: String,
+    /// Its place in the source, such as `src/log.rs:40`. It may be empty.
+    pub location: String,
+    pub held: Occurrences,
+    pub did_not_hold: Occurrences,
+}
+
+impl Assertion {
+    pub fn has_failed(&self) -> bool {
+        !self.kind.is_goal() && self.did_not_hold.runs > 0
+    }
+
+    /// Returns whether it has to hold in some run, and never did.
+    pub fn is_missed(&self) -> bool {
+        let is_optional = matches!(
+            self.kind,
+            AssertionKind::AlwaysOrUnreachable | AssertionKind::Unreachable
+        );
+        !is_optional && self.held.runs == 0 && !self.has_failed()
+    }
+
+    /// Returns the seed of a run that shows its result.
+    pub fn example(&self) -> Option<u64> {
+        if self.has_failed() {
+            self.did_not_hold.seed
+        } else {
+            self.held.seed.or(self.did_not_hold.seed)
+        }
+    }
+}
+
+/// The assertions of one run or of many, ordered by their kinds and messages.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Assertions(Vec<Assertion>);
+
+impl Assertions {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn iter(&self) -> std::slice::Iter<'_, Assertion> {
+        self.0.iter()
+    }
+
+    fn entry(&mut self, kind: AssertionKind, message: &str, location: &str) -> &mut Assertion {
+        let found = self
+            .0
+            .binary_search_by(|it| (it.kind, &*it.message).cmp(&(kind, message)));
+        let index = found.unwrap_or_else(|index| {
+            let (message, location) = (message.to_owned(), location.to_owned());
+            let (held, did_not_hold) = Default::default();
+            self.0.insert(
+                index,
+                Assertion {
+                    kind,
+                    message,
+                    location,
+                    held,
+                    did_not_hold,
+                },
+            );
+            index
+        });
+        &mut self.0[index]
+    }
+
+    /// Notes that an assertion exists in a single run, and whether it `holds` if it was reached.
+    pub fn note(
+        &mut self,
+        kind: AssertionKind,
+        message: &str,
+        location: &str,
+        holds: Option<bool>,
+    ) {
+        let assertion = self.entry(kind, message, location);
+        match holds {
+            Some(true) => assertion.held.runs = 1,
+            Some(false) => assertion.did_not_hold.runs = 1,
+            None => {}
+        }
+    }
+
+    /// Adds the assertions of the run with this seed.
+    pub fn add_run(&mut self, seed: u64, run: &Self) {
+        for new in run.iter() {
+            let sum = self.entry(new.kind, &new.message, &new.location);
+            for (sum, new) in [
+                (&mut sum.held, new.held),
+                (&mut sum.did_not_hold, new.did_not_hold),
+            ] {
+                if new.runs > 0 {
+                    sum.runs += 1;
+                    sum.seed = Some(sum.seed.map_or(seed, |lowest| lowest.min(seed)));
+                }
+            }
+        }
+    }
+
+    /// Returns the gap that the missed assertions leave, if there are any.
+    fn gap(&self) -> Option<Gap> {
+        let missed: Vec<_> = self.iter().filter(|it| it.is_missed()).collect();
+        let names: Vec<_> = missed
+            .iter()
+            .take(NAMED_MAX)
+            .map(|it| format!("“{}”", it.message))
+            .collect();
+        let more = match missed.len().checked_sub(NAMED_MAX) {
+            Some(more @ 1..) => format!(" and {more} more"),
+            _ => String::new(),
+        };
+        let text = format!(
+            "{}{more} never held: run longer, or with other faults",
+            names.join(", ")
+        );
+        (!missed.is_empty()).then(|| Gap::new(Topic::Operations, text))
+    }
+}
+
+impl Conclusion {
+    /// Turns a valid verdict into an unknown one if an assertion that has to hold in some run never did.
+    #[doc(hidden)]
+    pub fn require(&mut self, assertions: &Assertions, expected: Expectations<'_>) {
+        let Some(gap) = assertions.gap().filter(|_| self.answer != Answer::Invalid) else {
+            return;
+        };
+        if expected.accept_untested.contains(&gap.topic) {
+            self.accepted.insert(gap.topic);
+            self.untested.push(Doubt::Gap(gap));
+        } else {
+            self.answer = Answer::Unknown;
+            self.doubts.push(Doubt::Gap(gap));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_goal_is_missed_until_some_run_reaches_it() {
+        let run = |holds| {
+            let mut run = Assertions::default();
+            run.note(AssertionKind::Sometimes, "a snapshot", "", Some(holds));
+            run
+        };
+        let mut sum = Assertions::default();
+        sum.add_run(1, &run(false));
+        assert!(
+            sum.gap()
+                .unwrap()
+                .text
+                .starts_with("“a snapshot” never held")
+        );
+
+        sum.add_run(9, &run(true));
+        sum.add_run(4, &run(true));
+        assert_eq!(
+            (sum.gap(), sum.0[0].held.runs, sum.0[0].example()),
+            (None, 2, Some(4))
+        );
+    }
+}
