@@ -95,7 +95,10 @@ install_one() {
         ;;
     postgres) install_postgres ;;
     redis) has redis-server || apt_install redis-server ;;
-    tools) { has cc unshare && python3 -c "import ensurepip" 2>/dev/null; } || apt_install gcc libc6-dev python3-venv util-linux ;;
+    tools)
+        { has cc unshare && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||
+            apt_install gcc libc6-dev python3-pip python3-venv util-linux
+        ;;
     slurm) has slurmd ip || apt_install slurmctld slurmd slurm-client iproute2 ;;
     zookeeper)
         { [ -e /usr/share/java/zookeeper.jar ] && has_python_module kazoo; } ||

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Counts the runs that searches need for a bug behind three rare conditions, with and without `Sometimes` assertions on
+# the first two. The program is harness/examples/compose/broker/src/bin/stages.rs.
+# usage: ci/bench/sometimes.sh path/to/tribunal [SEARCHES [BUDGET]]
+set -euo pipefail
+tribunal=$(realpath "${1:?path to the tribunal binary}")
+top=$(realpath "$(dirname "$0")/../..")
+target=${BROKER_TARGET_DIR:-$top/target/broker}
+(cd "$top/harness/examples/compose/broker" && RUSTFLAGS="" cargo build --quiet --target-dir "$target")
+
+out=$(mktemp -d)
+trap 'rm -rf "$out"' EXIT
+cd "$out"
+cat >subject.toml <<END
+parameters.hints = "none"
+[group.stages]
+command = ["$target/debug/stages", "{hints}"]
+health.command = ["true"]
+END
+
+for search in $(seq "${2:-10}"); do
+    for hints in sometimes none; do
+        "$tribunal" audit subject.toml --set hints=$hints --virtual-time --faults none --time-limit 10 --shrink off \
+            --seeds "${search}0000.." --budget "${3:-10m}" --expect invalid --message-format json --jobs 1 >log 2>/dev/null &&
+            result=found || result=missed
+        echo "search $search, $hints: $result in $(grep -c '^{"event":"run"' log) runs"
+        rm -rf target
+    done
+done

@@ -1,0 +1,4 @@
+#!/bin/sh
+set -e
+: >committed
+psql -Xq -c "CREATE TABLE commits (id bigint)"
