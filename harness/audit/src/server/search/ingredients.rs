@@ -11,7 +11,7 @@ use super::mix::{SHORTEST_US, spread};
 use super::strikes::{HOLD_THREAD, ISOLATE, STRIKES, Strike};
 
 /// The most operations that may begin while a thread is held in a race.
-const RACE_OPERATIONS: u64 = 32;
+const RACE_OPERATIONS: u64 = 16;
 
 /// The names of the variants of `disk` that are power failures.
 const LOSSES: [(&str, DiskLoss); 4] = [
@@ -136,12 +136,13 @@ impl Ingredients {
                 AimedLane::new(vec![strike], aim, begin_us)
             }
             Focus::Race => {
-                let step_us = self.operation_us.max(SHORTEST_US);
-                let longest_us = spread(draw, step_us, RACE_OPERATIONS * step_us);
+                // Long and frequent holds let more happen in one race, but starve the operations that wait for locks.
+                let step_us = self.operation_us.max(4 * SHORTEST_US);
+                let longest_us = spread(draw, step_us / 4, RACE_OPERATIONS * step_us);
                 let longest_us = longest_us.min(self.scale_us);
                 let aim = Aim::Race {
                     longest_us,
-                    mean_us: longest_us / draw.pick(&[4, 8, 16]),
+                    mean_us: longest_us / draw.pick(&[2, 4, 8]),
                 };
                 AimedLane::new(vec![&HOLD_THREAD], aim, begin_us)
             }
