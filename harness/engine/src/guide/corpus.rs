@@ -21,7 +21,7 @@ use super::{Recipe, Situations};
 const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
 
-/// The share of runs that continue from a goal, per million, while fewer than half of all runs have reached it.
+/// The share of runs that continue from a goal, per million, if at most half of all new seeds reach it.
 const GOALS_PPM: u32 = 600_000;
 
 /// The knowledge that a search has gathered. It can be stored, and a later search can continue from it.
@@ -33,6 +33,9 @@ pub struct Corpus {
     situations: SortedMap<u64, Known>,
     #[serde(default)]
     goals: SortedMap<u64, Known>,
+    /// The number of runs that were no branches.
+    #[serde(default)]
+    roots: u64,
     /// The basic blocks that were executed, sorted.
     blocks: Vec<u64>,
     /// The branches that were run.
@@ -46,6 +49,9 @@ struct Known {
     visits: u64,
     /// The plan, the seed and the moment of the first run that has reached it and can branch there.
     place: Option<(usize, u64, u8)>,
+    /// For a goal, the number of runs that have reached it and were no branches.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    roots: Option<u64>,
 }
 
 impl Corpus {
@@ -53,6 +59,7 @@ impl Corpus {
     pub fn merge(&mut self, other: &Self) {
         self.next_seed = self.next_seed.max(other.next_seed);
         self.runs = self.runs.max(other.runs);
+        self.roots = self.roots.max(other.roots);
         for (ours, others) in [
             (&mut self.situations, &other.situations),
             (&mut self.goals, &other.goals),
@@ -62,6 +69,7 @@ impl Corpus {
                 let known = ours.entry(*situation).or_insert(*theirs);
                 known.visits = known.visits.max(theirs.visits);
                 known.place = known.place.or(theirs.place);
+                known.roots = known.roots.max(theirs.roots);
             }
         }
         add_sorted(&mut self.blocks, other.blocks.iter().copied());
@@ -126,6 +134,10 @@ impl Brancher {
         }
     }
 
+    pub(super) fn has_goals(&self) -> bool {
+        !self.searched.corpus.goals.is_empty()
+    }
+
     /// Chooses the next run. Returns `None` once all seeds were chosen.
     pub(super) fn choose(&mut self) -> Option<Choice> {
         let (start, number) = (self.seeds.start, self.fresh);
@@ -134,7 +146,7 @@ impl Brancher {
         }
 
         if number > 0
-            && !self.searched.corpus.goals.is_empty()
+            && self.has_goals()
             && self.draw.chance(GOALS_PPM)
             && let Some(branch) = self.branch(true)
         {
@@ -168,16 +180,12 @@ impl Brancher {
             situations,
             goals,
             tried,
-            runs,
+            roots,
             ..
         } = &mut self.searched.corpus;
-        let (situations, visits_max) = if is_goal {
-            (goals, *runs / 2)
-        } else {
-            (situations, u64::MAX)
-        };
+        let situations = if is_goal { goals } else { situations };
         let weight = |known: &Known| match known.place {
-            Some((plan, ..)) if plan < self.plans && known.visits <= visits_max => {
+            Some((plan, ..)) if plan < self.plans && known.roots <= Some(*roots / 2) => {
                 (1 << 30) / known.visits.max(1).pow(2)
             }
             _ => 0,
@@ -191,7 +199,13 @@ impl Brancher {
 
         known.visits += 1;
         let (plan, seed, moment) = known.place?;
-        let moment = moment.saturating_add(if is_goal { 1 } else { self.draw.below(2) as u8 });
+        // A moment has few variations, so a goal that is chosen often needs more moments.
+        let later = if is_goal {
+            1 + self.draw.below(1 + known.visits / VARIATIONS)
+        } else {
+            self.draw.below(2)
+        };
+        let moment = moment.saturating_add(later as u8);
         let seed = Lineage::of(seed).branch(moment, self.draw.between(1, VARIATIONS))?;
         tried.insert(seed).then_some((plan, Recipe(seed)))
     }
@@ -206,7 +220,9 @@ impl Brancher {
         } = &mut self.searched;
         let timeline = reached.timeline;
         corpus.runs += 1;
-        *branches += u64::from(Lineage::of(seed).root != seed);
+        let is_root = Lineage::of(seed).root == seed;
+        corpus.roots += u64::from(is_root);
+        *branches += u64::from(!is_root);
         aimed.extend(timeline.aimed);
 
         // All new blocks of a moment are one situation. Otherwise, the first run would outweigh all others.
@@ -232,6 +248,7 @@ impl Brancher {
         for (goal, at_us) in timeline.goals {
             let known = corpus.goals.entry(goal).or_default();
             known.visits += 1;
+            *known.roots.get_or_insert(0) += u64::from(is_root);
             // The sooner a run reaches a goal, the more time its branches have.
             known.place = known
                 .place
@@ -263,6 +280,29 @@ mod tests {
             brancher.learn((0, Recipe(seed)), timeline.into());
         }
         brancher.searched.corpus
+    }
+
+    #[test]
+    fn a_young_search_continues_after_a_rare_goal() {
+        let mut brancher = Brancher::new(Corpus::default(), 10..20, 1);
+        for seed in 0..10 {
+            let rare = (seed == 3).then_some((2, 1_000_000));
+            let timeline = Timeline {
+                goals: [(1, 0)].into_iter().chain(rare).collect(),
+                branches_until_us: u64::MAX,
+                ..Timeline::default()
+            };
+            brancher.learn((0, Recipe(seed)), timeline.into());
+        }
+
+        let seeds = std::iter::from_fn(|| brancher.choose()).map(|(_, seed)| Lineage::of(seed.0));
+        let branches: Vec<_> = seeds.filter(|it| it.root < 10).collect();
+        assert!(branches.len() > 3);
+        assert!(
+            branches
+                .iter()
+                .all(|it| it.root == 3 && it.branches()[0].0 > 1_000_000)
+        );
     }
 
     #[test]

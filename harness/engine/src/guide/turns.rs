@@ -50,6 +50,12 @@ pub(crate) struct Turn {
 }
 
 impl State {
+    /// Returns the number of runs of which the learner need not have heard. A chain of goals waits this long at each.
+    fn lag(&self) -> u64 {
+        let has_goals = matches!(&self.variation, Variation::Branches(it) if it.has_goals());
+        (self.chosen / if has_goals { 8 } else { 2 }).clamp(LAG.0, LAG.1)
+    }
+
     /// Tells the learner of the next run. Returns false if that has not ended.
     fn hear(&mut self) -> bool {
         let Some((choice, reached, events)) = self.unheard.remove(&self.heard) else {
@@ -94,7 +100,7 @@ impl Guide {
     /// Chooses the next run, if there is one.
     pub(crate) fn begin(&self) -> Option<Turn> {
         let mut state = self.lock();
-        while state.heard + (state.chosen / 2).clamp(LAG.0, LAG.1) < state.chosen {
+        while state.heard + state.lag() < state.chosen {
             if !state.hear() {
                 let woken = self.ended.wait(state);
                 state = woken.unwrap_or_else(PoisonError::into_inner);
