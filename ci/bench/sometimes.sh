@@ -11,17 +11,19 @@ target=${BROKER_TARGET_DIR:-$top/target/broker}
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 cd "$out"
+for library in $(ldd "$target/debug/stages" | grep -o '/[^ ]*'); do install -D "$library" "root$library"; done
+cp "$target/debug/stages" root
 cat >subject.toml <<END
 parameters.hints = "none"
 [group.stages]
-command = ["$target/debug/stages", "{hints}"]
-health.command = ["true"]
+image = "{here}/root"
+command = ["/stages", "{hints}"]
 END
 
 for search in $(seq "${2:-10}"); do
     for hints in sometimes none; do
         "$tribunal" audit subject.toml --set hints=$hints --virtual-time --faults none --time-limit 10 --shrink off \
-            --seeds "${search}0000.." --budget "${3:-10m}" --expect invalid --message-format json --jobs 1 >log 2>/dev/null &&
+            --seeds "${search}0000.." --budget "${3:-10m}" --expect invalid --message-format json --jobs 1 --quiet >log &&
             result=found || result=missed
         echo "search $search, $hints: $result in $(grep -c '^{"event":"run"' log) runs"
         rm -rf target

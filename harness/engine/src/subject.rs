@@ -69,6 +69,12 @@ pub trait Subject: Send + Sync {
         (node.to_string(), format!("see seed {seed}"))
     }
 
+    /// Returns the number of nodes that are real programs, including those without clients.
+    #[doc(hidden)]
+    fn node_count(&self) -> usize {
+        self.describe().affinity.map_or(0, |it| it.nodes)
+    }
+
     /// Returns the results of the assertions inside the system, for a run that has just ended.
     #[doc(hidden)]
     fn assertions(&self, _run: &Outcomes) -> Assertions {

@@ -16,7 +16,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 use tar::{Archive, Entry, EntryType};
-use tribunal_engine::quantity::size;
+use tribunal_engine::quantity::{grouped, size};
 use tribunal_virtual_time::containers::resolve;
 
 use super::BYTES_MAX;
@@ -59,8 +59,10 @@ impl Budget {
             size(BYTES_MAX)
         );
         let excess = if plausible < left {
-            let (length, plausible) = (size(length), size(plausible));
-            format!("too large: {length} unpack to more than {plausible}; {advice}")
+            let (length, plausible) = (grouped(length), size(plausible));
+            format!(
+                "too large: {length} compressed bytes unpack to more than {plausible}; {advice}"
+            )
         } else {
             let most = size(self.bytes_max);
             format!("too large: the image unpacks to more than {most}; {advice}")

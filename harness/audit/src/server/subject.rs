@@ -36,9 +36,7 @@ impl Subject for Plan {
             ..Demands::of_simulation(self.workload)
         };
 
-        let served = &self.settings.served;
-        let is_in_turn = self.clients() == self.threads()
-            && NodeId::all(served.len()).eq(served.iter().copied());
+        let is_in_turn = self.clients() == self.threads() && !self.settings.has_names();
         Description {
             claim: (!self.has_clients()).then_some("all assertions hold"),
             has_faults: !matches!(self.nemesis, Selection::None),
@@ -51,7 +49,7 @@ impl Subject for Plan {
                 .collect(),
             affinity: is_in_turn.then_some(Affinity {
                 clients: self.options.concurrency,
-                nodes: served.len(),
+                nodes: self.nodes,
             }),
             ..Description::new(SUBJECT, demands)
         }
@@ -73,6 +71,10 @@ impl Subject for Plan {
         let logs = self.logs_of(seed, node);
         let folder = self.directory.join(seed.to_string());
         (self.settings.label(node), logs_in(&folder, &logs))
+    }
+
+    fn node_count(&self) -> usize {
+        self.nodes
     }
 
     fn assertions(&self, run: &Outcomes) -> Assertions {

@@ -35,7 +35,7 @@ struct Builder {
 /// Returns the events of a run whose nodes have these names.
 pub(super) fn timeline(
     names: Vec<String>,
-    affinity: Affinity,
+    affinity: Option<Affinity>,
     run: &Outcomes,
     journal: &[Entry],
 ) -> Timeline {
@@ -316,7 +316,7 @@ fn sort(events: &mut Vec<Event>) {
 
 /// Lets each request lead to the first node that its client wrote to, and each response come from the last node that
 /// wrote back. Without such messages, that is the client's own node.
-fn join_clients_to_nodes(timeline: &mut Timeline, history: &History, affinity: Affinity) {
+fn join_clients_to_nodes(timeline: &mut Timeline, history: &History, affinity: Option<Affinity>) {
     let (nodes, events) = (timeline.nodes, &mut timeline.events);
     // For each client: its request, until it is sent, and the node that has answered it.
     let (mut unsent, mut answered) = (
@@ -337,7 +337,7 @@ fn join_clients_to_nodes(timeline: &mut Timeline, history: &History, affinity: A
         };
         let own = events[index].position.and_then(|position| {
             match history.events()[position].process() {
-                Process::Client(client) => Some(affinity.node_of(client).index()),
+                Process::Client(client) => Some(affinity?.node_of(client).index()),
                 _ => None,
             }
         });
@@ -423,10 +423,10 @@ mod tests {
 
         let timeline = timeline(
             names,
-            Affinity {
+            Some(Affinity {
                 clients: 1,
                 nodes: 2,
-            },
+            }),
             &run,
             &journal,
         );

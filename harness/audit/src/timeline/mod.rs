@@ -39,10 +39,11 @@ pub(crate) fn write(
     journal: &[Entry],
     is_exact: bool,
 ) -> io::Result<()> {
-    let Some(affinity) = subject.describe().affinity else {
+    let (affinity, nodes) = (subject.describe().affinity, subject.node_count());
+    if nodes == 0 {
         return Ok(());
-    };
-    let names = NodeId::all(affinity.nodes).map(|node| subject.describe_node(run.seed, node).0);
+    }
+    let names = NodeId::all(nodes).map(|node| subject.describe_node(run.seed, node).0);
     let mut timeline = events::timeline(names.collect(), affinity, run, journal);
     timeline.is_exact = is_exact;
     failure::mark(&mut timeline, run);
@@ -70,7 +71,10 @@ pub fn read(folder: &Path) -> io::Result<Timeline> {
 
 /// Returns the lane of a node or a client. The error lists the nodes.
 pub fn lane(timeline: &Timeline, name: &str) -> Result<usize, String> {
-    let lane = timeline.lanes.iter().position(|lane| lane == name);
+    // A node of a group has two names: `n2 (broker-2)`.
+    let is_it =
+        |lane: &String| lane == name || lane.trim_end_matches(')').split(" (").any(|it| it == name);
+    let lane = timeline.lanes.iter().position(is_it);
     lane.ok_or_else(|| {
         format!(
             "the run has no node {name}; its nodes are {}",

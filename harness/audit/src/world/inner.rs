@@ -83,9 +83,11 @@ impl InnerRun {
             return Ok(fs::write(folder.join(ENDED), serde_json::to_vec(&run)?)?);
         };
 
+        // The judge removes empty files.
+        let journal = fs::read(left.join(timeline::JOURNAL));
         let run = plan.judge(self.seed, taken(left)?, &|| false);
         fs::create_dir_all(left)?;
-        if let Ok(file) = fs::read(left.join(timeline::JOURNAL)) {
+        if let Ok(file) = journal {
             timeline::write(left, plan, &run, &journal::read(&file), true)?;
         }
         Ok(outcomes::write(left, &run)?)

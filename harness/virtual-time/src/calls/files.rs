@@ -120,15 +120,7 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         && OUTPUTS.contains(&name)
         && call.number != libc::SYS_creat as u64
     {
-        let mut arguments = call.arguments;
-        let place = 1 + usize::from(call.number == libc::SYS_openat as u64);
-        arguments[place] = (flags & !libc::O_TRUNC | libc::O_APPEND) as u64;
-        let (number, then) = (call.number, After::Nothing);
-        return Ok(Reply::Instead {
-            number,
-            arguments,
-            then,
-        });
+        return Ok(appending(call, flags));
     }
     // Paths below these folders are not real files.
     if ["/proc", "/sys", "/dev"]
@@ -163,6 +155,18 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         return Ok(Reply::KernelThen(After::Created { is_new }));
     }
     Ok(Reply::Kernel)
+}
+
+/// Makes a call open its file for appending, and not empty it.
+fn appending(call: &Call, flags: i32) -> Reply {
+    let mut arguments = call.arguments;
+    let place = 1 + usize::from(call.number == libc::SYS_openat as u64);
+    arguments[place] = (flags & !libc::O_TRUNC | libc::O_APPEND) as u64;
+    Reply::Instead {
+        number: call.number,
+        arguments,
+        then: After::Nothing,
+    }
 }
 
 pub(super) fn chroot(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {

@@ -66,7 +66,8 @@ pub(crate) fn answer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno
         libc::SYS_setreuid => change(user, of_two(first, second), is_root),
         libc::SYS_setregid => change(group, of_two(first, second), is_root),
         libc::SYS_setresuid => change(user, [first, second, third], is_root),
-        libc::SYS_setresgid => change(group, [first, second, third], is_root),
+        // `setpriv` keeps its capabilities, and changes its group after its user.
+        libc::SYS_setresgid => change(group, [first, second, third], true),
         libc::SYS_setgroups => Ok(Reply::Result(0)),
         libc::SYS_chown | libc::SYS_lchown | libc::SYS_fchown => Ok(keep_owner(call, 1)),
         libc::SYS_fchownat => Ok(keep_owner(call, 2)),

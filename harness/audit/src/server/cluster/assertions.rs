@@ -124,30 +124,31 @@ impl Cluster {
     /// Lets the Python SDK of each kind of container list its assertions. Unlike the others, it declares none by itself.
     pub(super) fn declare_catalogs(&mut self) {
         for group in &self.plan.settings.groups {
-            let names = group.container.iter().map(|it| it.list(Path::new(CATALOG)));
-            let Some(names) = names.into_iter().find(|names| !names.is_empty()) else {
+            let Some(container) = &group.container else {
                 continue;
             };
-            let is_python = |name: &String| name.ends_with(".py") || !name.contains('.');
+            let names = container.list(Path::new(CATALOG));
+            let is_folder = |name: &str| container.locate(&Path::new(CATALOG).join(name)).is_dir();
+
+            // The SDK skips links to files, unless they are its arguments.
+            let sources = names
+                .iter()
+                .filter(|name| name.ends_with(".py") || is_folder(name));
+            let has_sources = sources.clone().next().is_some();
             let output = format!("{CHANNEL_IN_CONTAINER}/{MESSAGES}");
+            let words = ["python3", "-m", "antithesis.catalog", "-o", &output].map(str::to_owned);
             let start = ProgramStart {
-                command: [
-                    "python3",
-                    "-m",
-                    "antithesis.catalog",
-                    CATALOG,
-                    "-o",
-                    &output,
-                ]
-                .map(str::to_owned)
-                .to_vec(),
+                command: words
+                    .into_iter()
+                    .chain(sources.map(|name| format!("{CATALOG}/{name}")))
+                    .collect(),
                 log: self.log("catalog"),
                 ..self.nodes[group.nodes.start].start.clone()
             };
-            if names.iter().any(is_python)
-                && start.run(SETUP_PATIENCE).is_err()
-                && names.iter().any(|it| it.ends_with(".py"))
-            {
+
+            // Folders may be those of another language, so then a failure means nothing.
+            let has_failed = has_sources && start.run(SETUP_PATIENCE).is_err();
+            if has_failed && names.iter().any(|name| name.ends_with(".py")) {
                 let name = &group.name;
                 self.remarks.push(format!("the Python assertions of {name} that no run reached are not listed; see catalog.log"));
             }

@@ -93,7 +93,20 @@ fn errors_name_the_key_and_its_line() {
         "x-tribunal:\n  client:\n    comand: [a]",
     ];
     let error = |ending| read(&format!("services:\n  db:\n    image: a\n{ending}\n")).unwrap_err();
-    insta::assert_snapshot!(endings.map(error).join("\n"), @"");
+    insta::assert_snapshot!(endings.map(error).join("\n"), @r#"
+    compose.yaml, line 4: service db: `network_mode` is not supported; remove it, or run without it: `x-tribunal: {ignore: [network_mode]}`
+    compose.yaml, line 4: service db: unknown key `enviroment`; did you mean `environment`?
+    compose.yaml, line 4: service db: `deploy.resources` is not supported; remove it, or run without it: `x-tribunal: {ignore: [deploy.resources]}`
+    compose.yaml, line 4: service db: unknown volume `data`; add it to the top-level `volumes`, or write ./data for a path
+    compose.yaml, line 4: unknown service `cache`; expected one of: db
+    compose.yaml, line 2: `db` can never start, because the dependencies form a cycle
+    compose.yaml, line 4: the variable STORE_USER is required (who); set it, or pass `--set STORE_USER=VALUE`
+    compose.yaml, line 4: `image` occurs twice; remove one of them
+    compose.yaml, line 5: invalid YAML: while parsing a flow sequence, expected ',' or ']'
+    compose.yaml, line 4: `include` is not supported; write the merged file with `docker compose config`
+    compose.yaml, line 6: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
+    compose.yaml, line 6: x-tribunal: unknown field `comand`, expected one of `command`, `http`, `redis`, `built_in`, `headers`, `definite`, `environment`, `timeout_ms`, `workloads`, `cut`, `on`
+    "#);
     read("services: {db: {image: a, tty: true}}\nx-tribunal: {ignore: [tty]}").unwrap();
 }
 

@@ -53,6 +53,36 @@ fn add(file: &mut Vec<u8>, part: &[u8]) -> u64 {
     (file.len() - part.len()) as u64
 }
 
+/// Returns the headers of a shared object for x86-64 with three segments: `PT_LOAD`, `PT_DYNAMIC` and `PT_GNU_STACK`.
+fn headers(length: u64, dynamic: u64) -> Vec<u8> {
+    let segment = |kind, flags, start, end: u64, alignment| {
+        let sizes =
+            [start, start, start, end - start, end - start, alignment].map(|word| (word, 8));
+        [fields(&[(kind, 4), (flags, 4)]), fields(&sizes)].concat()
+    };
+    [
+        b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0".to_vec(),
+        fields(&[
+            (3, 2),
+            (62, 2),
+            (1, 4),
+            (0, 8),
+            (64, 8),
+            (0, 8),
+            (0, 4),
+            (64, 2),
+            (56, 2),
+            (3, 2),
+            (64, 2),
+            (0, 4),
+        ]),
+        segment(1, 7, 0, length, 4096),
+        segment(2, 6, dynamic, length, 8),
+        segment(0x6474_e551, 6, 0, 0, 16),
+    ]
+    .concat()
+}
+
 /// Returns a library that writes its messages to this path.
 pub(super) fn library(path: &str) -> Vec<u8> {
     let mut file = vec![0; HEADERS as usize];
@@ -111,33 +141,7 @@ pub(super) fn library(path: &str) -> Vec<u8> {
     ];
     let dynamic = add(&mut file, &fields(&entries.map(|word| (word, 8))));
 
-    // A shared object for x86-64 with three segments: PT_LOAD, PT_DYNAMIC and PT_GNU_STACK.
-    let length = file.len() as u64;
-    let segment = |kind, flags, start, end: u64, alignment| {
-        let sizes =
-            [start, start, start, end - start, end - start, alignment].map(|word| (word, 8));
-        [fields(&[(kind, 4), (flags, 4)]), fields(&sizes)].concat()
-    };
-    let headers = [
-        b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0".to_vec(),
-        fields(&[
-            (3, 2),
-            (62, 2),
-            (1, 4),
-            (0, 8),
-            (64, 8),
-            (0, 8),
-            (0, 4),
-            (64, 2),
-            (56, 2),
-            (3, 2),
-            (64, 2),
-            (0, 4),
-        ]),
-        segment(1, 7, 0, length, 4096),
-        segment(2, 6, dynamic, length, 8),
-        segment(0x6474_e551, 6, 0, 0, 16),
-    ];
-    file[..HEADERS as usize].copy_from_slice(&headers.concat());
+    let headers = headers(file.len() as u64, dynamic);
+    file[..HEADERS as usize].copy_from_slice(&headers);
     file
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use antithesis_sdk::prelude::*;
 
 /// Each condition is tried ten times in a second, and holds once in this many tries.
-const ONE_IN: u64 = 400;
+const ONE_IN: u64 = 300;
 
 fn wait_for_condition() {
     while !random::get_random().is_multiple_of(ONE_IN) {
