@@ -30,7 +30,7 @@ fail() {
 flags=(--virtual-time --time-limit 5 --jobs 1)
 run audit compose.yaml "${flags[@]}" --set BUG=1 --budget 2m --shrink-budget 20s --expect invalid || fail "the bug was not found"
 grep -q "assertion failed: each place is free or has a job" log || fail "another failure was found"
-grep -q shrunk log || fail "the failure was not shrunk"
+grep -q "nodes/.*-smaller" log || fail "the failure was not shrunk"
 seed=$(grep -o -m 1 'reproduce.*--seed [0-9]*' log | grep -o '[0-9]*$')
 cat log
 
