@@ -63,6 +63,27 @@ check() { # a server, its function that logs, and the expression for its count o
     echo "$1: a backtrace with $2 from gdb and from a core file; breakpoints and logging left the run as it was"
 }
 
+# A node with a root folder of its own, as from an image: gdb gets its files from the world.
+check_own_root() {
+    local command library
+    mkdir root
+    cp server-c root/inside
+    for library in $(ldd server-c | grep -o '/[^ ]*'); do install -D "$library" "root$library"; done
+    # shellcheck disable=SC2016 # the arguments are those of the script
+    printf '#!/bin/sh\nPATH=$PATH:/usr/sbin exec chroot %s/root /inside "$@"\n' "$PWD" >server-confined
+    chmod +x server-confined
+    audit --set server=confined
+    debug 'write 2 stored' backtrace
+    expect 'target:/inside' 'apply_write \('
+
+    # shellcheck disable=SC2016 # the variable is that of the command
+    replay --at 'n2/write 2 stored/' --node n2 --core --exec 'cat $ROOT/writes' || fail "no core file"
+    expect '^[0-9]+$'
+    command=$(grep '^  gdb ' log)
+    eval "$command -nx -batch -ex backtrace" >log 2>&1 || fail "gdb cannot read the core file"
+    expect 'apply_write \('
+}
+
 check_more() {
     debug 'write 2 stored' 'print (int) strlen("four")' 'watch writes' continue 'print writes' finish
     expect '^[$]1 = 4$' 'New value = 3' 'serve \('
@@ -92,11 +113,13 @@ check_more() {
         expect 'apply_write \(' '^[$]1 = 2$'
     done
 
+    check_own_root
+
     audit --set log=crash --nodes 1
     replay --core || fail "no core file at the crash"
     gdb -nx -batch -ex backtrace server-c n1.core >log 2>&1 || fail "gdb cannot read the core file"
     expect SIGABRT 'apply_write \('
-    echo "c: watchpoints, calls, commands, crashes and errors"
+    echo "c: watchpoints, calls, commands, a root folder, crashes and errors"
 }
 
 for server; do

@@ -78,6 +78,12 @@ impl<'a> Explanation<'a> {
         Self::with_anomaly(history, verdict, Some(story), anomaly.as_ref())
     }
 
+    /// Explains a run that was shrunk, and so may lack the reads after the wrong one.
+    pub fn of_shrunk(history: &'a History, verdict: &'a Verdict) -> Self {
+        let anomaly = Anomaly::of(history, verdict).map(Anomaly::without_later_reads);
+        Self::with_anomaly(history, verdict, None, anomaly.as_ref())
+    }
+
     fn with_anomaly(
         history: &'a History,
         verdict: &'a Verdict,

@@ -224,6 +224,31 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_interrupted_investigation_ends_at_once_with_the_verdict() {
+        let usual = Plan::named("raft", "register");
+        let plan = Plan {
+            bugs: usual.protocol.bugs_named(["RF10"]).unwrap(),
+            nodes: 4,
+            ..usual
+        };
+        let mut runs = (0..200).map(|seed| plan.run(seed, true, &|| false));
+        let run = runs.find(|run| !run.violated.is_empty()).unwrap();
+        let asked = Cell::new(0);
+        let investigator = Investigator {
+            effort: Effort::Off,
+            stop: &|| false,
+            interrupted: &|| asked.replace(asked.get() + 1) >= 3,
+            progress: &|_| {},
+        };
+
+        let finding = investigator.investigate(&plan, run, Vec::new()).unwrap();
+
+        assert!(finding.story.is_none() && finding.trace.is_some());
+        assert_eq!(finding.replay, Replay::NotTried);
+        assert!(asked.get() < 10, "{}", asked.get());
+    }
+
+    #[test]
     fn a_liveness_failure_is_shown_by_a_smaller_run() {
         let usual = Plan::named("paxos", "consensus");
         let plan = Plan {

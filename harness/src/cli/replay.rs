@@ -408,7 +408,11 @@ fn of_world<'a>(
     let name = AUDIT.to_owned();
     let mut kept_in = publisher.path().map(Path::to_owned);
     let report = if outcomes.verdict.answer() == Answer::Invalid {
-        let mut failure = Explanation::of(&outcomes.history, &outcomes.verdict, None);
+        let mut failure = if before_shrinking(folder) == folder {
+            Explanation::of(&outcomes.history, &outcomes.verdict, None)
+        } else {
+            Explanation::of_shrunk(&outcomes.history, &outcomes.verdict)
+        };
         timeline.into_iter().for_each(|it| failure.add_timeline(it));
         failure.id = fingerprint(&name, &outcomes.violated);
         failure

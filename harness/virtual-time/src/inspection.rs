@@ -16,6 +16,9 @@ use crate::hosts::Host;
 /// The virtual time that a command may take.
 pub const COMMAND_LIMIT: Duration = Duration::from_secs(60);
 
+/// The extension of the folder beside a core file with the program and its libraries, if they are not the machine's.
+pub const CODE: &str = "code";
+
 /// A function that returns whether a line of a node's log is the one that is looked for. It also gets the time since
 /// the test began, if it has.
 pub type LineFilter = Box<dyn FnMut(Host, Option<Duration>, &str) -> bool>;

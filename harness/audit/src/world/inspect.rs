@@ -15,7 +15,7 @@ use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
 use tribunal_report::timeline::rows;
 use tribunal_virtual_time::hosts::Host;
-use tribunal_virtual_time::inspection::{At, Inspection, Notice, Target};
+use tribunal_virtual_time::inspection::{At, CODE, Inspection, Notice, Target};
 use tribunal_virtual_time::{Ending, Outcome};
 
 use super::places::{host_of_node, node_on};
@@ -50,10 +50,19 @@ pub enum Progress {
         /// If the replay has differed from the recorded run so far: the variables and files that have changed.
         changes: Option<Vec<String>>,
     },
-    /// A core file was written. The program is given if this machine has it.
-    Core(Target, String, Option<PathBuf>),
-    /// gdb is awaited at a socket. The program is given if this machine has it and its libraries at the same paths.
-    AwaitsDebugger(Target, PathBuf, Option<PathBuf>),
+    /// A core file was written for a program. If this machine lacks that, it was copied to a folder with its libraries.
+    Core {
+        target: Target,
+        file: String,
+        program: PathBuf,
+        copies: Option<PathBuf>,
+    },
+    /// gdb is awaited at a socket. `is_here` says whether this machine has the program and its libraries at their paths.
+    AwaitsDebugger {
+        target: Target,
+        socket: PathBuf,
+        is_here: bool,
+    },
 }
 
 /// How an inspection has ended.
@@ -66,41 +75,35 @@ pub enum Inspected {
     Interrupted,
 }
 
-/// The names of a run's nodes, which its logs show.
-#[derive(Clone, Copy)]
-struct Names {
-    /// The number in the name of the first node.
-    first: usize,
-    /// The number of nodes, or 0 if the folder has no logs.
-    count: usize,
-}
+/// The names of a run's nodes.
+#[derive(Clone)]
+struct Names(Vec<String>);
 
 impl Names {
-    fn of(folder: &Path) -> Self {
-        let has_log = |number: &usize| {
-            let mut files = ["log", "stderr"].into_iter();
-            files.any(|suffix| folder.join(format!("n{number}.{suffix}")).exists())
-        };
-        let first = usize::from(!has_log(&0));
-        let count = (first..).take_while(has_log).count();
-        Self { first, count }
+    /// Takes them from the logs of the nodes, or else from the run's timeline.
+    fn of(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Self, Failure> {
+        let numbered = (1..).map(|number| format!("n{number}"));
+        let has_log = |name: &String| folder.join(name).with_extension("log").exists();
+        let names: Vec<_> = numbered.take_while(has_log).collect();
+        if !names.is_empty() {
+            return Ok(Self(names));
+        }
+        let mut timeline = timeline(folder, stop)?;
+        timeline.lanes.truncate(timeline.nodes);
+        Ok(Self(timeline.lanes))
     }
 
-    fn name(self, host: Host) -> Option<String> {
-        Some(format!("n{}", node_on(host)?.index() + self.first))
+    fn name(&self, host: Host) -> Option<String> {
+        self.0.get(node_on(host)?.index()).cloned()
     }
 
-    fn host(self, name: &str) -> Result<Host, Failure> {
-        let number = name.strip_prefix('n').and_then(|it| it.parse::<u8>().ok());
-        let index = number.and_then(|number| usize::from(number).checked_sub(self.first));
-        let index = index.filter(|index| *index < self.count || self.count == 0);
+    fn host(&self, name: &str) -> Result<Host, Failure> {
+        let index = self.0.iter().position(|other| other == name);
         let host = index.map(|index| host_of_node(NodeId::from_index(index)));
         host.ok_or_else(|| {
-            let numbers = (self.first..).take(self.count.max(1));
-            let names: Vec<_> = numbers.map(|number| format!("n{number}")).collect();
+            let names = self.0.join(", ");
             Failure::usage(format!(
-                "this run has no node `{name}`; expected one of: {}",
-                names.join(", ")
+                "this run has no node `{name}`; expected one of: {names}"
             ))
         })
     }
@@ -115,7 +118,7 @@ pub fn inspect(
 ) -> Result<Inspected, Failure> {
     let mut recipe = Recipe::read(folder)?;
     recipe.set(request.parameters)?;
-    let names = Names::of(folder);
+    let names = Names::of(folder, stop)?;
     let host = request.node.map(|node| names.host(node)).transpose()?;
 
     let attempt = Attempt {
@@ -251,7 +254,7 @@ impl Attempt<'_> {
         tell: &dyn Fn(Progress),
         stop: &dyn Fn() -> bool,
     ) -> Result<Result<Inspected, Outcome>, Failure> {
-        let (request, names) = (self.request, self.names);
+        let (request, names) = (self.request, self.names.clone());
         let socket = request.awaits_debugger.then(Socket::open).transpose()?;
         let (socket, listener) = socket.unzip();
         let here = Path::new(".");
@@ -314,10 +317,6 @@ impl Attempt<'_> {
     }
 
     fn progress(&self, notice: Notice, socket: Option<&Socket>) -> Option<Progress> {
-        let program = |target: &Target| {
-            let program = self.recipe.path_now(&target.program);
-            (!target.has_own_root && program.is_file()).then_some(program)
-        };
         Some(match notice {
             Notice::Reached {
                 time,
@@ -328,13 +327,30 @@ impl Attempt<'_> {
                 cause,
                 changes: differs.then(|| self.recipe.changed(false)),
             },
-            Notice::Core(target, name) => {
-                let program = program(&target);
-                Progress::Core(target, name, program)
+            Notice::Core(target, file) => {
+                let copies = target
+                    .has_own_root
+                    .then(|| Path::new(&file).with_extension(CODE));
+                let program = match &copies {
+                    Some(copies) => copies.join(target.program.file_name()?),
+                    None => self.recipe.path_now(&target.program),
+                };
+                Progress::Core {
+                    target,
+                    file,
+                    program,
+                    copies,
+                }
             }
             Notice::AwaitsDebugger(target) => {
-                let program = program(&target).filter(|now| *now == target.program);
-                Progress::AwaitsDebugger(target, socket?.path.clone(), program)
+                let is_here = !target.has_own_root
+                    && target.program.is_file()
+                    && self.recipe.path_now(&target.program) == target.program;
+                Progress::AwaitsDebugger {
+                    target,
+                    socket: socket?.path.clone(),
+                    is_here,
+                }
             }
             Notice::Done(_) | Notice::Failed(_) => return None,
         })

@@ -122,15 +122,32 @@ fn describe(progress: Progress) -> Vec<String> {
             let stopped = format!("stopped the cluster {when}{}", why.unwrap_or_default());
             [stopped].into_iter().chain(warning).collect()
         }
-        Progress::Core(target, name, program) => {
-            let program = word(program.as_ref().unwrap_or(&target.program));
+        Progress::Core {
+            target,
+            file,
+            program,
+            copies,
+        } => {
+            let libraries = copies.map(|folder| {
+                let folder = word(&folder);
+                format!(" -iex 'set sysroot {folder}' -iex 'set solib-search-path {folder}'")
+            });
             let mut lines = about(&target);
-            lines.push(format!("wrote {name}; open it with: gdb {program} {name}"));
+            lines.push(format!("wrote {file}; open it with:"));
+            lines.push(format!(
+                "  gdb {} {file}{}",
+                word(&program),
+                libraries.unwrap_or_default()
+            ));
             lines
         }
-        Progress::AwaitsDebugger(target, socket, program) => {
+        Progress::AwaitsDebugger {
+            target,
+            socket,
+            is_here,
+        } => {
             // Otherwise gdb fetches the program and its libraries from the node, which is slower.
-            let local = program.map(|program| format!(" {} -ex 'set sysroot /'", word(&program)));
+            let local = is_here.then(|| format!(" {} -ex 'set sysroot /'", word(&target.program)));
             let connect = quoted(&format!("target remote {}", socket.display()));
             let mut lines = about(&target);
             lines.push("waiting for gdb (Ctrl-C to stop); in another terminal, run:".to_owned());

@@ -59,3 +59,33 @@ fn lagging<'a>(story: &'a Story, read: &Operation) -> Option<(&'a str, &'a str)>
     let is_behind = nodes.get(node)?.applied_index < nodes[leader].applied_index;
     (is_behind && has_all).then(|| (&*story.lines[node], &*story.lines[leader]))
 }
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::judge::history_of;
+    use tribunal_histories::{EventRecord, Kind, Process, Value};
+
+    use super::*;
+
+    #[test]
+    fn an_element_that_a_later_read_returns_is_not_lost() {
+        let headline_if = |later: Vec<Value>| {
+            let read = |items: Vec<Value>| {
+                let event = |kind, value| {
+                    EventRecord::new(Process::Client(1), kind, "read", Value::Nil, value)
+                };
+                [
+                    event(Kind::Invoke, Value::Nil),
+                    event(Kind::Ok, Value::List(items.into())),
+                ]
+            };
+            let history = history_of([read(Vec::new()), read(later)].concat());
+            let elements = vec![7.into()];
+            headline(None, &history, &Anomaly::LostElements { read: 0, elements })
+        };
+
+        let stale = "stale read: the read by client 1 lacks 7, which a later read returned";
+        assert_eq!(headline_if(vec![7.into()]).as_deref(), Some(stale));
+        assert_eq!(headline_if(vec![8.into()]), None);
+    }
+}

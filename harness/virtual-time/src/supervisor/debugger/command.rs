@@ -9,6 +9,7 @@ use std::process::Command;
 use nix::sys::stat::{Mode, umask};
 
 use super::Debugger;
+use super::moment::root_and_program;
 use crate::hosts::Host;
 use crate::inspection::{COMMAND_LIMIT, Notice};
 use crate::kernel::{NEVER, Time};
@@ -55,6 +56,8 @@ impl Debugger {
                 "PORT",
                 ports.min().map_or_else(String::new, |it| it.to_string()),
             );
+        let root = processes.first().map(|it| root_and_program(*it).0);
+        command.env("ROOT", root.unwrap_or_else(|| "/".into()));
         let working = processes.last().map(|it| format!("/proc/{it}/cwd").into());
         if let Some(folder) = world.folder_of(host).or(working) {
             command.current_dir(folder);

@@ -179,3 +179,27 @@ pub(super) fn write(path: &Path, process: i32, threads: &[i32], signal: i32) -> 
     core.write_all_at(&head, 0)?;
     core.set_len(offset)
 }
+
+/// Copies the program and the libraries of a thread to a folder, because they exist only in the world.
+pub(super) fn copy_code(thread: i32, folder: &Path) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let maps = fs::read(format!("/proc/{thread}/maps"))?;
+    for mapping in String::from_utf8_lossy(&maps)
+        .lines()
+        .filter_map(MapsLine::parse)
+    {
+        let (file, name) = (
+            mapping.name,
+            mapping.name.rsplit('/').next().unwrap_or_default(),
+        );
+        if mapping.access == "r-xp" && Path::new(file).is_file() {
+            // A debugger looks for `libz.so.1`, and not for `libz.so.1.2.13`.
+            let version = name.find(".so.").map_or(name.len(), |at| at + ".so.".len());
+            let end = name[version..]
+                .find('.')
+                .map_or(name.len(), |at| version + at);
+            fs::write(folder.join(&name[..end]), fs::read(file)?)?;
+        }
+    }
+    Ok(())
+}

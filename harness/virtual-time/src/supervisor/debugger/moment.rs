@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use nix::libc;
 use nix::sys::signal::Signal;
+use nix::sys::stat::{Mode, umask};
 
 use super::gdb::Session;
 use super::{Debugger, core_file};
 use crate::calls::{Call, bit};
 use crate::hosts::{Host, NOWHERE};
-use crate::inspection::{At, Notice, Target};
+use crate::inspection::{At, CODE, Notice, Target};
 use crate::supervisor::signals::SignalSets;
 use crate::supervisor::{CALL, Stopped, Supervisor, mounts, program_name};
 
@@ -258,8 +259,15 @@ impl Debugger {
                 threads.insert(0, thread);
 
                 let path = mounts::path_of(folder).join(&name);
-                core_file::write(&path, target.process, &threads, signal)
-                    .map_err(|error| format!("cannot write {name}: {error}"))?;
+                // The supervisor has no mask, because it creates files for programs.
+                let mask = umask(Mode::from_bits_truncate(0o022));
+                let mut written = core_file::write(&path, target.process, &threads, signal);
+                if target.has_own_root {
+                    written = written
+                        .and_then(|()| core_file::copy_code(thread, &path.with_extension(CODE)));
+                }
+                umask(mask);
+                written.map_err(|error| format!("cannot write {name}: {error}"))?;
                 self.tell(&Notice::Core(target, name));
             }
         }
