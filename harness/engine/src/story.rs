@@ -5,7 +5,7 @@ mod labels;
 mod snapshot;
 pub mod words;
 
-use tribunal_histories::{NodeId, Role, SortedMap};
+use tribunal_histories::{NodeId, Role, SortedMap, TransactionId};
 pub use tribunal_protocols::CrashLoss;
 
 use crate::fault_spans::FaultSpan;
@@ -101,8 +101,8 @@ pub struct Standing {
     pub commit_index: u64,
     /// The last index that it has applied.
     pub applied_index: u64,
-    /// The number of transactions for which it is prepared without knowing their outcome.
-    pub in_doubt: usize,
+    /// The first transaction for which it is prepared without knowing the outcome.
+    pub in_doubt: Option<TransactionId>,
 }
 
 impl Standing {
@@ -114,11 +114,10 @@ impl Standing {
             last_index: node.last_index,
             commit_index: node.commit_index,
             applied_index: node.applied_index,
-            in_doubt: node
-                .facts
-                .iter()
-                .take_while(|fact| matches!(fact, Fact::InDoubt(_)))
-                .count(),
+            in_doubt: match node.facts.first() {
+                Some(Fact::InDoubt(transaction)) => Some(*transaction),
+                _ => None,
+            },
         }
     }
 }

@@ -80,25 +80,28 @@ pub enum Inspected {
 struct Names(Vec<String>);
 
 impl Names {
-    /// Takes them from the logs of the nodes, or else from the run's timeline.
-    fn of(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Self, Failure> {
+    /// Takes them from the logs of the nodes. If these lack a name that is `wanted`, the run's timeline has all names.
+    fn of(folder: &Path, wanted: &[&str], stop: &dyn Fn() -> bool) -> Result<Self, Failure> {
         let numbered = (1..).map(|number| format!("n{number}"));
         let has_log = |name: &String| folder.join(name).with_extension("log").exists();
-        let names: Vec<_> = numbered.take_while(has_log).collect();
-        if !names.is_empty() {
-            return Ok(Self(names));
+        let names = Self(numbered.take_while(has_log).collect());
+        if !names.0.is_empty() && wanted.iter().all(|name| names.host(name).is_ok()) {
+            return Ok(names);
         }
         let mut timeline = timeline(folder, stop)?;
         timeline.lanes.truncate(timeline.nodes);
         Ok(Self(timeline.lanes))
     }
 
+    /// Returns the first name of a node. One in a group has two: `n2 (broker-2)`.
     fn name(&self, host: Host) -> Option<String> {
-        self.0.get(node_on(host)?.index()).cloned()
+        let names = self.0.get(node_on(host)?.index())?;
+        names.split(' ').next().map(str::to_owned)
     }
 
     fn host(&self, name: &str) -> Result<Host, Failure> {
-        let index = self.0.iter().position(|other| other == name);
+        let has_it = |names: &String| names.split([' ', '(', ')']).any(|it| it == name);
+        let index = self.0.iter().position(has_it).filter(|_| !name.is_empty());
         let host = index.map(|index| host_of_node(NodeId::from_index(index)));
         host.ok_or_else(|| {
             let names = self.0.join(", ");
@@ -118,7 +121,11 @@ pub fn inspect(
 ) -> Result<Inspected, Failure> {
     let mut recipe = Recipe::read(folder)?;
     recipe.set(request.parameters)?;
-    let names = Names::of(folder, stop)?;
+    let mut wanted = Vec::from_iter(request.node);
+    if let Moment::Line { node, .. } = request.moment {
+        wanted.extend(node.as_deref());
+    }
+    let names = Names::of(folder, &wanted, stop)?;
     let host = request.node.map(|node| names.host(node)).transpose()?;
 
     let attempt = Attempt {

@@ -148,7 +148,8 @@ impl UnansweredSteps<'_> {
             let mut up = steps
                 .map(|step| step.standings[*node])
                 .filter(|it| it.is_up);
-            self.nodes[*node].in_doubt > 0 && up.all(|it| it.in_doubt > 0)
+            let last = self.nodes[*node].in_doubt;
+            last.is_some() && up.all(|it| it.in_doubt == last)
         };
         let decisions = self
             .story
@@ -172,8 +173,9 @@ impl UnansweredSteps<'_> {
             _ => format!("; {aborted} of others abort"),
         };
         let what = format!(
-            "{} stays prepared and keeps its locks, because it never learns the outcome{}{others}",
+            "{} stays prepared for {} and keeps its locks, because it never learns the outcome{}{others}",
             self.name(blocked),
+            self.nodes[blocked].in_doubt?,
             self.answers(exchange.as_ref())
         );
         Some((what, steps_of(exchange.as_ref())))
