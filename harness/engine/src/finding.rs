@@ -1,7 +1,7 @@
 //! A finding: a failure as data. Only `tribunal-report` turns it into sentences.
 
 use tribunal_checkers::Verdict;
-use tribunal_histories::{Digest, History, NodeId, SortedMap, SortedSet, Trace};
+use tribunal_histories::{Digest, History, NodeId, SortedMap, SortedSet, Trace, Value};
 
 use crate::anomaly::Anomaly;
 use crate::fault_spans::{FaultSpan, fault_spans};
@@ -59,45 +59,59 @@ impl Finding {
     }
 
     /// Returns what the failures of one bug tend to have in common, whatever the nodes, the values and the times are:
-    /// a node's last words, or else the symptom and the kinds of the decisive faults.
+    /// a node's last words, a special symptom, or else the kinds of the decisive faults.
     fn traits(&self, timeline: &Timeline) -> Vec<String> {
         let mut events = timeline.events.iter();
         if let Some(line) = events.rfind(|event| event.is_culprit && event.kind == Kind::Log) {
             return vec![shape(&line.text).replace("0 ", "# ")];
         }
 
-        let mut traits = SortedSet::from_iter([self.symptom().to_owned()]);
-        if let Some([_, after]) = timeline.jump() {
-            let mut left = DECISIVE_FAULTS;
-            let before = &timeline.events[..timeline.index_at(1_000 * after.at_us as i64 + 1_000)];
-            for event in before.iter().rev() {
-                if event.kind.is_loss() && left > 0 {
-                    traits.insert(event.kind.name());
-                }
-                let fault = event
-                    .position
-                    .filter(|_| event.kind == Kind::Fault && left > 0);
-                // A hold often only aims another fault.
-                if let Some(kind) = fault
-                    .map(|at| self.history.record(at).function)
-                    .filter(|it| &**it != "hold")
-                {
-                    traits.insert(kind.to_string());
-                    left -= 1;
-                }
-            }
+        if let Some(symptom) = self.special_symptom() {
+            return vec![symptom.to_owned()];
         }
+        let Some([_, after]) = timeline.jump() else {
+            return Vec::new();
+        };
+
+        let (mut traits, mut faults) = (SortedSet::new(), 0);
+        let before = &timeline.events[..timeline.index_at(1_000 * after.at_us as i64 + 1_000)];
+        for event in before.iter().rev() {
+            let fault = event.position.filter(|_| event.kind == Kind::Fault);
+            // A hold often only aims another fault.
+            let kind = fault.map(|at| self.history.record(at).function);
+            if let Some(kind) = kind.filter(|kind| &**kind != "hold") {
+                traits.insert(kind.to_string());
+                faults += 1;
+            }
+            if faults == DECISIVE_FAULTS {
+                break;
+            }
+            traits.extend(event.kind.is_loss().then(|| event.kind.name()));
+        }
+        traits.extend((faults > 1).then(|| "several".to_owned()));
         traits.into_iter().collect()
     }
 
-    /// Returns the kind of the anomaly. Those that only depend on which operations came next count as one.
-    fn symptom(&self) -> &'static str {
+    /// Returns the symptom, unless it is that a write was missed. Many bugs lead to that, and how it shows only depends
+    /// on which operations come next.
+    fn special_symptom(&self) -> Option<&'static str> {
+        let wrong = self
+            .anomaly
+            .wrong_operation()
+            .and_then(|it| self.history.operation(it));
+        let output = wrong.map(|operation| self.history.value(operation.output));
+        let items = output
+            .as_ref()
+            .and_then(Value::as_items)
+            .unwrap_or_default();
+        let has_duplicate = || SortedSet::from_iter(items).len() < items.len();
         match self.anomaly {
-            Anomaly::StaleRead { .. }
-            | Anomaly::LostWrite { .. }
-            | Anomaly::ContradictoryReads { .. }
-            | Anomaly::Contradiction { .. } => "missed-write",
-            ref other => other.kind(),
+            Anomaly::Contradiction { .. } if has_duplicate() => Some("duplicate"),
+            Anomaly::Duplicate { .. }
+            | Anomaly::UnwrittenValue { .. }
+            | Anomaly::TornRead { .. }
+            | Anomaly::Stuck { .. } => Some(self.anomaly.kind()),
+            _ => None,
         }
     }
 

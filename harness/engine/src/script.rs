@@ -41,6 +41,12 @@ pub trait Scripted: Sync {
         stop: &dyn Fn() -> bool,
     ) -> Option<Outcomes>;
 
+    /// Returns the script of an attempt as it happened, if that may differ from the one it was given and is asked for the
+    /// first time. Aimed faults follow their calls, and busy clients are late.
+    fn script_of(&self, _seed: u64, _attempt: Attempt) -> Option<Script> {
+        None
+    }
+
     /// Returns how many variations of a script are worth trying. More than one helps if removing an operation changes
     /// the random choices of the rest of the run.
     fn variations(&self) -> u64 {

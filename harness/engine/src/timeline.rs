@@ -46,7 +46,8 @@ pub struct Event {
     pub text: String,
     /// When a message arrived, if it did.
     pub arrived_ns: Option<i64>,
-    /// The index of the request of a response, of the sending of a late message, or of the fault that ends.
+    /// The index of the request of a response, of the sending of a late message, or of the fault that ends. For a rename
+    /// or the effect of a power failure, that of the last change to the file.
     pub began: Option<usize>,
     /// For an operation or a fault, its position in the history.
     pub position: Option<usize>,

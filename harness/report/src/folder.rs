@@ -163,9 +163,22 @@ impl RunFolder {
     pub fn write_finding(&self, finding: &Finding, failure: &mut Explanation<'_>) -> Value {
         let folder = self.failure_path(&failure.id);
         let replay = replay_command(finding, &folder);
+        let replay =
+            replay.filter(|command| failure.more_links.iter().all(|link| link.text != *command));
         failure
             .more_links
             .extend(replay.map(|command| Fact::new("replay", command)));
+        let node = finding
+            .nodes()
+            .first()
+            .zip(finding.timeline.as_ref())
+            .and_then(|(node, timeline)| timeline.lanes.get(node.index()));
+        if let Some((recording, node)) = finding.artifacts.recording.as_ref().zip(node) {
+            let command = tribunal_engine::command::of_trace(recording);
+            failure
+                .more_links
+                .push(Fact::new("debug", format!("{command} --debug {node}")));
+        }
         let json = json::finding(finding, failure, &folder);
 
         kept(self.finding_files(&folder, finding, &json));

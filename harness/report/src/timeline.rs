@@ -22,6 +22,9 @@ const BOILERPLATE: [&str; 12] = [
 ];
 const MESSAGE: [&str; 3] = ["msg", "message", "@message"];
 
+/// How many of the following events are looked at for one that overtakes a message.
+const OVERTAKERS_MAX: usize = 50;
+
 /// Returns a time in seconds, to the microsecond: `2.104031`.
 pub fn seconds(at_ns: i64) -> String {
     format!("{:.6}", at_ns.div_euclid(1_000) as f64 / 1e6)
@@ -36,9 +39,30 @@ pub fn place(timeline: &Timeline, event: &Event) -> String {
     }
 }
 
-/// Says what became of a message that did not arrive promptly.
-pub fn fate(timeline: &Timeline, event: &Event) -> Option<String> {
+/// Returns a later message between the same nodes that arrived before this one.
+pub(crate) fn overtaker(timeline: &Timeline, index: usize) -> Option<usize> {
+    let (event, later) = (&timeline.events[index], &timeline.events[index + 1..]);
+    let arrived_ns = event
+        .arrived_ns
+        .filter(|_| matches!(event.kind, Kind::Message | Kind::Delayed))?;
+    let overtakes = |it: &Event| {
+        it.kind == Kind::Message
+            && (it.lane, it.to) == (event.lane, event.to)
+            && it.arrived_ns < Some(arrived_ns)
+    };
+    let distance = later
+        .iter()
+        .take(OVERTAKERS_MAX)
+        .take_while(|it| it.at_ns < arrived_ns)
+        .position(overtakes)?;
+    Some(index + 1 + distance)
+}
+
+/// Says what became of a message that did not arrive promptly and in order.
+pub fn fate(timeline: &Timeline, index: usize) -> Option<String> {
+    let event = &timeline.events[index];
     Some(match event.kind {
+        Kind::Message => format!("overtaken by step {}", overtaker(timeline, index)? + 1),
         Kind::Blocked => "blocked by the partition".to_owned(),
         Kind::Delayed => "delayed".to_owned(),
         Kind::Lost => "never delivered".to_owned(),
@@ -92,8 +116,8 @@ pub fn gist(event: &Event) -> String {
 }
 
 /// Returns the text of an event, and what became of it.
-pub fn what(timeline: &Timeline, event: &Event, text: &str) -> String {
-    match fate(timeline, event) {
+pub fn what(timeline: &Timeline, index: usize, text: &str) -> String {
+    match fate(timeline, index) {
         Some(fate) => format!("{text} ({fate})"),
         None => text.to_owned(),
     }
@@ -119,7 +143,7 @@ pub fn rows(timeline: &Timeline, indexes: &[usize], is_folded: bool) -> Vec<Stri
                 format!("… {}", counted(group.len() as u64, "heartbeat")),
             )
         } else {
-            (place(timeline, event), what(timeline, event, &event.text))
+            (place(timeline, event), what(timeline, index, &event.text))
         };
         let mark = if timeline.failure == Some(index) {
             '✗'
@@ -138,8 +162,18 @@ pub fn rows(timeline: &Timeline, indexes: &[usize], is_folded: bool) -> Vec<Stri
         .collect()
 }
 
-/// Says when the run went wrong and what happened there, if that was measured. `key` are the key events.
-pub fn turning_point(timeline: &Timeline, key: &[usize]) -> Option<String> {
+/// Says when a jump in the odds is: `at 2.104 s`.
+pub fn when([before, after]: [Odds; 2]) -> String {
+    let [from, to] = [before, after].map(|odds| odds.at_us as f64 / 1e6);
+    if after.at_us - before.at_us <= 2_000 {
+        format!("at {from:.3} s")
+    } else {
+        format!("between {from:.3} s and {to:.3} s")
+    }
+}
+
+/// Says when the run went wrong and what happened there, if that was measured.
+pub fn turning_point(timeline: &Timeline) -> Option<String> {
     let share = |odds: Odds| format!("{} of {}", odds.failing, odds.runs);
     let Some([before, after]) = timeline.jump() else {
         let first = timeline.odds.first()?;
@@ -149,22 +183,16 @@ pub fn turning_point(timeline: &Timeline, key: &[usize]) -> Option<String> {
         ));
     };
 
-    let [from, to] = [before, after].map(|odds| odds.at_us as f64 / 1e6);
-    let when = if after.at_us - before.at_us <= 2_000 {
-        format!("at {from:.3} s")
-    } else {
-        format!("between {from:.3} s and {to:.3} s")
-    };
-    let happened = turning_events(timeline, key).into_iter().map(|index| {
+    let happened = turning_events(timeline).into_iter().map(|index| {
         let event = &timeline.events[index];
         let text = what(
             timeline,
-            event,
+            index,
             &crate::explain::shortened(&gist(event), 80),
         );
         match event.kind {
             Kind::Fault | Kind::Remedy => text,
-            kind if kind.is_loss() || kind.group() == Kind::Disk.group() => {
+            kind if kind.group() == Kind::Disk.group() => {
                 format!("{} {text}", place(timeline, event))
             }
             _ => format!("{}: {text}", place(timeline, event)),
@@ -179,33 +207,39 @@ pub fn turning_point(timeline: &Timeline, key: &[usize]) -> Option<String> {
     let later = if after.runs == 0 {
         String::new()
     } else {
-        format!(", and {} from just after", share(after))
+        format!(", and {} from after", share(after))
     };
     Some(format!(
-        "it went wrong {when}{happened}. Under other seeds, {} runs fail from just before{later}",
+        "it went wrong {}{happened} (under other seeds, {} runs fail from before{later})",
+        when([before, after]),
         share(before)
     ))
 }
 
-/// Returns the events at the jump in the odds: a fault with its effects on disks, or else the first key event.
-pub fn turning_events(timeline: &Timeline, key: &[usize]) -> Vec<usize> {
+/// Returns the events at the jump in the odds: a fault with what it has discarded, or else the last event before the
+/// odds were high.
+pub fn turning_events(timeline: &Timeline) -> Vec<usize> {
     let Some([before, after]) = timeline.jump() else {
         return Vec::new();
     };
     let events = &timeline.events;
     let [from, to] =
         [before.at_us, after.at_us].map(|at_us| timeline.index_at(1_000 * at_us as i64));
+    let Some(fault) = (from..to).rfind(|index| events[*index].kind == Kind::Fault) else {
+        let is_news = |it: &Event| it.is_cause && !it.is_heartbeat && it.kind != Kind::Disk;
+        return Vec::from_iter(events[..to].iter().rposition(is_news));
+    };
 
-    if let Some(fault) = (from..to).rfind(|index| events[*index].kind == Kind::Fault) {
-        let soon = (fault..events.len())
-            .take_while(|index| events[*index].at_ns < events[fault].at_ns + 500_000);
-        let losses = soon.filter(|index| events[*index].kind.is_loss()).take(2);
-        return [fault].into_iter().chain(losses).collect();
-    }
-    let within = key.iter().copied().find(|index| (from..to).contains(index));
-    Vec::from_iter(
-        within.or((from..to).find(|index| events[*index].is_cause && !events[*index].is_heartbeat)),
-    )
+    // Of several nodes, the one that fails later says most.
+    let soon = (fault..events.len())
+        .take_while(|index| events[*index].at_ns < events[fault].at_ns + 500_000);
+    let losses: Vec<_> = soon.filter(|index| events[*index].kind.is_loss()).collect();
+    let failing = timeline.failure.and_then(|index| events[index].lane);
+    let own = losses.iter().find(|index| events[**index].lane == failing);
+    [fault]
+        .into_iter()
+        .chain(own.or(losses.first()).copied())
+        .collect()
 }
 
 #[cfg(test)]
@@ -263,9 +297,9 @@ mod tests {
         };
 
         assert_eq!(
-            turning_point(&timeline, &[]).unwrap(),
-            "it went wrong at 0.007 s: kill n1; n1 loses 212 bytes of log. Under other seeds, 1 of 8 runs fail from just \
-             before, and 8 of 8 from just after"
+            turning_point(&timeline).unwrap(),
+            "it went wrong at 0.007 s: kill n1; n1 loses 212 bytes of log (under other seeds, 1 of 8 runs fail from \
+             before, and 8 of 8 from after)"
         );
     }
 }

@@ -6,7 +6,7 @@ use clap::builder::PossibleValuesParser;
 use regex_lite::Regex;
 use tribunal_audit::{timeline, world};
 use tribunal_engine::moment::Moment;
-use tribunal_engine::timeline::{Event, GROUPS, Timeline};
+use tribunal_engine::timeline::{GROUPS, Timeline};
 use tribunal_report::progress::note;
 use tribunal_report::timeline::{place, rows, what};
 use tribunal_report::{escape, terminal};
@@ -121,8 +121,9 @@ fn selected(timeline: &Timeline, args: &Args, is_folded: bool) -> Result<Vec<usi
         .iter()
         .map(|name| timeline::lane(timeline, name).map(Some));
     let lanes = lanes.collect::<Result<Vec<_>, _>>()?;
-    let is_match = |regex: &Regex, event: &Event| {
-        regex.is_match(&what(timeline, event, &event.text))
+    let is_match = |regex: &Regex, index: usize| {
+        let event = &timeline.events[index];
+        regex.is_match(&what(timeline, index, &event.text))
             || regex.is_match(&place(timeline, event))
     };
     let passes = |index: &usize| {
@@ -136,7 +137,7 @@ fn selected(timeline: &Timeline, args: &Args, is_folded: bool) -> Result<Vec<usi
             && args
                 .grep
                 .as_ref()
-                .is_none_or(|regex| is_match(regex, event))
+                .is_none_or(|regex| is_match(regex, *index))
     };
     let mut indexes: Vec<_> = (0..timeline.events.len()).filter(passes).collect();
 

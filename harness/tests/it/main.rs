@@ -43,5 +43,6 @@ mod spread;
 mod standstills;
 mod structure;
 mod terminal;
+mod timeline;
 mod transcripts;
 mod virtual_time;

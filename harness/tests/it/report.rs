@@ -82,7 +82,7 @@ fn a_report_shows_what_is_wrong_at_once() {
 }
 
 /// Returns the script that looks for accessibility problems, such as too little contrast or fields without names.
-fn axe() -> String {
+pub(crate) fn axe() -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let script = root.join("ci/install.sh");
     let output = Command::new(&script).arg("axe").output().unwrap();
@@ -93,7 +93,7 @@ fn axe() -> String {
 }
 
 /// Asks for serious problems, and writes them at the end of the page.
-const SERIOUS: &str = r#"
+pub(crate) const SERIOUS: &str = r#"
 axe.run({ resultTypes: ["violations"] }).then((found) => {
   const serious = found.violations.filter((one) => ["serious", "critical"].includes(one.impact));
   const told = document.createElement("pre");

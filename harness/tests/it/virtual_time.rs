@@ -46,11 +46,7 @@ fn a_stale_read_of_etcd_is_found_and_replays() {
     let page = place.file("index.html");
     says(
         &page,
-        &[
-            "Step by step",
-            "→n2 MsgVote, term",
-            "blocked by the partition",
-        ],
+        &["Key events", "MsgVote, term", "blocked by the partition"],
     );
 
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
@@ -92,8 +88,38 @@ fn a_server_that_forgets_is_found_and_replays() {
         "shrunk     tribunal replay ",
     ];
     says(&ended.out, &told);
-    says(&place.file("summary.md"), &["  fault     kill n1"]);
+    says(&place.file("summary.md"), &[" s  fault ", "  kill n1"]);
     says(&place.file("failure.svg"), &["<title>kill n1"]);
+    says(
+        &ended.out,
+        &[
+            "gave the wrong answer",
+            "it went wrong ",
+            "-smaller --debug n",
+        ],
+    );
+
+    let logs = |flags: &str| place.run(&format!("logs {flags}")).with(0).out;
+    let all = logs("");
+    says(&all, &["kill n1", "restart n1", "✗ ", "client "]);
+    assert!(logs("--original").len() > all.len());
+    let killed = logs("--grep ^kill");
+    let step = killed.split_whitespace().next().unwrap();
+    assert_eq!(
+        logs(&format!("--around {step} -C 0"))
+            .split_whitespace()
+            .collect::<Vec<_>>(),
+        killed.split_whitespace().collect::<Vec<_>>()
+    );
+    let messages = logs("--node n2 --kind message --heartbeats --original");
+    assert!(
+        !messages.is_empty() && messages.lines().all(|line| line.contains("n2")),
+        "{messages}"
+    );
+    place
+        .run("logs --node n9")
+        .with(64)
+        .says("its nodes are n1, n2, n3");
 
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     for run in [seed.to_string(), format!("{seed}-smaller")] {
@@ -114,7 +140,14 @@ fn a_power_failure_takes_back_what_was_not_synced() {
     );
 
     let ended = store(&place, "", &format!("{flags} {TO_THE_END}")).with(0);
-    says(&ended.out, &["not linearizable", " to 1 fault in "]);
+    says(
+        &ended.out,
+        &[
+            "not linearizable",
+            " to 1 fault in ",
+            "written but not synced",
+        ],
+    );
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     for run in [seed.to_string(), format!("{seed}-smaller")] {
         let again = place.run(&format!("replay target/tribunal/latest/nodes/{run}"));

@@ -175,6 +175,9 @@ impl Cluster {
 
     fn lose(&mut self, key: &MessageKey) {
         if let Some(message) = self.world.in_flight.get(key).cloned() {
+            if self.network.is_cut(key.0, key.1) {
+                self.world.record_in_journal(&message, true);
+            }
             self.world.take(&Step::Lose(message));
         }
     }

@@ -230,6 +230,12 @@ mod tests {
     }
 
     #[test]
+    fn a_gist_does_not_depend_on_the_order_of_lists() {
+        assert_eq!(gist(r#"{"x":[[3,1],[2]]}"#), gist(r#"{"x":[[2],[1,3]]}"#));
+        assert_ne!(gist(r#"{"x":[[3,1],[2]]}"#), gist(r#"{"x":[[2,1],[3]]}"#));
+    }
+
+    #[test]
     fn a_gist_has_no_numbers_of_messages() {
         assert_eq!(
             gist(r#"{"type":"a","msg_id":3,"x":[1]}"#),

@@ -123,10 +123,17 @@ impl Decoder {
             content: Digest::default().then(bytes),
             ..Decoded::new(&printable(bytes, length), false)
         };
-        known
-            .map(|it| vec![it])
-            .or_else(|| lines(bytes))
-            .unwrap_or_else(|| vec![binary()])
+        let messages = known.map(|it| vec![it]).or_else(|| lines(bytes));
+        let mut messages = messages.unwrap_or_else(|| vec![binary()]);
+        if let [_, .., last] = &mut messages[..]
+            && length > bytes.len()
+        {
+            last.text += &format!(
+                "… and {} more",
+                counted((length - bytes.len()) as u64, "byte")
+            );
+        }
+        messages
     }
 }
 

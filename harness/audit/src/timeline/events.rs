@@ -30,6 +30,8 @@ struct Builder {
     sent: Vec<Sent>,
     /// For each process, the event of a line that it has not finished.
     unfinished: SortedMap<i32, usize>,
+    /// For each host and file, the event of the last change; with a slash after the file, of the last change of its name.
+    changed: SortedMap<(Host, String), usize>,
 }
 
 /// Returns the events of a run whose nodes have these names.
@@ -49,6 +51,7 @@ pub(super) fn timeline(
         decoder: Decoder::default(),
         sent: Vec::new(),
         unfinished: SortedMap::new(),
+        changed: SortedMap::new(),
     };
     builder.add_history(&run.history);
     let end_ns = 1_000 * run.simulated_us as i64;
@@ -184,15 +187,29 @@ impl Builder {
             ),
         };
 
-        if let lane @ Some(_) = self.lane_of(entry.by) {
-            let at_ns = entry.at_ns;
-            self.add(Event {
-                at_ns,
-                kind,
-                lane,
-                text,
-                ..Event::default()
-            });
+        let Some(lane) = self.lane_of(entry.by) else {
+            return;
+        };
+        let (old, new) = path.split_once('\0').unwrap_or((&path, &path));
+        let last_change = self.changed.get(&(entry.by.0, old.to_owned())).copied();
+        let index = self.add(Event {
+            at_ns: entry.at_ns,
+            kind,
+            lane: Some(lane),
+            text,
+            began: last_change.filter(|_| kind.is_loss() || entry.kind == Of::Rename),
+            ..Event::default()
+        });
+
+        // A lost name goes back to a change of names, whatever was written since.
+        let is_name = kind == Kind::Name;
+        if kind == Kind::LostName {
+            self.timeline.events[index].began =
+                self.changed.get(&(entry.by.0, format!("{new}/"))).copied();
+        } else if is_name || entry.kind == Of::Write {
+            self.changed.insert((entry.by.0, new.to_owned()), index);
+            self.changed
+                .extend(is_name.then(|| ((entry.by.0, format!("{new}/")), index)));
         }
     }
 

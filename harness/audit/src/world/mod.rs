@@ -342,6 +342,15 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         Some(self.live(original.seed, extras, &parent, stop).ok()?.0)
     }
 
+    fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {
+        take_script(
+            &self
+                .attempts_folder(seed)
+                .join(format!("{}/{seed}", attempt.number)),
+        )
+        .ok()
+    }
+
     fn attempts_max(&self) -> usize {
         crate::embedded::attempts_max()
     }

@@ -120,15 +120,16 @@ impl Left {
             .push([nothing].into_iter().chain(round).collect());
     }
 
-    /// Releases the faults of a hold, so that they are as far from now as they were from its call.
-    fn release(&mut self, number: usize, now_us: u64) {
-        if let Some((hold, round)) = self.holds.get_mut(number) {
-            let mut round = std::mem::take(round);
-            for (at_us, _) in &mut round {
-                *at_us = (*at_us + now_us).saturating_sub(hold.at_us);
-            }
-            self.add_round(round);
+    /// Releases the faults of a hold, so that they are as far from now as they were from its call. Returns when they begin.
+    fn release(&mut self, number: usize, now_us: u64) -> Option<u64> {
+        let (hold, round) = self.holds.get_mut(number)?;
+        let mut round = std::mem::take(round);
+        for (at_us, _) in &mut round {
+            *at_us = (*at_us + now_us).saturating_sub(hold.at_us);
         }
+        let first_us = round.first()?.0;
+        self.add_round(round);
+        Some(first_us)
     }
 
     /// Reads the second part when it is time, and gives up on calls that were not made.
@@ -197,9 +198,9 @@ pub(crate) fn scripted_holds(now_us: u64) -> Vec<(usize, Hold)> {
     new.map(|number| (number, left.holds[number].0)).collect()
 }
 
-/// Records that the trap of a scripted hold has sprung.
-pub(crate) fn scripted_hit(number: usize, now_us: u64) {
-    left().release(number, now_us);
+/// Records that the trap of a scripted hold has sprung. Returns when the faults begin that have waited for it.
+pub(crate) fn scripted_hit(number: usize, now_us: u64) -> Option<u64> {
+    left().release(number, now_us)
 }
 
 /// Returns the script of a run.
@@ -219,6 +220,19 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
         })
     };
 
+    // The faults that outlast all operations are ended anyway. In a script, their ends could overtake the last response.
+    let before = log.events().iter().take(healed_after).rev();
+    let trailing = before
+        .take_while(|event| event.process == Process::Nemesis)
+        .count();
+    let ends = log
+        .faults()
+        .iter()
+        .rev()
+        .take(trailing)
+        .take_while(|it| it.1.is_end());
+    let kept = log.faults().len() - driven.healed_after.map_or(0, |_| ends.count());
+
     Script {
         operations: log
             .events()
@@ -226,7 +240,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
             .enumerate()
             .filter_map(invocation)
             .collect(),
-        faults: log.faults().to_vec(),
+        faults: log.faults()[..kept].to_vec(),
         holds: log.holds().to_vec(),
         healed_us: driven.healed_us,
         continues: None,

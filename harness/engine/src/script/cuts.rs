@@ -82,6 +82,7 @@ impl Shrinker<'_> {
 
     /// Removes what comes after the failure.
     fn cut_end(&mut self, best: &mut Failing) {
+        self.settle(best);
         let culprits = self.culprits(best);
         let needs_last = culprits
             .indexes
@@ -93,6 +94,7 @@ impl Shrinker<'_> {
 
     /// Finds the last fault that the failure needs, and removes the later ones. They do not change the run before them.
     fn cut_last_faults(&mut self, best: &mut Failing) {
+        self.settle(best);
         let (mut count, mut grows) = (1, true);
         while count > 0 {
             let times = fault_times(&best.parts);
@@ -114,6 +116,7 @@ impl Shrinker<'_> {
 
     /// Keeps only the last faults, and moves them to the start of the run.
     fn cut_beginning(&mut self, best: &mut Failing, affinity: Affinity) {
+        self.settle(best);
         let (times, culprits) = (fault_times(&best.parts), self.culprits(best).indexes);
         let mut candidates = Vec::new();
         for (count, lead_us) in ENDINGS {

@@ -27,7 +27,7 @@ use crate::shrinking::{LesserRun, Shrinking};
 const GUESSES: [(usize, bool); 5] = [(0, true), (0, false), (8, true), (8, false), (32, false)];
 
 /// Measuring the [odds](super::odds) may take a third as long as shrinking did, and at least this long.
-const MEASURING_MIN: Duration = Duration::from_secs(5);
+const MEASURING_MIN: Duration = Duration::from_secs(15);
 
 /// The state of shrinking a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,6 +124,7 @@ pub fn shrink(
 
     let mut shrunk = Shrunk::default();
     if subject.cluster().is_some() {
+        shrinker.settle(&mut best);
         let deadline = Deadline::in_time(MEASURING_MIN.max(began.elapsed() / 3));
         let end_us = shrinker.culprits(&best).end_us;
         let end_us = end_us.unwrap_or(shrinker.run_of(&best).simulated_us);
@@ -245,6 +246,24 @@ impl Shrinker<'_> {
             .run
             .as_ref()
             .map_or(self.trials.original, |run| &run.1)
+    }
+
+    /// Gives the parts the times that they had in their run.
+    pub(super) fn settle(&self, failing: &mut Failing) {
+        let Trials {
+            subject,
+            original,
+            script: given,
+            ..
+        } = self.trials;
+        let attempt = failing.run.as_ref().map(|run| run.0);
+        if let Some(mut script) = attempt.and_then(|it| subject.script_of(original.seed, it)) {
+            for operation in script.operations.iter_mut().filter(|it| it.is_last) {
+                operation.at_us =
+                    (operation.at_us + given.healed_us).saturating_sub(script.healed_us);
+            }
+            failing.parts = script.parts();
+        }
     }
 
     pub(super) fn culprits(&self, failing: &Failing) -> Culprits {

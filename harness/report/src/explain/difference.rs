@@ -19,6 +19,9 @@ const CHARACTERS: usize = 20;
 /// The most operations that are compared with each other.
 const OPERATIONS_MAX: usize = 16;
 
+/// Within how many events of the history a read is looked for that is not in the counterexample.
+const NEAR: usize = 200;
+
 /// See the [module](self).
 #[derive(Clone, Debug)]
 pub struct Difference {
@@ -28,6 +31,7 @@ pub struct Difference {
     pub rows: Vec<(String, [String; 3])>,
     /// True if the values are too long to be seen as a whole elsewhere.
     pub is_hidden: bool,
+    pub(super) is_duplicate: bool,
     /// The key with each element at that place.
     pub(super) elements: Vec<(Value, Value)>,
 }
@@ -76,60 +80,46 @@ pub(super) fn accesses(
 impl Difference {
     /// Finds two reads that contradict each other, or else an element that one has twice, or else one that ends early.
     pub fn of(history: &History, verdict: &Verdict) -> Option<Self> {
-        let mut reads = Vec::new();
-        let operations = involved(history, verdict)
-            .into_iter()
-            .rev()
-            .take(OPERATIONS_MAX)
-            .rev();
-        for operation in operations
-            .filter_map(|it| history.operation(it))
-            .filter(|it| it.outcome == Outcome::Ok)
-        {
-            for (key, value) in accesses(history, &operation, true) {
-                let items = match &value {
-                    Value::List(items) => items.to_vec(),
-                    Value::Text(text) => text
-                        .chars()
-                        .map(|it| Value::text(&it.to_string()))
-                        .collect(),
-                    _ => continue,
-                };
-                let (client, is_text) = (
-                    format!("client {}", operation.process),
-                    value.as_items().is_none(),
-                );
-                reads.push(Read {
-                    client,
-                    key,
-                    items,
-                    is_text,
-                });
-            }
-        }
-
+        let involved = involved(history, verdict);
+        let reads = Read::all(
+            history,
+            &involved[involved.len().saturating_sub(OPERATIONS_MAX)..],
+        );
         let pairs =
             || (0..reads.len()).flat_map(|second| (0..second).map(move |first| (first, second)));
-        let pairs = || {
-            pairs()
-                .map(|(first, second)| (&reads[first], &reads[second]))
-                .filter(|it| it.0.key == it.1.key)
+        let pairs = || pairs().map(|(first, second)| (&reads[first], &reads[second]));
+
+        let shorter = || {
+            let (one, other) = pairs()
+                .find(|(one, other)| one.key == other.key && other.items.len() < one.items.len())?;
+            Some(Self::between(one, other, other.items.len()))
         };
-        let conflict = pairs().find_map(|(one, other)| {
-            let place = one
-                .items
+        // If lists only grow, any other read shows what should have been there.
+        let with_neighbour = || {
+            history
+                .functions()
                 .iter()
-                .zip(&other.items)
-                .position(|it| it.0 != it.1)?;
-            Some(Self::between(one, other, place))
-        });
+                .find(|name| &***name == "append")?;
+            let (wrong, last) = (reads.last()?, *involved.last()?);
+            let near = Vec::from_iter(last.saturating_sub(NEAR)..history.len().min(last + NEAR));
+            Read::all(history, &near)
+                .iter()
+                .find_map(|other| Self::of_conflict(other, wrong))
+        };
+        let conflict = pairs().find_map(|(one, other)| Self::of_conflict(one, other));
         conflict
             .or_else(|| reads.iter().find_map(Self::of_duplicate))
-            .or_else(|| {
-                let (one, other) =
-                    pairs().find(|(one, other)| other.items.len() < one.items.len())?;
-                Some(Self::between(one, other, other.items.len()))
-            })
+            .or_else(shorter)
+            .or_else(with_neighbour)
+    }
+
+    fn of_conflict(one: &Read, other: &Read) -> Option<Self> {
+        let place = one
+            .items
+            .iter()
+            .zip(&other.items)
+            .position(|it| it.0 != it.1)?;
+        (one.key == other.key).then(|| Self::between(one, other, place))
     }
 
     fn between(one: &Read, other: &Read, place: usize) -> Self {
@@ -167,6 +157,7 @@ impl Difference {
         };
         Self {
             heading,
+            is_duplicate: std::ptr::eq(places[0].0, places[1].0),
             rows: places
                 .map(|(read, place)| (read.client.clone(), read.around(place)))
                 .to_vec(),
@@ -196,6 +187,35 @@ impl Difference {
 }
 
 impl Read {
+    /// Returns what the operations that were invoked at these positions have read.
+    fn all(history: &History, positions: &[usize]) -> Vec<Self> {
+        let mut reads = Vec::new();
+        let operations = positions.iter().filter_map(|it| history.operation(*it));
+        for operation in operations.filter(|it| it.outcome == Outcome::Ok) {
+            for (key, value) in accesses(history, &operation, true) {
+                let items = match &value {
+                    Value::List(items) => items.to_vec(),
+                    Value::Text(text) => text
+                        .chars()
+                        .map(|it| Value::text(&it.to_string()))
+                        .collect(),
+                    _ => continue,
+                };
+                let (client, is_text) = (
+                    format!("client {}", operation.process),
+                    value.as_items().is_none(),
+                );
+                reads.push(Self {
+                    client,
+                    key,
+                    items,
+                    is_text,
+                });
+            }
+        }
+        reads
+    }
+
     fn of_key(&self) -> String {
         if self.key.is_nil() {
             String::new()

@@ -11,7 +11,7 @@ use tribunal_engine::anomaly::{Anomaly, decisive};
 use tribunal_engine::quantity::grouped;
 use tribunal_histories::{History, Value};
 
-use super::operation::{self, plain, shortened};
+use super::operation;
 
 /// How many elements a headline lists.
 const ELEMENTS_MAX: usize = 3;
@@ -152,7 +152,7 @@ fn sentence(history: &History, anomaly: &Anomaly, checker: &str) -> Option<Strin
 }
 
 fn short(value: &Value) -> String {
-    shortened(&plain(value), VALUE_MAX)
+    operation::brief(value, VALUE_MAX)
 }
 
 pub(super) fn listed(elements: &[Value]) -> String {

@@ -7,13 +7,13 @@
 use tribunal_engine::timeline::{Event, Kind, Timeline, shape};
 use tribunal_histories::{Digest, SortByIndex, SortedMap};
 
-use crate::timeline::{gist, turning_events};
+use crate::timeline::{gist, overtaker, turning_events};
 
 /// The most events that are selected.
 const KEY_EVENTS_MAX: usize = 25;
 
 /// Lighter events are left out even if there is room.
-const WEIGHT_MIN: f64 = 12.0;
+const WEIGHT_MIN: f64 = 15.0;
 
 /// Only this many of the heaviest events are compared with each other.
 const CANDIDATES_MAX: usize = 2_000;
@@ -23,6 +23,12 @@ const REACH_NS: f64 = 6e8;
 
 /// If a run has no more faults than this, shrinking has shown that each matters.
 const FAULTS_FEW: usize = 6;
+
+/// The most operations of a counterexample that all matter.
+const CULPRITS_FEW: usize = 8;
+
+/// The weights of the last notable announcements before the failure, latest first.
+const ANNOUNCEMENTS: [f64; 3] = [115.0, 90.0, 70.0];
 
 /// Events that are this close belong to one burst.
 const BURST_NS: i64 = 30_000_000;
@@ -90,10 +96,17 @@ fn novelty((one, event): (&Candidate, &Event), (chosen, other): (&Candidate, &Ev
     match event.kind {
         _ if event.kind.group() != other.kind.group() => 1.0,
         Kind::Request | Kind::Response => 0.9,
+        Kind::Remedy if is_burst && other.kind == Kind::Remedy => 0.6,
         Kind::Fault | Kind::Remedy => 0.97,
         // All nodes say the same, or one tells all of them.
-        _ if one.text == chosen.text && !is_same_place => 0.3,
-        _ if one.text == chosen.text => 0.6,
+        _ if one.text == chosen.text && !is_same_place => {
+            if is_burst {
+                0.25
+            } else {
+                0.7
+            }
+        }
+        _ if one.text == chosen.text => 0.7,
         _ if one.shape == chosen.shape && is_burst => 0.4,
         _ if is_burst && is_same_place => 0.7,
         _ if one.shape == chosen.shape => 0.85,
@@ -105,6 +118,8 @@ fn novelty((one, event): (&Candidate, &Event), (chosen, other): (&Candidate, &Ev
 struct Scale<'a> {
     timeline: &'a Timeline,
     failure: usize,
+    /// The number of responses in the counterexample.
+    culprits: usize,
     updates: &'a [Update],
     /// The events at the jump in the odds.
     turning: Vec<usize>,
@@ -117,7 +132,7 @@ struct Scale<'a> {
 impl<'a> Scale<'a> {
     fn new(timeline: &'a Timeline, failure: usize, updates: &'a [Update]) -> Self {
         let events = &timeline.events;
-        let turning = turning_events(timeline, &[]);
+        let turning = turning_events(timeline);
         let mut spans = Vec::new();
         for event in events.iter().filter(|it| it.kind == Kind::Response) {
             let request = event.began.map(|began| &events[began]);
@@ -146,6 +161,10 @@ impl<'a> Scale<'a> {
         Self {
             timeline,
             failure,
+            culprits: events
+                .iter()
+                .filter(|it| it.is_culprit && it.kind == Kind::Response)
+                .count(),
             updates,
             turning,
             anchors_ns,
@@ -156,8 +175,12 @@ impl<'a> Scale<'a> {
     fn candidates(&self) -> Vec<Candidate> {
         let mut candidates = Vec::new();
         let mut counts: SortedMap<Digest, u32> = SortedMap::new();
+        let consequences = self.consequences();
         for (index, event) in self.timeline.events.iter().enumerate() {
-            if event.is_heartbeat && !self.carries_update(event) {
+            if event.is_heartbeat
+                && !self.carries_update(event)
+                && !consequences.contains_key(&index)
+            {
                 continue;
             }
             let text = gist(event);
@@ -184,9 +207,98 @@ impl<'a> Scale<'a> {
                         .max(1.0)
                         .log2()
                         / 4.0);
-            candidate.weight = self.weight(candidate.index, rarity);
+            let own = consequences
+                .get(&candidate.index)
+                .copied()
+                .unwrap_or_default();
+            candidate.weight = self.weight(candidate.index, rarity).max(own);
         }
         candidates
+    }
+
+    /// Weighs the events that matter because of others: the changes that a power failure undid, and the messages that an
+    /// update has overtaken or that answer it.
+    fn consequences(&self) -> SortedMap<usize, f64> {
+        let (events, mut weights) = (&self.timeline.events, SortedMap::new());
+        for (index, event) in events[..self.failure].iter().enumerate() {
+            let is_turning = || self.turning.contains(&index);
+            if let Some(change) = event.began.filter(|_| event.kind.is_loss() && is_turning()) {
+                weights.insert(change, 110.0);
+                weights.extend(events[change].began.map(|earlier| (earlier, 70.0)));
+            }
+            if !event.kind.is_message() || !self.is_between_nodes(event) {
+                continue;
+            }
+
+            if overtaker(self.timeline, index)
+                .is_some_and(|other| self.carries_update(&events[other]))
+            {
+                weights.insert(index, 110.0);
+            }
+            if let Some(arrived_ns) = event.arrived_ns.filter(|_| self.carries_update(event)) {
+                let from = self.timeline.index_at(arrived_ns);
+                let mut soon = events[from..]
+                    .iter()
+                    .take_while(|it| it.at_ns < arrived_ns + BURST_NS);
+                let reply = soon.position(|it| {
+                    (it.lane, it.to) == (event.to, event.lane) && it.kind != Kind::Late
+                });
+                weights.extend(reply.map(|distance| (from + distance, 55.0)));
+            }
+        }
+        self.add_announcements(&mut weights);
+        weights
+    }
+
+    /// Weighs the last notable lines, however common their kind is, and the two messages that preceded each. Such a line
+    /// usually says that a node has a new role, and the messages say why.
+    fn add_announcements(&self, weights: &mut SortedMap<usize, f64>) {
+        let events = &self.timeline.events;
+        let is_line = |it: &Event| {
+            it.kind == Kind::Log && it.is_cause && it.at_ns >= 0 && is_notable(&gist(it))
+        };
+        let mut lines: Vec<usize> = Vec::new();
+        for index in (0..self.failure)
+            .rev()
+            .filter(|index| is_line(&events[*index]))
+        {
+            // Of the nodes that say the same, the first knows why.
+            match lines
+                .iter()
+                .position(|line| events[*line].text == events[index].text)
+            {
+                Some(same) => lines[same] = index,
+                None if lines.len() == ANNOUNCEMENTS.len() => break,
+                None => lines.push(index),
+            }
+        }
+
+        for (line, weight) in lines.into_iter().zip(ANNOUNCEMENTS) {
+            let Event { lane, at_ns, .. } = events[line];
+            let has_arrived = |index: &usize| {
+                let it = &events[*index];
+                matches!(it.kind, Kind::Message | Kind::Late)
+                    && it.to == lane
+                    && it.arrived_ns <= Some(at_ns)
+                    && self.is_between_nodes(it)
+            };
+            let recent = (0..line)
+                .rev()
+                .take_while(|index| at_ns - events[*index].at_ns < 10 * BURST_NS);
+            let messages: Vec<_> = recent.filter(has_arrived).take(2).collect();
+            for index in [line].into_iter().chain(messages.clone()) {
+                // If the same message arrived twice, that may be the reason.
+                let is_twice =
+                    matches!(messages[..], [one, other] if events[one].text == events[other].text);
+                let share = if index == line || is_twice { 1.0 } else { 0.55 };
+                let known = weights.entry(index).or_default();
+                *known = known.max(weight * share);
+            }
+        }
+    }
+
+    fn is_between_nodes(&self, event: &Event) -> bool {
+        event.lane.max(event.to) < Some(self.timeline.nodes)
     }
 
     fn weight(&self, index: usize, rarity: f64) -> f64 {
@@ -197,7 +309,8 @@ impl<'a> Scale<'a> {
             .iter()
             .map(|at_ns| (event.at_ns - at_ns).abs());
         let closeness = REACH_NS / (REACH_NS + distances.min().unwrap_or_default() as f64);
-        let is_between_nodes = event.lane.max(event.to) < Some(self.timeline.nodes);
+        let failing = events[self.failure].lane;
+        let is_at_failing = failing.is_some() && [event.lane, event.to].contains(&failing);
         // What nodes do while they start is the same in every run.
         let closeness = if event.at_ns < 0 {
             closeness / 2.0
@@ -211,6 +324,12 @@ impl<'a> Scale<'a> {
             Kind::Request if events[self.failure].began == Some(index) => return 70.0,
             Kind::Request if self.is_update(event) => return 30.0,
             Kind::Request => 0.0,
+            // Of many lost elements, a few are enough.
+            Kind::Response
+                if event.is_culprit && !self.is_update(event) && self.culprits > CULPRITS_FEW =>
+            {
+                10.0
+            }
             _ if event.is_culprit => return 130.0,
             Kind::Response if self.is_update(event) => return 120.0,
             Kind::Response => 10.0,
@@ -218,24 +337,19 @@ impl<'a> Scale<'a> {
             Kind::Remedy => 80.0,
             Kind::LostWrite | Kind::TornWrite | Kind::LostName => 100.0,
             Kind::Exit => 70.0,
-            Kind::Log if is_notable(&event.text) => 80.0 * rarity,
+            Kind::Log if is_notable(&gist(event)) => 80.0 * rarity,
             Kind::Log => 45.0 * rarity,
-            Kind::Disk | Kind::Name if self.precedes_crash(index) => 50.0 + 30.0 * rarity,
-            Kind::Name => 25.0 * rarity,
+            Kind::Name if self.precedes_crash(index) => 70.0,
+            Kind::Disk if self.precedes_crash(index) => 40.0,
+            Kind::Name => 15.0 * rarity,
             Kind::Disk => 0.0,
-            _ if self.carries_update(event) => {
-                if is_between_nodes {
-                    75.0
-                } else {
-                    20.0
-                }
-            }
-            _ if !is_between_nodes => 0.0,
+            _ if !self.is_between_nodes(event) => 0.0,
+            _ if self.carries_update(event) => 75.0,
             Kind::Late => 65.0 * rarity,
             Kind::Message => 45.0 * rarity,
             _ => 30.0 * rarity,
         };
-        weight * closeness
+        weight * closeness * if is_at_failing { 1.3 } else { 1.0 }
     }
 
     fn is_update(&self, event: &Event) -> bool {
@@ -276,7 +390,7 @@ impl<'a> Scale<'a> {
             })
     }
 
-    /// Returns whether a node does nothing but use its disk from this event to a fault that begins soon.
+    /// Returns whether a node is killed soon after this event.
     fn precedes_crash(&self, index: usize) -> bool {
         let event = &self.timeline.events[index];
         let name = event.lane.map_or("", |lane| &self.timeline.lanes[lane]);
@@ -295,4 +409,44 @@ impl<'a> Scale<'a> {
 fn is_notable(line: &str) -> bool {
     let line = line.to_ascii_lowercase();
     NOTABLE.iter().any(|word| line.contains(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_election_stands_out_among_thousands_of_messages() {
+        let event = |kind, lane, to: Option<usize>, text: &str| Event {
+            kind,
+            lane: Some(lane),
+            to,
+            text: text.to_owned(),
+            is_cause: true,
+            ..Event::default()
+        };
+        let mut events: Vec<_> = (0..3_000)
+            .map(|index| event(Kind::Message, 0, Some(1), &format!("Append {index}")))
+            .collect();
+        events[1_000] = event(Kind::Message, 0, Some(1), "Vote granted");
+        events[1_001] = event(Kind::Log, 1, None, "became leader");
+        events[2_999] = event(Kind::Response, 1, Some(2), "read → nil");
+        for (at_ms, event) in (0..).zip(&mut events) {
+            event.at_ns = at_ms * 1_000_000;
+            event.arrived_ns = event.to.map(|_| event.at_ns + 1);
+        }
+        let timeline = Timeline {
+            nodes: 2,
+            events,
+            failure: Some(2_999),
+            ..Timeline::default()
+        };
+
+        let key = key_events(&timeline, &[]);
+
+        assert!(
+            [1_000, 1_001, 2_999].iter().all(|it| key.contains(it)) && key.len() < 10,
+            "{key:?}"
+        );
+    }
 }

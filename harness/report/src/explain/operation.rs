@@ -62,9 +62,7 @@ pub(super) fn answered(history: &History, operation: &Operation) -> String {
         {
             "ok".to_owned()
         }
-        Outcome::Ok if history.value(operation.input).is_nil() => {
-            shortened(&plain(&output), WORDS_MAX)
-        }
+        Outcome::Ok if history.value(operation.input).is_nil() => brief(&output, WORDS_MAX),
         Outcome::Ok if output.is_nil() || operation.output == operation.input => "ok".to_owned(),
         Outcome::Ok => steps(&output)
             .unwrap_or_else(|| format!("ok: {}", shortened(&plain(&output), STEP_MAX))),
@@ -150,6 +148,17 @@ fn bare(value: &Value) -> String {
         return String::new();
     }
     plain(value)
+}
+
+/// Describes a value in at most this many characters. A list loses its beginning, because it grows at its end.
+pub(super) fn brief(value: &Value, most: usize) -> String {
+    let text = plain(value);
+    let excess = text.chars().count().saturating_sub(most);
+    let end = text.match_indices(' ').find(|(at, _)| *at >= excess + 2);
+    match (value, end) {
+        (Value::List(_), Some((at, _))) if excess > 0 => format!("[…{}", &text[at..]),
+        _ => shortened(&text, most),
+    }
 }
 
 /// Cuts a text at this many characters.

@@ -12,9 +12,9 @@ use tribunal_histories::SortedMap;
 use super::page::data;
 use super::{DOWN, Story, StoryStep};
 
-/// The height of a step, which is also the distance between two lines.
+/// The height of a step, and the least distance between two lines.
 const ROW: usize = 24;
-const LINE: usize = 56;
+const LINE: usize = 46;
 
 /// The most steps that are drawn. The last ones show what is wrong.
 const STEPS_MAX: usize = 400;
@@ -112,7 +112,7 @@ fn names(story: &Story, shown: &ShownSteps<'_>) -> Markup {
     let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
     html! {
         div.lane-names aria-hidden="true" {
-            div { @for line in lines(story, &steps) { span style={ "width:" (LINE) "px" } { (story.lines[line]) } } }
+            div { @for line in lines(story, &steps) { span style={ "width:" (distance(story)) "px" } { (story.lines[line]) } } }
         }
     }
 }
@@ -151,18 +151,25 @@ const STYLE: &str = "\
 .way .life { stroke: #c9ced6; stroke-width: 2; } .way .message { stroke: #56606f; } .way .wrong { stroke: #b71c1c; }
 </style>";
 
+/// Returns the distance between two lines, at which their names do not collide.
+fn distance(story: &Story) -> usize {
+    let letters = story.lines.iter().map(|name| name.chars().count()).max();
+    LINE.max(letters.unwrap_or_default() * (LETTER - 1))
+}
+
 fn size(story: &Story, shown: &ShownSteps<'_>) -> (usize, usize) {
     let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
     let lines = lines(story, &steps).len();
-    (lines * LINE + 8, (steps.len() + 1) * ROW)
+    (lines * distance(story) + 8, (steps.len() + 1) * ROW)
 }
 
 fn drawing(story: &Story, shown: &ShownSteps<'_>) -> Markup {
     let steps: Vec<_> = shown.iter().map(|(_, step)| *step).collect();
     let lines = lines(story, &steps);
+    let distance = distance(story);
     let x = |line: usize| {
         let place = lines.iter().position(|other| *other == line);
-        place.unwrap_or_default() * LINE + LINE / 2
+        place.unwrap_or_default() * distance + distance / 2
     };
     let y = |row: usize| (row + 1) * ROW + ROW / 2;
     // Messages that were sent before the first drawn step come from above.

@@ -8,7 +8,7 @@ use tribunal_engine::timeline::{GROUPS, Timeline};
 use tribunal_histories::Digest;
 
 use super::page::data;
-use crate::timeline::{fate, gist, turning_events};
+use crate::timeline::{fate, gist, turning_events, when};
 
 const STYLE: &str = include_str!("timeline.css");
 const SCRIPT: &str = include_str!("timeline.js");
@@ -94,7 +94,8 @@ fn json_of(timeline: &Timeline, range: std::ops::Range<usize>, key: &[usize]) ->
 
     let optional = |index: Option<usize>| index.map_or(-1, |index| index as i64);
     let mut events: Vec<i64> = Vec::new();
-    for event in &timeline.events[range.clone()] {
+    for index in range.clone() {
+        let event = &timeline.events[index];
         let flags = i64::from(event.is_heartbeat)
             | i64::from(event.is_cause) << 1
             | i64::from(event.is_culprit) << 2;
@@ -106,7 +107,7 @@ fn json_of(timeline: &Timeline, range: std::ops::Range<usize>, key: &[usize]) ->
             optional(event.to),
             text_index(&event.text),
             text_index(&gist(event)),
-            text_index(&fate(timeline, event).unwrap_or_default()),
+            text_index(&fate(timeline, index).unwrap_or_default()),
             flags,
         ]);
     }
@@ -116,7 +117,7 @@ fn json_of(timeline: &Timeline, range: std::ops::Range<usize>, key: &[usize]) ->
         "first": range.start,
         "failure": optional(timeline.failure),
         "key": key,
-        "turning": turning_events(timeline, key),
+        "turning": turning_events(timeline),
         "texts": texts,
         "events": events,
     })
@@ -156,7 +157,7 @@ fn plot(all: &[Odds], [before, after]: [Odds; 2], class: &str, width: f64) -> Ma
     };
 
     html! {
-        svg class=(class) viewBox={ "0 0 " (width) " " (TOP + HEIGHT + 24.0) } role="img" aria-label={ "the odds jump at " (seconds(before.at_us)) } {
+        svg class=(class) viewBox={ "0 0 " (width) " " (TOP + HEIGHT + 24.0) } role="img" aria-label={ "the odds jump " (when([before, after])) } {
             @for percent in [0, 50, 100] {
                 line.rule x1=(LEFT) x2=(x(end_us)) y1=(y(percent)) y2=(y(percent)) {}
                 text x=(LEFT - 8.0) y=(y(percent) + 4.0) text-anchor="end" { (percent) "%" }
@@ -166,7 +167,7 @@ fn plot(all: &[Odds], [before, after]: [Odds; 2], class: &str, width: f64) -> Ma
             }
             polygon.area points={ (LEFT) "," (y(0)) " " (line) (x(end_us)) "," (y(0)) } {}
             rect.jump x=(x(before.at_us) - 3.0) y=(TOP - 4.0) width=(x(after.at_us) - x(before.at_us) + 6.0) height=(HEIGHT + 4.0) {}
-            text.turn x=(x(before.at_us)) y="13" text-anchor=(anchor) { "went wrong at " (seconds(before.at_us)) }
+            text.turn x=(x(before.at_us)) y="13" text-anchor=(anchor) { "went wrong " (when([before, after])) }
             polyline points=(line) {}
             @for odds in all {
                 circle.failure[odds.runs == 0] cx=(x(odds.at_us)) cy=(y(odds.percent())) r="4" {

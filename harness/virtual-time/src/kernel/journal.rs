@@ -7,7 +7,7 @@ use crate::hosts::{Host, Message, NOWHERE};
 use crate::journal::{Entry, Kind};
 
 /// How many bytes of a message are kept, and how many entries.
-const BYTES_MAX: usize = 2048;
+const BYTES_MAX: usize = 8192;
 const ENTRIES_MAX: usize = 1_000_000;
 
 /// The index of a message's entry, if it has one.

@@ -120,12 +120,16 @@ impl Search {
         let (node, trap) = (node_on(hit.host)?, hit.trap);
         let peer = node_on(hit.peer);
         let round = self.mix.as_mut().map(|mix| mix.strike(hit, context));
+        let strikes_us = match &round {
+            Some(round) => round.first().map(|(at_us, _)| *at_us),
+            None => scripted_hit(trap.number, context.time_us),
+        };
         let gap_us = (hit.at_us - hit.previous_us).saturating_sub(1);
         let hold = Hold {
             node,
             point: hit.point,
             at_us: context.time_us,
-            strikes_us: round.iter().flatten().next().map(|(at_us, _)| *at_us),
+            strikes_us,
             within_us: (
                 hit.at_us - gap_us.min(EARLY_MAX_US),
                 context.time_us + gap_us.clamp(LATE_US.0, LATE_US.1),
@@ -147,11 +151,8 @@ impl Search {
             &format!("hold {what} of {node} for {time_ms} ms, {when} {name}{to}"),
         );
 
-        let Some(round) = round else {
-            scripted_hit(trap.number, context.time_us);
-            return None;
-        };
         // Which faults have hit which points is new behaviour too.
+        let round = round?;
         let strike = Digest(hit.point).then(&round.first().map(|(_, fault)| fault.kind()));
         self.feedback
             .aimed

@@ -32,6 +32,16 @@ impl Glance {
             return key;
         }
 
+        // The checker's own sentence would cut the list short.
+        if let Some(difference) =
+            difference.filter(|it| it.is_duplicate && self.headline.violated.is_empty())
+        {
+            let (key, element) = &difference.elements[0];
+            self.headline.what = format!(
+                "duplicate: a read of {} returned {element} twice",
+                plain(key)
+            );
+        }
         if let Some(node) = timeline.answering_node().map(|node| &timeline.lanes[node]) {
             self.headline.what += &if timeline.is_exact {
                 format!("; {node} gave the wrong answer")
@@ -39,7 +49,7 @@ impl Glance {
                 format!("; the client was assigned to {node}")
             };
         }
-        self.because = turning_point(timeline, &key);
+        self.because = turning_point(timeline);
         self.moments = key.iter().map(|index| moment(timeline, *index)).collect();
         self.all = timeline.events.len();
         self.scene = scene(timeline, &key, history, &marked);
@@ -84,7 +94,7 @@ fn updates(
 
 fn moment(timeline: &Timeline, index: usize) -> Moment {
     let event = &timeline.events[index];
-    let text = what(timeline, event, &shortened(&gist(event), TEXT_MAX));
+    let text = what(timeline, index, &shortened(&gist(event), TEXT_MAX));
     let name = |lane: usize| timeline.lanes[lane].clone();
     let (who, what) = match (event.kind, event.lane, event.to) {
         (Kind::Request, Some(client), Some(node)) => {
