@@ -46,7 +46,7 @@ pub(crate) fn overtaker(timeline: &Timeline, index: usize) -> Option<usize> {
         .arrived_ns
         .filter(|_| matches!(event.kind, Kind::Message | Kind::Delayed))?;
     let overtakes = |it: &Event| {
-        it.kind == Kind::Message
+        matches!(it.kind, Kind::Message | Kind::Delayed)
             && (it.lane, it.to) == (event.lane, event.to)
             && it.arrived_ns < Some(arrived_ns)
     };
@@ -61,10 +61,16 @@ pub(crate) fn overtaker(timeline: &Timeline, index: usize) -> Option<usize> {
 /// Says what became of a message that did not arrive promptly and in order.
 pub fn fate(timeline: &Timeline, index: usize) -> Option<String> {
     let event = &timeline.events[index];
+    let overtaken = || {
+        Some(format!(
+            "overtaken by step {}",
+            overtaker(timeline, index)? + 1
+        ))
+    };
     Some(match event.kind {
-        Kind::Message => format!("overtaken by step {}", overtaker(timeline, index)? + 1),
+        Kind::Message => overtaken()?,
         Kind::Blocked => "blocked by the partition".to_owned(),
-        Kind::Delayed => "delayed".to_owned(),
+        Kind::Delayed => overtaken().unwrap_or("delayed".to_owned()),
         Kind::Lost => "never delivered".to_owned(),
         Kind::Late => {
             let sent = event.began?;

@@ -345,8 +345,14 @@ impl<'a> Scale<'a> {
             Kind::Disk => 0.0,
             _ if !self.is_between_nodes(event) => 0.0,
             _ if self.carries_update(event) => 75.0,
-            Kind::Late => 65.0 * rarity,
-            Kind::Message => 45.0 * rarity,
+            Kind::Late
+                if event
+                    .began
+                    .is_some_and(|it| event.at_ns - events[it].at_ns > 2 * BURST_NS) =>
+            {
+                65.0 * rarity
+            }
+            Kind::Message | Kind::Late => 45.0 * rarity,
             _ => 30.0 * rarity,
         };
         weight * closeness * if is_at_failing { 1.3 } else { 1.0 }
