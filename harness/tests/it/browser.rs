@@ -11,7 +11,7 @@ pub(crate) fn shown(address: &str) -> String {
 /// add to their parent.
 pub(crate) fn shown_in_frames(sizes: &[(u32, u32)], page: &str) -> String {
     let page = page.replace('&', "&amp;").replace('"', "&quot;");
-    let mut frames = String::from("<!DOCTYPE html><body style='margin:0'>");
+    let mut frames = String::from("<!DOCTYPE html><meta charset=utf-8><body style='margin:0'>");
     for (width, height) in sizes {
         let style = format!("position:absolute;border:0;width:{width}px;height:{height}px");
         frames += &format!("<iframe style='{style}' srcdoc=\"{page}\"></iframe>");
