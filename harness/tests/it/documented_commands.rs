@@ -83,6 +83,7 @@ fn the_tool_accepts_every_command_of_the_pages() {
             "clean",
             "convert",
             "generate",
+            "logs",
             "replay",
             "shrink",
         ];

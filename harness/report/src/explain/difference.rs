@@ -89,18 +89,16 @@ impl Difference {
             || (0..reads.len()).flat_map(|second| (0..second).map(move |first| (first, second)));
         let pairs = || pairs().map(|(first, second)| (&reads[first], &reads[second]));
 
+        let has = |function: &str| history.functions().iter().any(|name| &**name == function);
+        // Transactions of a cycle may well read a list at different lengths.
         let shorter = || {
             let (one, other) = pairs()
                 .find(|(one, other)| one.key == other.key && other.items.len() < one.items.len())?;
-            Some(Self::between(one, other, other.items.len()))
+            (!has("txn")).then(|| Self::between(one, other, other.items.len()))
         };
         // If lists only grow, any other read shows what should have been there.
         let with_neighbour = || {
-            history
-                .functions()
-                .iter()
-                .find(|name| &***name == "append")?;
-            let (wrong, last) = (reads.last()?, *involved.last()?);
+            let (wrong, last) = (reads.last().filter(|_| has("append"))?, *involved.last()?);
             let near = Vec::from_iter(last.saturating_sub(NEAR)..history.len().min(last + NEAR));
             Read::all(history, &near)
                 .iter()

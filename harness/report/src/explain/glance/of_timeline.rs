@@ -1,5 +1,6 @@
 //! A failure of real programs at a glance: the key events of its timeline, as a list and as a picture.
 
+use tribunal_checkers::Verdict;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_histories::{History, SortedSet};
 
@@ -23,7 +24,7 @@ impl Glance {
         &mut self,
         timeline: &Timeline,
         history: &History,
-        verdict: &tribunal_checkers::Verdict,
+        verdict: &Verdict,
         difference: Option<&Difference>,
     ) -> Vec<usize> {
         let marked = MarkedOperations::of(history, verdict);
@@ -52,7 +53,7 @@ impl Glance {
         self.because = turning_point(timeline);
         self.moments = key.iter().map(|index| moment(timeline, *index)).collect();
         self.all = timeline.events.len();
-        self.scene = scene(timeline, &key, history, &marked);
+        self.scene = Stage::new(timeline, &key).scene(history, &marked);
         key
     }
 }
@@ -113,123 +114,147 @@ fn moment(timeline: &Timeline, index: usize) -> Moment {
     }
 }
 
-/// Draws the operations, faults and messages among the key events, with a column for each of their ends.
-fn scene(
-    timeline: &Timeline,
-    key: &[usize],
-    history: &History,
-    marked: &MarkedOperations,
-) -> Scene {
-    let events = &timeline.events;
-    let last = key.last().copied().unwrap_or_default();
-    let end_of = |index: usize| (index..=last).find(|end| events[*end].began == Some(index));
-    let is_drawn =
-        |index: &&usize| events[**index].position.is_some() || events[**index].kind.is_message();
-    let begins = SortedSet::from_iter(
-        key.iter()
-            .filter(is_drawn)
-            .map(|index| events[*index].began.unwrap_or(*index)),
-    );
-    let ends = begins.iter().filter_map(|index| end_of(*index));
-    let columns = Vec::from_iter(SortedSet::from_iter(
-        begins.iter().copied().chain(ends).chain(timeline.failure),
-    ));
-    let column = |index: Option<usize>| {
-        index.map_or(columns.len(), |index| {
-            columns.partition_point(|it| *it < index)
-        })
-    };
+/// The operations, faults and messages among the key events, with a column for each of their ends.
+struct Stage<'a> {
+    timeline: &'a Timeline,
+    /// The events with which they begin, each with the one that ends it, unless that is after all key events.
+    spans: Vec<(usize, Option<usize>)>,
+    columns: Vec<usize>,
+}
 
-    let mut scene = Scene {
-        columns: columns.len(),
-        ..Scene::default()
-    };
-    for fault in begins
-        .iter()
-        .filter(|index| events[**index].kind == Kind::Fault)
-    {
-        // A hold has no event for its end.
-        let to = end_of(*fault).or(events[last..]
-            .iter()
-            .all(|it| it.began != Some(*fault))
-            .then_some(*fault));
-        add_fault(
-            &mut scene,
-            &events[*fault],
-            column(Some(*fault)),
-            column(to),
-        );
-    }
+impl<'a> Stage<'a> {
+    fn new(timeline: &'a Timeline, key: &[usize]) -> Self {
+        let events = &timeline.events;
+        let last = key.last().copied().unwrap_or_default();
+        let drawn = key.iter().filter(|index| {
+            events[**index].position.is_some() || events[**index].kind.is_message()
+        });
+        let begins =
+            SortedSet::from_iter(drawn.map(|index| events[*index].began.unwrap_or(*index)));
+        let span = |begin: usize| {
+            (
+                begin,
+                (begin..=last).find(|end| events[*end].began == Some(begin)),
+            )
+        };
+        let spans: Vec<_> = begins.into_iter().map(span).collect();
 
-    let operation = |index: &usize| {
-        history.operation(
-            events[*index]
-                .position
-                .filter(|_| events[*index].kind == Kind::Request)?,
-        )
-    };
-    let wrong = marked.wrong.map(|it| client(it.process));
-    let clients = begins
-        .iter()
-        .filter_map(operation)
-        .map(|it| client(it.process));
-    let clients = clients.filter(|name| Some(name) != wrong.as_ref());
-    for name in clients.chain(timeline.lanes[..timeline.nodes].iter().cloned()) {
-        scene.lane(&name);
-    }
-
-    for index in begins.iter() {
-        let (event, end) = (&events[*index], end_of(*index));
-        let (from, to) = (column(Some(*index)), column(end));
-        if let Some(operation) = operation(index) {
-            let (lane, look) = (
-                scene.lane(&client(operation.process)),
-                look(marked, &operation),
-            );
-            scene.bars.push(Bar {
-                lane,
-                from,
-                to,
-                text: whole(history, &operation),
-                look,
-            });
-            let look = if look == BarLook::Wrong {
-                ArrowLook::Wrong
-            } else {
-                ArrowLook::Matters
-            };
-            add_arrow(&mut scene, timeline, event, [from; 2], look);
-            end.iter()
-                .for_each(|end| add_arrow(&mut scene, timeline, &events[*end], [to; 2], look));
-        } else if end.is_some() || event.kind == Kind::Message {
-            add_arrow(
-                &mut scene,
-                timeline,
-                event,
-                [from, column(end.or(Some(*index)))],
-                ArrowLook::Plain,
-            );
-        } else {
-            add_arrow(&mut scene, timeline, event, [from; 2], ArrowLook::Blocked);
+        let ends = spans.iter().flat_map(|(begin, end)| [Some(*begin), *end]);
+        let columns = SortedSet::from_iter(ends.chain([timeline.failure]).flatten());
+        Self {
+            timeline,
+            spans,
+            columns: columns.into_iter().collect(),
         }
     }
 
-    let failure = timeline
-        .failure
-        .map(|index| &events[index])
-        .filter(|it| it.position.is_none());
-    scene.mark = failure.and_then(|event| {
-        let (lane, text) = (
-            scene.lane(&timeline.lanes[event.lane?]),
-            shortened(&gist(event), TEXT_MAX / 2),
+    /// Returns the column of an event, or else the edge of the picture.
+    fn column(&self, index: Option<usize>) -> usize {
+        self.columns
+            .partition_point(|other| index.is_none_or(|index| *other < index))
+    }
+
+    fn scene(&self, history: &History, marked: &MarkedOperations) -> Scene {
+        let Timeline {
+            events,
+            lanes,
+            nodes,
+            failure,
+            ..
+        } = self.timeline;
+        let mut scene = Scene {
+            columns: self.columns.len(),
+            ..Scene::default()
+        };
+        for &(begin, end) in self
+            .spans
+            .iter()
+            .filter(|it| events[it.0].kind == Kind::Fault)
+        {
+            // A hold has no event for its end.
+            let is_momentary = || events[begin..].iter().all(|it| it.began != Some(begin));
+            let end = end.or_else(|| is_momentary().then_some(begin));
+            add_fault(
+                &mut scene,
+                &events[begin],
+                self.column(Some(begin)),
+                self.column(end),
+            );
+        }
+
+        // The client that got the wrong answer comes last.
+        let wrong = marked.wrong.map(|it| client(it.process));
+        let requests = self
+            .spans
+            .iter()
+            .map(|it| &events[it.0])
+            .filter(|it| it.kind == Kind::Request);
+        let clients = requests
+            .filter_map(|it| Some(&lanes[it.lane?]))
+            .filter(|name| Some(*name) != wrong.as_ref());
+        for name in clients.chain(&lanes[..*nodes]) {
+            scene.lane(name);
+        }
+        for span in &self.spans {
+            self.add_span(&mut scene, *span, history, marked);
+        }
+
+        let event = failure
+            .map(|index| &events[index])
+            .filter(|it| it.position.is_none());
+        scene.mark = event.and_then(|event| {
+            Some(Mark {
+                lane: scene.lane(&lanes[event.lane?]),
+                column: self.column(*failure),
+                text: shortened(&gist(event), TEXT_MAX / 2),
+            })
+        });
+        scene
+    }
+
+    /// Adds an operation with its arrows, or a message.
+    fn add_span(
+        &self,
+        scene: &mut Scene,
+        (begin, end): (usize, Option<usize>),
+        history: &History,
+        marked: &MarkedOperations,
+    ) {
+        let (timeline, event) = (self.timeline, &self.timeline.events[begin]);
+        let (from, to) = (self.column(Some(begin)), self.column(end));
+        let Some(operation) = event
+            .position
+            .and_then(|position| history.operation(position))
+        else {
+            let (to, look) = match (end, event.kind) {
+                (Some(_), _) => (to, ArrowLook::Plain),
+                (None, Kind::Message) => (from, ArrowLook::Plain),
+                (None, _) => (from, ArrowLook::Blocked),
+            };
+            return add_arrow(scene, timeline, event, [from, to], look);
+        };
+
+        let (lane, look) = (
+            scene.lane(&client(operation.process)),
+            look(marked, &operation),
         );
-        Some(Mark {
+        scene.bars.push(Bar {
             lane,
-            column: column(timeline.failure),
-            text,
-        })
-    });
-    scene
+            from,
+            to,
+            text: whole(history, &operation),
+            look,
+        });
+        let look = if look == BarLook::Wrong {
+            ArrowLook::Wrong
+        } else {
+            ArrowLook::Matters
+        };
+        add_arrow(scene, timeline, event, [from; 2], look);
+        if let Some(end) = end {
+            add_arrow(scene, timeline, &timeline.events[end], [to; 2], look);
+        }
+    }
 }
 
 /// Adds a bar to the first lane that is free. No other lanes may exist yet.
