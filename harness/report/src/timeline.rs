@@ -25,6 +25,9 @@ const MESSAGE: [&str; 3] = ["msg", "message", "@message"];
 /// How many of the following events are looked at for one that overtakes a message.
 const OVERTAKERS_MAX: usize = 50;
 
+/// Within a longer period, only a single fault can be blamed.
+const NARROW_US: u64 = 20_000;
+
 /// Returns a time in seconds, to the microsecond: `2.104031`.
 pub fn seconds(at_ns: i64) -> String {
     format!("{:.6}", at_ns.div_euclid(1_000) as f64 / 1e6)
@@ -223,7 +226,7 @@ pub fn turning_point(timeline: &Timeline) -> Option<String> {
 }
 
 /// Returns the events at the jump in the odds: a fault with what it has discarded, or else the last event before the
-/// odds were high.
+/// odds were high. Empty if the measurement is too coarse to single one out.
 pub fn turning_events(timeline: &Timeline) -> Vec<usize> {
     let Some([before, after]) = timeline.jump() else {
         return Vec::new();
@@ -231,7 +234,12 @@ pub fn turning_events(timeline: &Timeline) -> Vec<usize> {
     let events = &timeline.events;
     let [from, to] =
         [before.at_us, after.at_us].map(|at_us| timeline.index_at(1_000 * at_us as i64));
-    let Some(fault) = (from..to).rfind(|index| events[*index].kind == Kind::Fault) else {
+    let mut faults = (from..to).filter(|index| events[*index].kind == Kind::Fault);
+    let fault = faults.next_back();
+    if after.at_us - before.at_us > NARROW_US && (fault.is_none() || faults.next().is_some()) {
+        return Vec::new();
+    }
+    let Some(fault) = fault else {
         let is_news = |it: &Event| it.is_cause && !it.is_heartbeat && it.kind != Kind::Disk;
         return Vec::from_iter(events[..to].iter().rposition(is_news));
     };

@@ -278,9 +278,8 @@ fn add_fault(scene: &mut Scene, event: &Event, from: usize, to: usize) {
         return;
     };
     if lane == scene.lanes.len() {
-        let name = if lane == 0 { FAULTS } else { "" };
         scene.lanes.push(Lane {
-            name: name.to_owned(),
+            name: FAULTS.to_owned(),
         });
     }
     scene.bars.push(Bar {
