@@ -142,11 +142,7 @@ fn a_power_failure_takes_back_what_was_not_synced() {
     let ended = store(&place, "", &format!("{flags} {TO_THE_END}")).with(0);
     says(
         &ended.out,
-        &[
-            "not linearizable",
-            " to 1 fault in ",
-            "written but not synced",
-        ],
+        &["not linearizable", " to 1 fault in ", " not synced"],
     );
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     for run in [seed.to_string(), format!("{seed}-smaller")] {

@@ -20,6 +20,10 @@ const PROMPT_NS: i64 = 5_000_000;
 /// The most characters of a log line.
 const LINE_MAX: usize = 4_000;
 
+/// Writes to a connection that are this close belong to one message, up to this many bytes.
+const JOINED_NS: i64 = 20_000;
+const JOINED_BYTES: usize = 8_192;
+
 const SIGKILL: u64 = 9;
 
 struct Builder {
@@ -55,7 +59,7 @@ pub(super) fn timeline(
     };
     builder.add_history(&run.history);
     let end_ns = 1_000 * run.simulated_us as i64;
-    journal
+    joined(journal)
         .iter()
         .for_each(|entry| builder.add_entry(entry, end_ns));
 
@@ -291,6 +295,43 @@ impl Builder {
     }
 }
 
+/// Joins the pieces of messages that were written one after another, as by a serializer without a buffer.
+fn joined(journal: &[Entry]) -> Vec<Entry> {
+    let mut entries: Vec<Entry> = Vec::new();
+    // For each connection, its last message and the time of the last piece.
+    let mut last: SortedMap<u32, (usize, i64)> = SortedMap::new();
+    for entry in journal {
+        let is_continued = |(index, at_ns): &(usize, i64)| {
+            let Entry {
+                bytes,
+                length,
+                is_blocked,
+                ..
+            } = &entries[*index];
+            // A line ends a message, but the empty line after a header does not.
+            let is_open = !bytes.ends_with(b"\n") || bytes.ends_with(b"\r\n\r\n");
+            is_open
+                && entry.at_ns - at_ns <= JOINED_NS
+                && *is_blocked == entry.is_blocked
+                && *length < JOINED_BYTES as u64
+        };
+        let earlier = last.get(&entry.connection).copied().filter(is_continued);
+        let index = earlier.map_or(entries.len(), |(index, _)| index);
+        match entries.get_mut(index) {
+            Some(message) => {
+                message.bytes.extend(&entry.bytes);
+                message.length += entry.length;
+                message.arrived_ns = entry.arrived_ns;
+            }
+            None => entries.push(entry.clone()),
+        }
+        if entry.connection > 0 {
+            last.insert(entry.connection, (index, entry.at_ns));
+        }
+    }
+    entries
+}
+
 fn response(history: &History, operation: &Operation) -> String {
     let text = whole(history, operation);
     let is_bare = operation.outcome == Outcome::Ok && text == asked(history, operation);
@@ -396,6 +437,27 @@ mod tests {
     use tribunal_histories::{EventRecord, Kind as Of, Value};
 
     use super::*;
+
+    #[test]
+    fn the_pieces_of_a_line_are_one_message() {
+        let pieces = [
+            (1, 0, "{"),
+            (2, 1, "x"),
+            (1, 2, "}\n"),
+            (1, 3, "next"),
+            (1, 90_000, "late"),
+        ];
+        let journal = pieces.map(|(connection, at_ns, text)| Entry {
+            connection,
+            at_ns,
+            bytes: text.into(),
+            ..Entry::default()
+        });
+
+        let messages: Vec<_> = joined(&journal).into_iter().map(|it| it.bytes).collect();
+
+        assert_eq!(messages, ["{}\n", "x", "next", "late"].map(str::as_bytes));
+    }
 
     #[test]
     fn a_redirected_read_and_a_blocked_message_are_followed() {
