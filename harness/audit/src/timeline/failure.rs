@@ -1,6 +1,7 @@
 //! Finds the events of a counterexample on a timeline: wrong operations, an exit, or the log lines that it quotes.
 
 use tribunal_engine::anomaly::{Anomaly, decisive, involved};
+use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_histories::SortedSet;
@@ -13,6 +14,11 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
     let Some(anomaly) = Anomaly::of(&run.history, &run.verdict) else {
         return;
     };
+    if let Anomaly::Property { nodes, .. } = &anomaly
+        && run.violated.starts_with(VIOLATED)
+    {
+        add_assertion(timeline, run, nodes.first().map(|node| node.index()));
+    }
     let events = &timeline.events;
     let (mut culprits, mut failure) = (Vec::new(), None);
 
@@ -55,6 +61,25 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
         timeline.events[index].is_culprit = true;
     }
     timeline.failure = failure;
+}
+
+/// Adds the failure of an assertion as a log line, at the end of the run that it has ended.
+fn add_assertion(timeline: &mut Timeline, run: &Outcomes, lane: Option<usize>) {
+    let at_ns = 1_000 * run.simulated_us as i64 + 999;
+    let event = Event {
+        at_ns,
+        kind: Kind::Log,
+        lane: lane.or(Some(0)),
+        text: decisive(&run.verdict)
+            .sentences
+            .first()
+            .cloned()
+            .unwrap_or_default(),
+        ..Event::default()
+    };
+    // No event refers to one after the end.
+    let end = timeline.events.partition_point(|it| it.at_ns <= at_ns);
+    timeline.events.insert(end, event);
 }
 
 /// Returns the first occurrence of each log line that is part of a text.
