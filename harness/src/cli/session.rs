@@ -191,9 +191,7 @@ impl<'a> SweepCommand<'a> {
         let exit = self.answer.exit(&conclusion);
         let mut verdict =
             json!({ "conclusion": json::conclusion(&conclusion, what), "findings": findings });
-        if !observer.assertions.is_empty() {
-            verdict["conclusion"]["assertions"] = json!(observer.assertions);
-        }
+        observer.add_assertions(&mut verdict["conclusion"]);
         let ending = Ending {
             verdict: &verdict,
             extra: observer.pictures(found.first().map(|(finding, _)| finding), options.run_limit),

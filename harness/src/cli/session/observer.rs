@@ -104,6 +104,13 @@ impl<'a> Observer<'a> {
         ControlFlow::Continue(())
     }
 
+    /// Adds the results of the assertions to the JSON of a conclusion, if there are any.
+    pub(super) fn add_assertions(&self, conclusion: &mut serde_json::Value) {
+        if !self.assertions.is_empty() {
+            conclusion["assertions"] = serde_json::json!(self.assertions);
+        }
+    }
+
     /// Lists what was checked, apart from cluster properties.
     pub(super) fn checked(&self) -> impl Iterator<Item = Checked> {
         let assertions = self.assertions.iter().filter(|it| !it.is_missed());
