@@ -32,7 +32,10 @@ struct Broker {
 
 impl Broker {
     fn apply(&mut self, request: &str) {
-        let Some((verb, Ok(job))) = request.split_once(' ').map(|(verb, job)| (verb, job.parse())) else {
+        let Some((verb, Ok(job))) = request
+            .split_once(' ')
+            .map(|(verb, job)| (verb, job.parse()))
+        else {
             return;
         };
         if verb == "put" {
@@ -44,7 +47,11 @@ impl Broker {
         }
 
         let details = json!({"open": self.jobs.len(), "free": self.free_places});
-        assert_always!(self.jobs.len() + self.free_places == PLACES, "each place is free or has a job", &details);
+        assert_always!(
+            self.jobs.len() + self.free_places == PLACES,
+            "each place is free or has a job",
+            &details
+        );
     }
 
     fn take(&mut self) -> Option<u64> {
@@ -84,7 +91,9 @@ fn main() -> io::Result<()> {
         free_places: PLACES,
         has_bug: std::env::var("BUG").is_ok_and(|it| it == "1"),
     };
-    std::fs::read_to_string(LOG)?.lines().for_each(|request| broker.apply(request));
+    std::fs::read_to_string(LOG)?
+        .lines()
+        .for_each(|request| broker.apply(request));
 
     let listener = TcpListener::bind("0.0.0.0:7000")?;
     lifecycle::setup_complete(&json!({}));
