@@ -45,7 +45,7 @@ case "${2:-} ${3:-}" in
 "known etcd-stale-read") searches "$3" 60m etcd ;;
 "known etcd-progress") searches "$3" 20m etcd/watch ;;
 "known etcd-delete") searches "$3" 20m etcd/watch --set watches=plain ;;
-"known etcd-revision") searches "$3" 20m etcd/watch --set watches=none --nodes 1 ;;
+"known etcd-revision") searches "$3" 20m etcd/watch --set watches=none --nodes 1 --faults kill ;;
 "known postgres-index") searches "$3" 10m postgres/maintenance ;;
 "known sqlite-wal-reset") searches "$3" 15m sqlite ;;
 ablation\ ?*) ablation "${@:3}" ;;
