@@ -1,6 +1,6 @@
 //! Stops a world at a moment, to look at a node: with gdb, through a core file, or by running a command beside it.
 //!
-//! The caller describes that in an [`Inspection`], and is told what happens by [`Notice`]s. The world stands still while
+//! The caller describes that in an [`Inspection`], and receives events as [`Notice`]s. The world is paused while
 //! the caller handles one.
 
 use std::fmt;

@@ -1,7 +1,7 @@
 //! Container images, without an engine.
 //!
 //! For example, a service names `store:v1`. That tag is found in `images/store.tar`. The archive's layers are unpacked
-//! into `~/.cache/tribunal/images/DIGEST/root`, unless that folder exists. Worlds cannot write there, so they are told
+//! into `~/.cache/tribunal/images/DIGEST/root`, unless that folder exists. Worlds cannot write there, so they get
 //! the folder in a [variable](VARIABLE).
 //!
 //! | module | job |

@@ -152,7 +152,7 @@ impl Plan {
             }
             stop()
         });
-        // An assertion that fails so early is a finding of the run.
+        // An assertion that fails during startup is a finding of the run.
         if let Some(failure) = cluster.failure.take_if(|_| cluster.violated.is_none()) {
             cluster.stop();
             return Err(match failure.judgement {

@@ -338,7 +338,7 @@ fn response(history: &History, operation: &Operation) -> String {
     if is_bare { text + ": ok" } else { text }
 }
 
-/// Removes the escape sequences with which a terminal is told about colours.
+/// Removes ANSI colour codes.
 fn without_colours(line: &str) -> String {
     let mut pieces = line.split("\x1b[");
     let mut text = pieces.next().unwrap_or_default().to_owned();

@@ -65,7 +65,7 @@ pub enum Progress {
     },
 }
 
-/// How an inspection has ended.
+/// The outcome of an inspection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Inspected {
     /// All was done. The number is the exit code of the command, or 0.

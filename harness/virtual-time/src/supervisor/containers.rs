@@ -1,7 +1,7 @@
 //! The mounts of [containers](crate::containers), and the files behind them.
 //!
 //! For example, a node writes `/var/lib/db/log`. The supervisor sees `/tmp/world-roots/n1/var/lib/db/log`, and the bytes
-//! go to the upper layer `n1/root/var/lib/db/log`. The node's disk is told the last of these paths.
+//! go to the upper layer `n1/root/var/lib/db/log`. The node's disk receives the last of these paths.
 
 use std::ffi::CString;
 use std::fs::{self, File};

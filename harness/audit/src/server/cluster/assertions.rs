@@ -16,7 +16,7 @@ use crate::server::assertions::{CHANNEL_IN_CONTAINER, Failed, MESSAGES};
 use crate::server::process::failure::failed;
 use crate::server::process::program::{ProgramStart, TICK};
 
-/// How long a run waits for `antithesis_setup` if the file does not say whether one comes.
+/// The timeout for `antithesis_setup`, if the file does not say whether one comes.
 const SETUP_PATIENCE: Duration = Duration::from_secs(30);
 
 /// The folder of a container whose Python files have assertions that must be reached.

@@ -60,7 +60,7 @@ pub(crate) struct Group {
     /// True if each node starts only after the previous ones are healthy.
     pub(crate) in_order: bool,
     pub(crate) after: Vec<Dependency>,
-    /// Whether random faults may hit it, once that is decided.
+    /// True if random faults may hit it. `None` until that is decided.
     pub(crate) takes_faults: Option<bool>,
     pub(crate) health: Health,
     pub(crate) stop_signal: Option<Signal>,

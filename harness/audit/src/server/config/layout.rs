@@ -22,7 +22,7 @@ use crate::server::NODES_MAX;
 pub struct Choices {
     /// The number of nodes in the group of the clients.
     pub nodes: Option<usize>,
-    /// Where to find images: `NAME=PATH`, or a path.
+    /// The locations of images: `NAME=PATH`, or a path.
     pub images: Vec<String>,
     pub image_bytes_max: Option<u64>,
     /// The names of the test templates to run. All if there are none.

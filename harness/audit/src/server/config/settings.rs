@@ -28,7 +28,7 @@ use crate::server::process::owner::ProcessOwner;
 use crate::server::process::remote::RemoteHost;
 use crate::server::test_template::{NO_CLIENTS, Templates};
 
-/// How long a service that others wait for may take to complete.
+/// The timeout for a service that must complete before others start.
 pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A subject that a file describes.

@@ -146,7 +146,7 @@ fn turn(seed: u64) -> usize {
 #[derive(Clone)]
 struct Drivers {
     turns: Turns,
-    /// How often each command was started.
+    /// The number of times each command was started.
     starts: Vec<u32>,
     /// The mean time between two commands, when the next is due, and how many more start with it.
     gap_us: u64,
