@@ -46,6 +46,8 @@ pub struct Story {
     pub decisions: Vec<(usize, bool)>,
     /// For each step, the first node that it changed.
     changed: Vec<Option<(NodeId, Vec<String>)>>,
+    /// For each step, the progress of each node after it.
+    progress: Vec<Vec<Progress>>,
 }
 
 /// A step.
@@ -99,10 +101,6 @@ pub struct Standing {
     pub last_index: u64,
     /// The last index that it knows to be committed.
     pub commit_index: u64,
-    /// The last index that it has applied.
-    pub applied_index: u64,
-    /// The first transaction for which it is prepared without knowing the outcome.
-    pub in_doubt: Option<TransactionId>,
 }
 
 impl Standing {
@@ -113,6 +111,22 @@ impl Standing {
             term: node.term,
             last_index: node.last_index,
             commit_index: node.commit_index,
+        }
+    }
+}
+
+/// The progress of a node's state machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Progress {
+    /// The last index that it has applied.
+    pub applied_index: u64,
+    /// The first transaction for which it is prepared without knowing the outcome.
+    pub in_doubt: Option<TransactionId>,
+}
+
+impl Progress {
+    fn of(node: &NodeSnapshot) -> Self {
+        Self {
             applied_index: node.applied_index,
             in_doubt: match node.facts.first() {
                 Some(Fact::InDoubt(transaction)) => Some(*transaction),
@@ -167,6 +181,14 @@ impl Story {
             standings: report.after.iter().map(Standing::of).collect(),
         });
         self.changed.push(changed.into_iter().next());
+        self.progress
+            .push(report.after.iter().map(Progress::of).collect());
+    }
+
+    /// Returns the progress of a node after a step, or the default if nodes do not show their state.
+    pub fn progress(&self, step: usize, node: usize) -> Progress {
+        let of_node = self.progress.get(step).and_then(|nodes| nodes.get(node));
+        of_node.copied().unwrap_or_default()
     }
 
     /// Returns the node that a step changed, and its changes, if nodes show their state.

@@ -242,7 +242,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
             .collect(),
         faults: log.faults()[..kept].to_vec(),
         holds: log.holds().to_vec(),
-        healed_us: driven.healed_us,
+        healed_us: log.healed_us(),
         continues: None,
     }
 }

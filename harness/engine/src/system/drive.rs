@@ -54,8 +54,6 @@ pub struct Driven {
     pub faults: Coverage,
     /// The number of events before everything was healed and the final operations began. `None` if that never happened.
     pub healed_after: Option<usize>,
-    /// The time of that moment, in microseconds.
-    pub healed_us: u64,
 }
 
 struct AuditDriver<'a> {
@@ -65,7 +63,6 @@ struct AuditDriver<'a> {
     /// For each thread, the time at which its client gives up.
     deadlines_us: SortedMap<usize, u64>,
     healed_after: Option<usize>,
-    healed_us: u64,
     stop: &'a dyn Fn() -> bool,
 }
 
@@ -87,7 +84,6 @@ pub fn drive(
         timeout_us: options.timeout_us,
         deadlines_us: SortedMap::new(),
         healed_after: None,
-        healed_us: 0,
         stop,
     };
 
@@ -98,7 +94,6 @@ pub fn drive(
         // For example, a cut does not count if no message crossed it.
         faults: covered.without(&driver.subject.idle_faults()),
         healed_after: driver.healed_after,
-        healed_us: driver.healed_us,
     }
 }
 
@@ -193,7 +188,8 @@ impl Orchestrated for AuditDriver<'_> {
 
     fn healed(&mut self) {
         self.subject.recover(self.stop);
-        self.healed_us = self.subject.now_us();
+        let now_us = self.subject.now_us();
+        self.subject.ledger().set_healed(now_us);
         let events = self.subject.ledger().events();
         self.healed_after = Some(events.len());
         self.orchestrator.read_only(workload::written(events));

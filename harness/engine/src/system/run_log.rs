@@ -21,6 +21,7 @@ pub struct RunLog {
     /// The faults, each with its time in microseconds.
     faults: Vec<(u64, Fault)>,
     holds: Vec<Hold>,
+    healed_us: u64,
     /// The steps and events, if they are recorded.
     lines: Option<Vec<TraceLine>>,
     digest: Digest,
@@ -95,6 +96,16 @@ impl RunLog {
     #[doc(hidden)]
     pub fn holds(&self) -> &[Hold] {
         &self.holds
+    }
+
+    /// Records the time at which all faults had ended and the final operations began.
+    pub(super) fn set_healed(&mut self, now_us: u64) {
+        self.healed_us = now_us;
+    }
+
+    /// Returns the time at which the final operations began, or 0 if they never did.
+    pub fn healed_us(&self) -> u64 {
+        self.healed_us
     }
 
     /// Adds an event of a client.

@@ -70,6 +70,7 @@ impl Standstill {
         };
         let unanswered_steps = UnansweredSteps {
             story,
+            stuck,
             nodes: &story.steps[stuck].standings,
             steps,
         };
@@ -121,6 +122,8 @@ fn silence(story: &Story, history: &History, late: Option<Range<usize>>) -> (Ran
 struct UnansweredSteps<'a> {
     story: &'a Story,
     steps: Range<usize>,
+    /// The step after which the nodes are in the state `nodes`.
+    stuck: usize,
     nodes: &'a [Standing],
 }
 
@@ -143,13 +146,15 @@ impl UnansweredSteps<'_> {
     /// Explains why no transaction commits: some stay in doubt and keep their locks, or all abort.
     fn transactions(&self) -> Option<(String, Vec<usize>)> {
         let later = self.steps.start.midpoint(self.steps.end)..self.steps.end;
+        let in_doubt = |step: usize, node: usize| self.story.progress(step, node).in_doubt;
         let is_blocked = |node: &usize| {
-            let steps = self.story.steps[later.clone()].iter();
-            let mut up = steps
-                .map(|step| step.standings[*node])
-                .filter(|it| it.is_up);
-            let last = self.nodes[*node].in_doubt;
-            last.is_some() && up.all(|it| it.in_doubt == last)
+            let is_up = |step: &usize| self.story.steps[*step].standings[*node].is_up;
+            let last = in_doubt(self.stuck, *node);
+            last.is_some()
+                && later
+                    .clone()
+                    .filter(is_up)
+                    .all(|step| in_doubt(step, *node) == last)
         };
         let decisions = self
             .story
@@ -175,7 +180,7 @@ impl UnansweredSteps<'_> {
         let what = format!(
             "{} stays prepared for {} and keeps its locks, because it never learns the outcome{}{others}",
             self.name(blocked),
-            self.nodes[blocked].in_doubt?,
+            in_doubt(self.stuck, blocked)?,
             self.answers(exchange.as_ref())
         );
         Some((what, steps_of(exchange.as_ref())))

@@ -87,9 +87,14 @@ pub fn spans(history: &History, end_ns: u64) -> Vec<Span> {
     spans
 }
 
-/// Returns two charts over the same time, as a part of a page: the rates, and the latencies. `of` ends their heading.
-/// Empty if there are no times.
-pub fn charts(history: &History, of: &str) -> Markup {
+/// Returns two charts over the same time, as a part of a page: the rates, and the latencies. Empty if there are no
+/// times.
+pub fn charts(history: &History) -> Markup {
+    titled_charts(history, "Rate and latency")
+}
+
+/// Returns the [`charts`] under another heading.
+pub fn titled_charts(history: &History, heading: &str) -> Markup {
     let Some(load) = Load::of(history) else {
         return Markup::default();
     };
@@ -113,7 +118,7 @@ pub fn charts(history: &History, of: &str) -> Markup {
     let times = [("p50", took(50)), ("p95", took(95)), ("p99", took(99))];
     html! {
         section.load {
-            h2 { "Rate and latency" (of) }
+            h2 { (heading) }
             (chart("operations per second", &load, &rates, false))
             (chart("latency (ms, logarithmic)", &load, &times, true))
         }
@@ -251,7 +256,7 @@ mod tests {
         assert_eq!(load.spans, [partition]);
         assert_eq!([nice(0.3), nice(120.0), nice(500.0)], [0.5, 200.0, 500.0]);
         assert_eq!(decades(&[0.4, 30.0]), [0.1, 1.0, 10.0, 100.0]);
-        let charts = charts(&history, "").into_string();
+        let charts = charts(&history).into_string();
         assert!(charts.contains("<title>partition</title>"), "{charts}");
     }
 }

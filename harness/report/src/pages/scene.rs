@@ -355,13 +355,14 @@ impl Drawing<'_> {
 
     fn arrow(&self, arrow: &Arrow) -> Markup {
         let (from, to) = (arrow.from, arrow.to);
-        let (x1, x2) = (self.x(from.1), self.x(to.1));
+        let x1 = self.x(from.1);
         let (y1, y2) = (self.edge(from.0, to.0), self.edge(to.0, from.0));
-        if arrow.look == ArrowLook::Blocked {
+        if to.1 == Arrow::NEVER {
             let stop = y2 - (y2 - y1).signum() * self.layout.lane / 2.0;
             return html! { g.arrow.blocked { path d={ "M" (round(x1)) " " (round(y1)) "V" (round(stop)) "m-5 0h10" } {} } };
         }
 
+        let x2 = self.x(to.1);
         let length = (x2 - x1).hypot(y2 - y1).max(1.0);
         let (along, across) = ((x2 - x1) / length, (y2 - y1) / length);
         // The head of the arrow: how far it extends back from the tip and to both sides.
@@ -380,7 +381,7 @@ impl Drawing<'_> {
             back_y - side_y,
         );
         let look = match arrow.look {
-            ArrowLook::Plain | ArrowLook::Blocked => "plain",
+            ArrowLook::Plain => "plain",
             ArrowLook::Matters => "matters",
             ArrowLook::Wrong => "wrong",
         };

@@ -19,7 +19,7 @@ use tribunal_report::Checked;
 use tribunal_report::directory::kept;
 use tribunal_report::event::{Event, EventLog};
 use tribunal_report::folder::write_history;
-use tribunal_report::pages::load::charts;
+use tribunal_report::pages::load::{charts, titled_charts};
 use tribunal_report::pages::run::RunPicture;
 use tribunal_report::progress::{Progress, note};
 
@@ -130,14 +130,10 @@ impl<'a> Observer<'a> {
         if let Some(finding) = finding {
             return if finding.trace.is_some() {
                 Markup::default()
+            } else if finding.shrinking.is_some() {
+                titled_charts(&finding.run.history, "Rate and latency before shrinking")
             } else {
-                charts(
-                    &finding.run.history,
-                    finding
-                        .shrinking
-                        .as_ref()
-                        .map_or("", |_| " before shrinking"),
-                )
+                charts(&finding.run.history)
             };
         }
         let Some((run, mut outcomes)) = self.busiest else {
@@ -156,7 +152,7 @@ impl<'a> Observer<'a> {
         };
         html! {
             @if let Some(picture) = picture { (picture.part(&format!("seed {}", run.seed))) }
-            @if !has_steps { (charts(&outcomes.history, "")) }
+            @if !has_steps { (charts(&outcomes.history)) }
         }
     }
 

@@ -56,8 +56,10 @@ fn lagging<'a>(story: &'a Story, read: &Operation) -> Option<(&'a str, &'a str)>
         committed = all.map(|it| it.commit_index).fold(committed, u64::max);
         own.role != Role::Leader || own.term != nodes[leader].term || own.last_index >= committed
     });
-    let is_behind = nodes.get(node)?.applied_index < nodes[leader].applied_index;
-    (is_behind && has_all).then(|| (&*story.lines[node], &*story.lines[leader]))
+    let is_behind =
+        story.progress(step, node).applied_index < story.progress(step, leader).applied_index;
+    (node < nodes.len() && is_behind && has_all)
+        .then(|| (&*story.lines[node], &*story.lines[leader]))
 }
 
 #[cfg(test)]

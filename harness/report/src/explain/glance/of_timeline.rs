@@ -226,12 +226,12 @@ impl<'a> Stage<'a> {
             .position
             .and_then(|position| history.operation(position))
         else {
-            let (to, look) = match (end, event.kind) {
-                (Some(_), _) => (to, ArrowLook::Plain),
-                (None, Kind::Message) => (from, ArrowLook::Plain),
-                (None, _) => (from, ArrowLook::Blocked),
+            let to = match (end, event.kind) {
+                (Some(_), _) => to,
+                (None, Kind::Message) => from,
+                (None, _) => Arrow::NEVER,
             };
-            return add_arrow(scene, timeline, event, [from, to], look);
+            return add_arrow(scene, timeline, event, [from, to], ArrowLook::Plain);
         };
 
         let (lane, look) = (

@@ -65,17 +65,20 @@ pub enum BarLook {
 pub struct Arrow {
     /// The lane and column where it was sent.
     pub from: (usize, usize),
-    /// The lane and column where it arrived.
+    /// The lane and column where it arrived. The column is [`Arrow::NEVER`] if a fault blocked it.
     pub to: (usize, usize),
     /// How important it is.
     pub look: ArrowLook,
 }
 
+impl Arrow {
+    /// The column of arrival of a message that a fault blocked.
+    pub const NEVER: usize = usize::MAX;
+}
+
 /// How important a message is, least important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ArrowLook {
-    /// It did not arrive.
-    Blocked,
     /// It only had to arrive.
     Plain,
     /// It belongs to an operation that contradicts the wrong one.

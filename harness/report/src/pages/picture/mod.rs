@@ -129,7 +129,7 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
             (pages::because(because))
             (part(subject))
         }
-        (load::charts(subject.history, ""))
+        (load::charts(subject.history))
     };
     let mut facts = facts(subject, &DrawnObject::of(subject));
     if !glance.headline.violated.is_empty() {
