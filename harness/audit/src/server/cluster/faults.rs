@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
-use tribunal_engine::nemesis::{DiskLoss, Fault, OwnFault};
-use tribunal_engine::system::{Damage, Kill, Pause, RunOwnFault, SetClock};
+use tribunal_engine::nemesis::{DiskLoss, Fault, Grudge, OwnFault};
+use tribunal_engine::system::{Cut, Damage, Kill, Pause, RunOwnFault, SetClock};
 use tribunal_histories::{NodeId, SortedMap};
 use tribunal_protocols::draw::{Domain, Draw};
 
@@ -28,12 +28,13 @@ impl Kill for Cluster {
         // If a node has just exited unexpectedly, that is a finding, and must not be taken for a kill.
         self.poll_nodes();
         self.nodes[node.index()].kill();
+        self.disturb_starts();
     }
 
     fn restart(&mut self, node: NodeId) {
         let node = &mut self.nodes[node.index()];
         if !node.is_up() {
-            node.retries.is_allowed = self.is_mixed;
+            node.retries.restarted(self.is_mixed);
         }
         let started = node.start().map_err(|why| {
             if node.container.is_some() {
@@ -55,6 +56,7 @@ impl Pause for Cluster {
             node.is_paused = true;
             node.signal(Signal::STOP);
         }
+        self.disturb_starts();
     }
 
     fn resume(&mut self, node: NodeId) {
@@ -66,6 +68,15 @@ impl Pause for Cluster {
     fn paused(&self) -> BTreeSet<NodeId> {
         let paused = self.nodes.iter().filter(|node| node.is_paused);
         paused.map(|node| node.id).collect()
+    }
+}
+
+impl Cut for Cluster {
+    fn cut(&mut self, grudge: &Grudge) {
+        self.network.cut(grudge);
+        if *grudge != Grudge::default() {
+            self.disturb_starts();
+        }
     }
 }
 
@@ -111,6 +122,13 @@ impl Damage for Cluster {
 }
 
 impl Cluster {
+    /// Lets the nodes that are still starting give up and try again, because they may need a node that a fault has hit.
+    fn disturb_starts(&mut self) {
+        for node in &mut self.nodes {
+            node.retries.disturb();
+        }
+    }
+
     /// Records a failure to damage a disk, because a run without its faults is not the run that was asked for.
     fn damaged(&mut self, node: NodeId, result: io::Result<()>) {
         let why = |error| format!("cannot inject a disk fault at {node}: {error}");

@@ -376,7 +376,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn as_cut(&mut self) -> Option<&mut dyn Cut> {
-        Some(&mut self.network)
+        Some(self)
     }
 
     fn as_disturb(&mut self) -> Option<&mut dyn Disturb> {

@@ -17,6 +17,9 @@ const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(30);
 
 const FIRST_RETRY: Duration = Duration::from_millis(100);
 
+/// A server may open its port before it has joined its cluster, and its clients may meanwhile succeed elsewhere.
+const SERVING: Duration = Duration::from_millis(100);
+
 /// The most restarts in a row by a service's own policy. A longer life than [`SETTLED`] ends a row.
 const RESTARTS_MAX: u32 = 30;
 const SETTLED: Duration = Duration::from_secs(10);
@@ -58,14 +61,36 @@ pub(crate) struct ServerNode {
 /// Starts a node again that has given up while it was starting in the middle of other faults, as a service manager would.
 #[derive(Debug, Default)]
 pub(crate) struct Retries {
-    /// True if it was started while faults overlapped, and has not served a client since.
-    pub(crate) is_allowed: bool,
+    /// True if it was restarted, and has not served clients since.
+    is_starting: bool,
+    /// True if another fault may have disturbed that start.
+    is_allowed: bool,
+    /// When one of its clients first succeeded since then.
+    first_success: Option<Instant>,
     /// The number of failed starts in a row, and when the next is due.
     count: u32,
     due: Option<Instant>,
 }
 
 impl Retries {
+    /// Records a restart. `is_disturbed` is true if other faults may overlap with it.
+    pub(crate) fn restarted(&mut self, is_disturbed: bool) {
+        (self.is_starting, self.is_allowed) = (true, is_disturbed);
+        self.first_success = None;
+    }
+
+    /// Records a fault at another node, which this one may need in order to start.
+    pub(crate) fn disturb(&mut self) {
+        self.is_allowed |= self.is_starting;
+    }
+
+    /// Records that a client has succeeded. The start is complete when clients have done so for [`SERVING`].
+    fn succeeded(&mut self, now: Instant) {
+        if now - *self.first_success.get_or_insert(now) >= SERVING {
+            *self = Self::default();
+        }
+    }
+
     /// Plans another start, each after twice as long. Returns false if none is allowed.
     pub(crate) fn plan(&mut self) -> bool {
         if self.is_allowed {
@@ -184,7 +209,7 @@ impl ServerNode {
     /// Records that one of its clients has succeeded. The client may have asked another node.
     pub(crate) fn has_served(&mut self) {
         if self.is_healthy() {
-            self.retries = Retries::default();
+            self.retries.succeeded(Instant::now());
         }
     }
 
@@ -255,4 +280,28 @@ pub(crate) fn accepts(
     let port = address.port();
     let failed = |error| format!("cannot connect to port {port}: {error}");
     NetworkHost::enter(host, connect).map_err(failed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_start_is_retried_only_if_a_fault_disturbed_it() {
+        let mut retries = Retries::default();
+        retries.disturb();
+        assert!(!retries.plan());
+
+        retries.restarted(false);
+        assert!(!retries.plan());
+
+        let now = Instant::now();
+        retries.succeeded(now);
+        retries.disturb();
+        assert!(retries.plan());
+
+        retries.succeeded(now + SERVING);
+        retries.disturb();
+        assert!(!retries.plan());
+    }
 }
