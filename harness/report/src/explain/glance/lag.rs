@@ -19,11 +19,14 @@ pub(super) fn headline(
         return None;
     };
     let read = history.operation(*read)?;
+    // Before a final read, its node has had time to catch up. So it does not help if others have the elements.
+    let is_final = history.function(read.function).starts_with("final-");
     let has_all = |later: Operation| {
         let output = history.value(later.output);
         let items = output.as_items().unwrap_or_default();
         Some(later.invoked) > read.returned
             && (later.key, later.outcome) == (read.key, Outcome::Ok)
+            && (!is_final || later.process == read.process)
             && elements.iter().all(|element| items.contains(element))
     };
 
