@@ -252,7 +252,7 @@ fn commands_of(page: &str) -> Vec<String> {
         } else if is_in_block {
             let (command, _remark) = line.split_once(" #").unwrap_or((line, ""));
             let command = command.trim_start_matches("$ ");
-            commands.extend(command.split(" | ").map(String::from));
+            commands.extend(pipeline(command));
         } else {
             commands.extend(line.split('`').skip(1).step_by(2).map(String::from));
         }
@@ -263,6 +263,18 @@ fn commands_of(page: &str) -> Vec<String> {
         let words = command.split(' ').take_while(|word| *word != "…");
         let words: Vec<&str> = words.map(example_of).collect();
         *command = words.join(" ");
+    }
+    commands
+}
+
+/// Splits a line at each pipe that is not in single quotes.
+fn pipeline(line: &str) -> Vec<String> {
+    let mut commands: Vec<String> = Vec::new();
+    for piece in line.split(" | ") {
+        match commands.last_mut() {
+            Some(last) if last.matches('\'').count() % 2 == 1 => *last += &format!(" | {piece}"),
+            _ => commands.push(piece.to_owned()),
+        }
     }
     commands
 }
