@@ -6,9 +6,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_checkers::Answer;
 
-use crate::conclusion::{Conclusion, Doubt, Expectations};
 use crate::coverage::{Gap, Topic};
 
 /// The beginning of the name of the violation, if an assertion or a test command has failed.
@@ -151,7 +149,7 @@ impl Assertions {
     }
 
     /// Returns the gap that the missed assertions leave, if there are any.
-    fn gap(&self) -> Option<Gap> {
+    pub(crate) fn gap(&self) -> Option<Gap> {
         let missed: Vec<_> = self.iter().filter(|it| it.is_missed()).collect();
         let names: Vec<_> = missed
             .iter()
@@ -167,23 +165,6 @@ impl Assertions {
             names.join(", ")
         );
         (!missed.is_empty()).then(|| Gap::new(Topic::Operations, text))
-    }
-}
-
-impl Conclusion {
-    /// Turns a valid verdict into an unknown one if an assertion that has to hold in some run never did.
-    #[doc(hidden)]
-    pub fn require(&mut self, assertions: &Assertions, expected: Expectations<'_>) {
-        let Some(gap) = assertions.gap().filter(|_| self.answer != Answer::Invalid) else {
-            return;
-        };
-        if expected.accept_untested.contains(&gap.topic) {
-            self.accepted.insert(gap.topic);
-            self.untested.push(Doubt::Gap(gap));
-        } else {
-            self.answer = Answer::Unknown;
-            self.doubts.push(Doubt::Gap(gap));
-        }
     }
 }
 

@@ -12,6 +12,7 @@ use tribunal_histories::SortedSet;
 
 pub use doubt::Doubt;
 
+use crate::assertions::Assertions;
 use crate::coverage::Topic;
 use crate::judge::{LINEARIZABILITY, violated_by};
 use crate::subject::{Description, Subject};
@@ -118,6 +119,21 @@ impl Conclusion {
             finish,
             elapsed,
             totals,
+        }
+    }
+
+    /// Turns a valid verdict into an unknown one if an assertion that has to hold in some run never did.
+    #[doc(hidden)]
+    pub fn require(&mut self, assertions: &Assertions, expected: Expectations<'_>) {
+        let Some(gap) = assertions.gap().filter(|_| self.answer != Answer::Invalid) else {
+            return;
+        };
+        if expected.accept_untested.contains(&gap.topic) {
+            self.accepted.insert(gap.topic);
+            self.untested.push(Doubt::Gap(gap));
+        } else {
+            self.answer = Answer::Unknown;
+            self.doubts.push(Doubt::Gap(gap));
         }
     }
 
