@@ -1,14 +1,13 @@
 //! Runs programs of a world in root folders of their own, as a container engine would.
 //!
 //! For example, the watching program [mounts](mount) an unpacked image below a writable layer at `/tmp/world-roots/n1`.
-//! It [confines](confine) a command to that folder, starts it, and gives it an [`Identity`]: user 999 on a machine
+//! It [confines](crate::confine()) a command to that folder, starts it, and gives it an [`Identity`]: user 999 on a machine
 //! called `db`. All containers share the processes and the kernel of their world.
 
 use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
-use std::process::Command;
 
 use serde::{Deserialize, Serialize};
 
@@ -38,7 +37,7 @@ pub enum Mount {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Identity {
     pub host_name: Option<String>,
-    /// The real, effective and saved ids of its user, and those of its group. They need a [confined](confine) process.
+    /// The real, effective and saved ids of its user, and those of its group. They need a [confined](crate::confine()) process.
     pub ids: Option<[[u32; 3]; 2]>,
     /// The seed of its random bytes, which then do not depend on what other programs do.
     pub seed: Option<u64>,
@@ -85,14 +84,6 @@ pub fn identify(process: u32, identity: Identity) -> io::Result<()> {
 /// Begins to copy the lines of a file, which must exist.
 pub fn tap(tap: Tap) -> io::Result<()> {
     order(ContainerOrder::Tap(tap))
-}
-
-/// Makes a command start with this root, and in this folder of it.
-pub fn confine(command: &mut Command, root: &Path, directory: &Path) -> io::Result<()> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return crate::supervisor::containers::confine(command, root, directory);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    return Err((command, root, directory, io::ErrorKind::Unsupported.into()).3);
 }
 
 /// Follows the links on a path as a process would whose root is `root`. The result is below `root`, and need not exist.

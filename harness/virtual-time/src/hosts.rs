@@ -209,7 +209,7 @@ pub fn begin() -> io::Result<()> {
 /// Returns the note of the world's branch with this index, if that has been taken. Asking costs no stop.
 #[must_use]
 pub fn branch_note(index: usize) -> Option<String> {
-    let path = Path::new(crate::FOLDER).join(crate::world::note_file(index));
+    let path = Path::new(crate::FOLDER).join(crate::folder::note_file(index));
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     rustix::fs::access(&path, rustix::fs::Access::EXISTS).ok()?;
     fs::read_to_string(path).ok()

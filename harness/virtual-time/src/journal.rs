@@ -4,7 +4,7 @@
 //! is simply repeated with a journal.
 
 use crate::hosts::Host;
-use crate::nodes::{decode, encode};
+use crate::nodes::{Loss, decode, encode};
 
 /// The kind of an [`Entry`], which says what its bytes and its length mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,6 +34,16 @@ pub enum Kind {
     TornWrite,
     /// It has undone a change of this name.
     LostName,
+}
+
+impl From<Loss> for Kind {
+    fn from(loss: Loss) -> Self {
+        match loss {
+            Loss::Write => Self::LostWrite,
+            Loss::PartOfWrite => Self::TornWrite,
+            Loss::Name => Self::LostName,
+        }
+    }
 }
 
 const KINDS: [Kind; 14] = [

@@ -42,8 +42,10 @@ mod map;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervisor;
 
+mod confine;
 #[doc(hidden)]
 pub mod containers;
+mod folder;
 #[doc(hidden)]
 pub mod hosts;
 #[doc(hidden)]
@@ -60,9 +62,12 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+#[doc(hidden)]
+pub use confine::confine;
+pub use folder::FOLDER;
 pub use outcome::{Difference, Ending, Error, Outcome};
 pub use snapshot::Snapshot;
-pub use world::{Branch, FIRST_DIFFERENCE, FOLDER, REFUSED_CALLS, ServeDisk, World};
+pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};
 
 /// Returns a digest of a file's content. Before a run is repeated, it shows whether the files that the run depends on
 /// have changed.

@@ -76,8 +76,19 @@ pub trait Disk: Debug {
     /// Carries out an [order](order_disk) of the watching program, and returns the reply.
     fn obey(&mut self, order: &str) -> io::Result<String>;
 
-    /// Returns what was lost since the last call: for each change, a kind of loss, its bytes and its file.
-    fn take_losses(&mut self) -> Vec<(crate::journal::Kind, u64, PathBuf)>;
+    /// Returns what was lost since the last call: for each change, its kind, its bytes and its file.
+    fn take_losses(&mut self) -> Vec<(Loss, u64, PathBuf)>;
+}
+
+/// A change that a power failure has undone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// A whole write.
+    Write,
+    /// A part of a write.
+    PartOfWrite,
+    /// The creation, removal or renaming of a file.
+    Name,
 }
 
 /// A function that returns the disk of a folder. It is called in the supervisor.

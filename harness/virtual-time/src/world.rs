@@ -8,10 +8,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::folder::note_file;
 use crate::nodes::OpenDisk;
-
-/// The folder of a world, as its programs see it. At the beginning, it contains only the world's [files](World::file).
-pub const FOLDER: &str = "/tmp/world";
 
 /// The file among a world's [results](World::results) that lists the unsupported system calls that programs made. It
 /// exists only if there were any.
@@ -38,14 +36,6 @@ pub(crate) struct Change {
     pub(crate) after: Duration,
     pub(crate) seed: Option<u64>,
     pub(crate) files: Vec<(String, Vec<u8>)>,
-}
-
-/// The beginning of the names of the files with the notes of branches.
-pub(crate) const NOTE_FILE: &str = "branch-";
-
-/// Returns the name of the file in [`FOLDER`] with the note of a branch.
-pub(crate) fn note_file(index: usize) -> String {
-    format!("{NOTE_FILE}{index}")
 }
 
 /// A function that serves a disk. It answers the requests that Linux sends to a FUSE device from the content of a
@@ -176,7 +166,7 @@ impl World {
         self
     }
 
-    /// Writes a [journal](crate::journal) to a file with this name in [`FOLDER`]. The run itself does not change.
+    /// Writes a [journal](crate::journal) to a file with this name in [`FOLDER`](crate::FOLDER). The run itself does not change.
     #[doc(hidden)]
     #[must_use]
     pub fn journal(mut self, name: impl Into<String>) -> Self {
@@ -184,14 +174,14 @@ impl World {
         self
     }
 
-    /// Adds a file to [`FOLDER`] before the program starts.
+    /// Adds a file to [`FOLDER`](crate::FOLDER) before the program starts.
     #[must_use]
     pub fn file(mut self, name: impl Into<String>, text: impl Into<Vec<u8>>) -> Self {
         self.files.push((name.into(), text.into()));
         self
     }
 
-    /// Adds a file to [`FOLDER`] when a program [begins](crate::hosts::begin) the test. Worlds that differ only in such
+    /// Adds a file to [`FOLDER`](crate::FOLDER) when a program [begins](crate::hosts::begin) the test. Worlds that differ only in such
     /// files can start from one [`Snapshot`](crate::Snapshot).
     #[must_use]
     pub fn late_file(mut self, name: impl Into<String>, text: impl Into<Vec<u8>>) -> Self {
@@ -234,7 +224,7 @@ impl World {
         self
     }
 
-    /// Writes a checksum of each system call to a file with this name in [`FOLDER`], for [`expect`](Self::expect).
+    /// Writes a checksum of each system call to a file with this name in [`FOLDER`](crate::FOLDER), for [`expect`](Self::expect).
     #[must_use]
     pub fn checksums(mut self, name: impl Into<String>) -> Self {
         self.checksums = Some(name.into());
@@ -274,7 +264,7 @@ impl World {
         self
     }
 
-    /// Copies the final content of [`FOLDER`] to a folder, which is created.
+    /// Copies the final content of [`FOLDER`](crate::FOLDER) to a folder, which is created.
     #[must_use]
     pub fn results(mut self, folder: impl Into<PathBuf>) -> Self {
         self.results = Some(folder.into());

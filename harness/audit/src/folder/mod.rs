@@ -18,8 +18,7 @@ use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Unsynced};
 use tribunal_engine::nemesis::DiskLoss;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
-use tribunal_virtual_time::journal::Kind;
-use tribunal_virtual_time::nodes::{Disk, DiskCall};
+use tribunal_virtual_time::nodes::{Disk, DiskCall, Loss};
 
 use self::corruption::Corruption;
 pub(crate) use self::orders::{DiskOrder, DiskReport};
@@ -49,7 +48,7 @@ pub(crate) struct Folder {
     corruption: Option<Corruption>,
     report: DiskReport,
     /// The losses of power failures that the journal does not have yet.
-    losses: Vec<(Kind, u64, PathBuf)>,
+    losses: Vec<(Loss, u64, PathBuf)>,
 }
 
 /// Returns the folder for the files that a node has removed.
@@ -397,7 +396,7 @@ impl Disk for Folder {
         Ok(serde_json::to_string(&self.report)?)
     }
 
-    fn take_losses(&mut self) -> Vec<(Kind, u64, PathBuf)> {
+    fn take_losses(&mut self) -> Vec<(Loss, u64, PathBuf)> {
         std::mem::take(&mut self.losses)
     }
 }

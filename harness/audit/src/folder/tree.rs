@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{SeekFrom, seek};
 use tribunal_engine::disk::{Change, Entry, FileId, Files};
 use tribunal_histories::{SortByIndex, SortedSet};
-use tribunal_virtual_time::journal::Kind;
+use tribunal_virtual_time::nodes::Loss;
 
 /// Gives files their ids. An id is the number of the inode, unless that belonged to a folder that was removed.
 #[derive(Debug, Default)]
@@ -71,20 +71,20 @@ impl Tree {
     }
 
     /// Names the files of the changes that a power failure has undone. The lost writes of one file are added up.
-    pub(crate) fn losses(&self, lost: &[(Change, bool)]) -> Vec<(Kind, u64, PathBuf)> {
-        let mut losses: Vec<(Kind, u64, PathBuf)> = Vec::new();
+    pub(crate) fn losses(&self, lost: &[(Change, bool)]) -> Vec<(Loss, u64, PathBuf)> {
+        let mut losses: Vec<(Loss, u64, PathBuf)> = Vec::new();
         for (change, is_torn) in lost {
             let (kind, count, path) = match change {
                 Change::Write { file, count, .. } if *is_torn => {
-                    (Kind::TornWrite, *count, self.path(*file))
+                    (Loss::PartOfWrite, *count, self.path(*file))
                 }
-                Change::Write { file, count, .. } => (Kind::LostWrite, *count, self.path(*file)),
+                Change::Write { file, count, .. } => (Loss::Write, *count, self.path(*file)),
                 Change::Names(entries) => {
                     // Only the last name of a rename matters.
                     let Some(entry) = entries.last() else {
                         continue;
                     };
-                    (Kind::LostName, 0, self.path(entry.folder).join(&entry.name))
+                    (Loss::Name, 0, self.path(entry.folder).join(&entry.name))
                 }
                 Change::Resize { .. } => continue,
             };

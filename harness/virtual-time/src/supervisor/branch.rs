@@ -15,8 +15,9 @@ use super::registers::NO_CALL;
 use super::{Awaited, Stopped, Supervisor, Thread, Wait};
 use crate::FOLDER;
 use crate::draw::{Domain, Draws};
+use crate::folder::NOTE_FILE;
 use crate::kernel::{NEVER, Time};
-use crate::world::{Change, NOTE_FILE};
+use crate::world::Change;
 
 /// How long a branch waits for the world to settle. A thread that was paused in the middle of a `fork` never does.
 const PATIENCE: Time = 100_000_000;

@@ -129,7 +129,7 @@ impl ProgramStart {
     /// Makes a command start in its folder, so that its owner can be found.
     fn place(&self, command: &mut Command) -> io::Result<()> {
         if let Some(root) = &self.inside.root {
-            return containers::confine(command, root, &self.folder);
+            return tribunal_virtual_time::confine(command, root, &self.folder);
         }
         if let Some(owner) = self.owner {
             command.env(VARIABLE, self.processes.mark(owner));

@@ -174,9 +174,11 @@ impl Supervisor {
                 let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
                 let disk = self.nodes.nodes[index].disk.as_mut().ok_or(Errno::ENODEV)?;
                 let reply = disk.obey(&order).map_err(errno)?;
-                for (kind, length, file) in disk.take_losses() {
+                for (loss, length, file) in disk.take_losses() {
                     let (now, file) = (self.kernel.now, file.as_os_str().as_encoded_bytes());
-                    self.kernel.journal.note(now, (host, 0), kind, length, file);
+                    self.kernel
+                        .journal
+                        .note(now, (host, 0), loss.into(), length, file);
                 }
                 fs::write(REPLY, reply).map_err(errno)?;
             }

@@ -1,0 +1,13 @@
+//! Starts a program in the root folder of a [container](crate::containers).
+
+use std::io;
+use std::path::Path;
+use std::process::Command;
+
+/// Makes a command start with this root, and in this folder of it.
+pub fn confine(command: &mut Command, root: &Path, directory: &Path) -> io::Result<()> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    return crate::supervisor::containers::confine(command, root, directory);
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    return Err((command, root, directory, io::ErrorKind::Unsupported.into()).3);
+}
