@@ -8,6 +8,8 @@ subject=$(dirname "$(realpath "$0")")/search/subject.toml
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 cd "$out"
+# The shim of a version manager would start dozens of processes at each restart.
+PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
 
 fail() {
     cat log
