@@ -5,7 +5,7 @@
 //! like it become lighter, and so on.
 
 use tribunal_engine::timeline::{Event, Kind, Timeline, shape};
-use tribunal_histories::{Digest, SortByIndex, SortedMap};
+use tribunal_histories::{Digest, SortByIndex, SortedMap, SortedSet};
 
 use crate::timeline::{gist, overtaker, turning_events};
 
@@ -29,6 +29,12 @@ const CULPRITS_FEW: usize = 8;
 
 /// The weights of the last notable announcements before the failure, latest first.
 const ANNOUNCEMENTS: [f64; 3] = [115.0, 90.0, 70.0];
+
+/// The weight of a node's last announcement before it gave an answer of the counterexample.
+const STATE: f64 = 80.0;
+
+/// Earlier announcements than this many are ordinary lines.
+const LINES_MAX: usize = 50;
 
 /// Events that are this close belong to one burst.
 const BURST_NS: i64 = 30_000_000;
@@ -220,6 +226,8 @@ impl<'a> Scale<'a> {
     /// update has overtaken or that answer it.
     fn consequences(&self) -> SortedMap<usize, f64> {
         let (events, mut weights) = (&self.timeline.events, SortedMap::new());
+        // For each message with an update, the last one that it has overtaken.
+        let mut overtaken = SortedMap::new();
         for (index, event) in events[..self.failure].iter().enumerate() {
             let is_turning = || self.turning.contains(&index);
             if let Some(change) = event.began.filter(|_| event.kind.is_loss() && is_turning()) {
@@ -230,11 +238,9 @@ impl<'a> Scale<'a> {
                 continue;
             }
 
-            if overtaker(self.timeline, index)
-                .is_some_and(|other| self.carries_update(&events[other]))
-            {
-                weights.insert(index, 110.0);
-            }
+            let update =
+                overtaker(self.timeline, index).filter(|it| self.carries_update(&events[*it]));
+            overtaken.extend(update.map(|update| (update, index)));
             if let Some(arrived_ns) = event.arrived_ns.filter(|_| self.carries_update(event)) {
                 let from = self.timeline.index_at(arrived_ns);
                 let mut soon = events[from..]
@@ -246,54 +252,103 @@ impl<'a> Scale<'a> {
                 weights.extend(reply.map(|distance| (from + distance, 55.0)));
             }
         }
+
+        for (update, other) in overtaken {
+            weights.extend([(update, 110.0), (other, 110.0)]);
+        }
         self.add_announcements(&mut weights);
         weights
     }
 
-    /// Weighs the last notable lines, however common their kind is, and the two messages that preceded each. Such a line
-    /// usually says that a node has a new role, and the messages say why.
+    /// Weighs notable lines, however common their kind is, and the messages that preceded them. Such a line usually says
+    /// that a node has a new role, and the messages say why.
     fn add_announcements(&self, weights: &mut SortedMap<usize, f64>) {
         let events = &self.timeline.events;
-        let is_line = |it: &Event| {
+        let is_line = |index: &usize| {
+            let it = &events[*index];
             it.kind == Kind::Log && it.is_cause && it.at_ns >= 0 && is_notable(&gist(it))
         };
-        let mut lines: Vec<usize> = Vec::new();
-        for index in (0..self.failure)
-            .rev()
-            .filter(|index| is_line(&events[*index]))
-        {
-            // Of the nodes that say the same, the first knows why.
-            match lines
-                .iter()
-                .position(|line| events[*line].text == events[index].text)
-            {
-                Some(same) => lines[same] = index,
-                None if lines.len() == ANNOUNCEMENTS.len() => break,
-                None => lines.push(index),
+        let lines: Vec<_> = (0..self.failure).filter(is_line).collect();
+        let mut raise = |index: usize, weight: f64| {
+            let known = weights.entry(index).or_default();
+            *known = known.max(weight);
+        };
+
+        // Of the nodes that say the same, the first knows why.
+        let mut texts = SortedSet::new();
+        let mut firsts = lines.clone();
+        firsts.retain(|line| texts.insert(Digest::default().then(&events[*line].text)));
+        for (rank, line) in firsts.into_iter().rev().take(LINES_MAX).enumerate() {
+            let messages = self.last_received(line);
+            // If the same message arrived twice, that may be the reason.
+            let is_twice =
+                matches!(messages[..], [one, other] if events[one].text == events[other].text);
+            let mut weight = ANNOUNCEMENTS.get(rank).copied().unwrap_or_default();
+            if is_twice {
+                weight = weight.max(ANNOUNCEMENTS[0] * self.closeness(line));
+            }
+
+            raise(line, weight);
+            for message in messages {
+                raise(message, if is_twice { weight } else { 0.55 * weight });
             }
         }
 
-        for (line, weight) in lines.into_iter().zip(ANNOUNCEMENTS) {
-            let Event { lane, at_ns, .. } = events[line];
-            let has_arrived = |index: &usize| {
-                let it = &events[*index];
-                matches!(it.kind, Kind::Message | Kind::Late)
-                    && it.to == lane
-                    && it.arrived_ns <= Some(at_ns)
-                    && self.is_between_nodes(it)
-            };
-            let recent = (0..line)
-                .rev()
-                .take_while(|index| at_ns - events[*index].at_ns < 10 * BURST_NS);
-            let messages: Vec<_> = recent.filter(has_arrived).take(2).collect();
-            for index in [line].into_iter().chain(messages.clone()) {
-                // If the same message arrived twice, that may be the reason.
-                let is_twice =
-                    matches!(messages[..], [one, other] if events[one].text == events[other].text);
-                let share = if index == line || is_twice { 1.0 } else { 0.55 };
-                let known = weights.entry(index).or_default();
-                *known = known.max(weight * share);
+        // The last line of a node says in which state it gave its part of the counterexample.
+        for response in self.observations() {
+            let own =
+                |line: &&usize| **line < response && events[**line].lane == events[response].lane;
+            if let Some(line) = lines.iter().rfind(own) {
+                raise(*line, STATE);
+                if let Some(message) = self.last_received(*line).first() {
+                    raise(*message, STATE);
+                }
             }
+        }
+    }
+
+    /// Returns the last two messages that the node of an event had recently received from other nodes, latest first.
+    fn last_received(&self, event: usize) -> Vec<usize> {
+        let events = &self.timeline.events;
+        let Event { lane, at_ns, .. } = events[event];
+        let has_arrived = |index: &usize| {
+            let it = &events[*index];
+            matches!(it.kind, Kind::Message | Kind::Late)
+                && it.to == lane
+                && it.arrived_ns <= Some(at_ns)
+                && self.is_between_nodes(it)
+        };
+        let recent = (0..event)
+            .rev()
+            .take_while(|index| at_ns - events[*index].at_ns < 10 * BURST_NS);
+        recent.filter(has_arrived).take(2).collect()
+    }
+
+    /// Returns the responses of the counterexample that observe something, unless they are too many to matter.
+    fn observations(&self) -> Vec<usize> {
+        let events = &self.timeline.events;
+        let observes = |index: &usize| {
+            let it = &events[*index];
+            it.is_culprit && it.kind == Kind::Response && !self.is_update(it)
+        };
+        let count = if self.culprits <= CULPRITS_FEW {
+            self.failure + 1
+        } else {
+            0
+        };
+        (0..count).filter(observes).collect()
+    }
+
+    /// Returns 1 for an event at a moment that matters, and less the further it is from one.
+    fn closeness(&self, index: usize) -> f64 {
+        let event_ns = self.timeline.events[index].at_ns;
+        let distances = self.anchors_ns.iter().map(|at_ns| (event_ns - at_ns).abs());
+        let closeness = REACH_NS / (REACH_NS + distances.min().unwrap_or_default() as f64);
+        // What nodes do while they start is the same in every run.
+        if event_ns < 0 {
+            closeness / 2.0
+        } else {
+            closeness
         }
     }
 
@@ -304,19 +359,8 @@ impl<'a> Scale<'a> {
     fn weight(&self, index: usize, rarity: f64) -> f64 {
         let events = &self.timeline.events;
         let event = &events[index];
-        let distances = self
-            .anchors_ns
-            .iter()
-            .map(|at_ns| (event.at_ns - at_ns).abs());
-        let closeness = REACH_NS / (REACH_NS + distances.min().unwrap_or_default() as f64);
         let failing = events[self.failure].lane;
         let is_at_failing = failing.is_some() && [event.lane, event.to].contains(&failing);
-        // What nodes do while they start is the same in every run.
-        let closeness = if event.at_ns < 0 {
-            closeness / 2.0
-        } else {
-            closeness
-        };
 
         let weight = match event.kind {
             _ if index == self.failure => return f64::MAX,
@@ -355,7 +399,7 @@ impl<'a> Scale<'a> {
             Kind::Message | Kind::Late => 45.0 * rarity,
             _ => 30.0 * rarity,
         };
-        weight * closeness * if is_at_failing { 1.3 } else { 1.0 }
+        weight * self.closeness(index) * if is_at_failing { 1.3 } else { 1.0 }
     }
 
     fn is_update(&self, event: &Event) -> bool {
@@ -421,37 +465,66 @@ fn is_notable(line: &str) -> bool {
 mod tests {
     use super::*;
 
-    #[test]
-    fn an_election_stands_out_among_thousands_of_messages() {
-        let event = |kind, lane, to: Option<usize>, text: &str| Event {
+    fn event(kind: Kind, lane: usize, to: Option<usize>, text: &str) -> Event {
+        Event {
             kind,
             lane: Some(lane),
             to,
             text: text.to_owned(),
             is_cause: true,
             ..Event::default()
-        };
+        }
+    }
+
+    /// Returns the key events of 3,000 ordinary messages, among which these events are.
+    fn key_events_with(special: impl IntoIterator<Item = (usize, Event)>) -> Vec<usize> {
         let mut events: Vec<_> = (0..3_000)
             .map(|index| event(Kind::Message, 0, Some(1), &format!("Append {index}")))
             .collect();
-        events[1_000] = event(Kind::Message, 0, Some(1), "Vote granted");
-        events[1_001] = event(Kind::Log, 1, None, "became leader");
+        for (index, event) in special {
+            events[index] = event;
+        }
         events[2_999] = event(Kind::Response, 1, Some(2), "read → nil");
         for (at_ms, event) in (0..).zip(&mut events) {
             event.at_ns = at_ms * 1_000_000;
             event.arrived_ns = event.to.map(|_| event.at_ns + 1);
         }
+
         let timeline = Timeline {
             nodes: 2,
             events,
             failure: Some(2_999),
             ..Timeline::default()
         };
+        key_events(&timeline, &[])
+    }
 
-        let key = key_events(&timeline, &[]);
+    #[test]
+    fn an_election_stands_out_among_thousands_of_messages() {
+        let key = key_events_with([
+            (1_000, event(Kind::Message, 0, Some(1), "Vote granted")),
+            (1_001, event(Kind::Log, 1, None, "became leader")),
+        ]);
 
         assert!(
             [1_000, 1_001, 2_999].iter().all(|it| key.contains(it)) && key.len() < 10,
+            "{key:?}"
+        );
+    }
+
+    #[test]
+    fn a_message_that_arrived_twice_is_shown_before_an_earlier_election() {
+        let elections = (1..10).map(|term| {
+            let line = event(Kind::Log, 1, None, &format!("leads in term {term}"));
+            (2_000 + 100 * term, line)
+        });
+        let repeated =
+            [2_098, 2_099].map(|index| (index, event(Kind::Message, 0, Some(1), "Append 7")));
+
+        let key = key_events_with(elections.chain(repeated));
+
+        assert!(
+            [2_098, 2_099, 2_100].iter().all(|it| key.contains(it)),
             "{key:?}"
         );
     }
