@@ -127,7 +127,11 @@ impl Cluster {
             let Some(container) = &group.container else {
                 continue;
             };
-            let names = container.list(Path::new(CATALOG));
+            let (mut names, templates) = (
+                container.list(Path::new(CATALOG)),
+                &self.plan.settings.templates,
+            );
+            names.retain(|name| !templates.leaves_out(container, &Path::new(CATALOG).join(name)));
             let is_folder = |name: &str| container.locate(&Path::new(CATALOG).join(name)).is_dir();
 
             // The SDK skips links to files, unless they are its arguments.

@@ -207,6 +207,17 @@ impl Templates {
             .any(|place| place.0.as_deref() == Some(group))
     }
 
+    /// Returns whether a path of a container leads into a template that the audit does not run.
+    pub(crate) fn leaves_out(&self, container: &ContainerSpec, path: &Path) -> bool {
+        let is_chosen = |folder: &Path| self.0.keys().any(|name| folder.ends_with(name));
+        let (target, all) = (
+            container.locate(path),
+            View(Some(container)).templates(Path::new(TEMPLATES)),
+        );
+        all.iter()
+            .any(|folder| !is_chosen(folder) && target.starts_with(container.locate(folder)))
+    }
+
     /// Adds the commands in the folder of a template. Returns warnings about executables that are no commands.
     fn add(
         &mut self,
