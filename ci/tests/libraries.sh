@@ -25,6 +25,7 @@ libraries=tribunal-libraries
 
 # The current releases, and misuses of them that must be found.
 valid $libraries raft-rs-0.7.0 --seeds "$seeds"
+valid $libraries raft-rs-0.7.0 --set follower_reads=true --set reads=safe --seeds 0..300
 invalid $libraries raft-rs-0.7.0 --bugs LR1 --seeds 0..50
 invalid $libraries raft-rs-0.7.0 --bugs LR2 --seeds 0..50
 valid $libraries omnipaxos-0.2.4-without-snapshots --seeds "$seeds"

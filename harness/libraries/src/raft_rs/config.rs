@@ -35,6 +35,10 @@ pub(crate) struct Config {
     pub(crate) reads: Reads,
     /// True if a follower forwards requests to its leader. Otherwise, it names the leader.
     pub(crate) forwards: bool,
+    /// True if every node answers reads itself, with an index from its leader. The context of a read names the client's
+    /// request, so a request that is repeated or duplicated reaches the leader twice with the same context.
+    #[serde(default)]
+    pub(crate) follower_reads: bool,
     /// True if the application relies on `Ready::must_sync`. What need not be synced is then written after the messages
     /// are sent.
     pub(crate) trusts_must_sync: bool,
@@ -60,6 +64,7 @@ impl Configuration for Config {
             max_inflight_msgs: 256,
             reads: Reads::Safe,
             forwards: false,
+            follower_reads: false,
             trusts_must_sync: false,
             snapshot_after: 1_000,
             shows_next_index: false,

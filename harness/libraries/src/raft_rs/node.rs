@@ -122,10 +122,17 @@ impl RaftRs {
     fn serve(&mut self, request: Request, application: &mut Application<Disk>) {
         let raft = &self.node.raft;
         let leads = raft.state == StateRole::Leader;
+        let is_index_read =
+            request.command.action == Action::Read && self.config.reads != Reads::Log;
+        if is_index_read && self.config.follower_reads {
+            let context = format!("{:?}.{}", request.client, request.sequence).into_bytes();
+            self.reads.insert(context.clone(), request);
+            return self.node.read_index(context);
+        }
         if !leads && !self.config.forwards {
             return application.reply(request, Answer::Elsewhere(node_of(raft.leader_id)));
         }
-        if leads && request.command.action == Action::Read && self.config.reads != Reads::Log {
+        if is_index_read && leads {
             self.read_count += 1;
             let context = format!("{}.{}", raft.term, self.read_count).into_bytes();
             self.reads.insert(context.clone(), request);
