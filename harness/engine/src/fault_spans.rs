@@ -7,6 +7,9 @@ use crate::nemesis::{ENDS, is_end, is_ended_by};
 /// A clock that has jumped is not a lasting fault, so this is over at once.
 const MOMENTARY: &str = "clock bump";
 
+/// A new partition replaces the previous one.
+const PARTITION: &str = "partition";
+
 /// A fault, with the positions of the events that began and ended it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultSpan {
@@ -37,6 +40,13 @@ pub fn fault_spans(history: &History) -> Vec<FaultSpan> {
             end(&mut spans, kind, what, place);
             continue;
         }
+        if kind == PARTITION {
+            let is_open = |span: &&mut FaultSpan| span.kind == PARTITION && span.ended.is_none();
+            if let Some(replaced) = spans.iter_mut().rfind(is_open) {
+                replaced.ended = Some(place);
+            }
+        }
+
         let lasts = kind != MOMENTARY && ends.iter().any(|end| is_ended_by(kind, end));
         spans.push(FaultSpan {
             began: place,
@@ -83,13 +93,14 @@ mod tests {
             event("clock bump", "clock bump n3"),
             event("restart", "restart n2"),
             event("partition", "partition n1 | n2 n3"),
+            event("partition", "partition n1 n2 | n3"),
         ];
         let history = History::from_records(events, BuildOptions::default()).expect("it is one");
         let ended = fault_spans(&history).into_iter().map(|span| span.ended);
         assert_eq!(
             ended.collect::<Vec<_>>(),
-            [None, Some(3), Some(2), None],
-            "of kill n1, kill n2, clock bump n3 and partition"
+            [None, Some(3), Some(2), Some(5), None],
+            "of kill n1, kill n2, clock bump n3 and two partitions"
         );
     }
 }

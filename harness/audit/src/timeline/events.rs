@@ -133,10 +133,13 @@ impl Builder {
             self.add(event);
         }
 
-        for span in fault_spans(history) {
-            self.timeline.events[span.began].kind = Kind::Fault;
-            if let Some(ended) = span.ended.filter(|ended| *ended != span.began) {
-                self.timeline.events[ended].began = Some(span.began);
+        let (spans, events) = (fault_spans(history), &mut self.timeline.events);
+        for span in &spans {
+            events[span.began].kind = Kind::Fault;
+        }
+        for span in &spans {
+            if let Some(ended) = span.ended.filter(|end| events[*end].kind == Kind::Remedy) {
+                events[ended].began = Some(span.began);
             }
         }
     }

@@ -135,11 +135,15 @@ function drawHistory(root, chosenEvents) {
     data.processes.forEach((_, lane) => {
       if (lane % 2 === 1) make(lanes, "rect", { class: "band", x: 0, y: y(lane) - LANE / 2, width, height: LANE });
     });
-    for (const [from, to, what] of data.faults) {
+    data.faults.forEach(([from, to, what], number) => {
       const [left, right] = [x(from) - unit / 2, to < 0 ? width : x(to) - unit / 2];
-      make(lanes, "rect", { class: "fault", x: left, y: 2, width: Math.max(2, right - left), height: height() - 8 });
-      make(lanes, "text", { class: "fault-text", x: Math.max(left, 0) + 4, y: 14 }, what);
-    }
+      const band = make(lanes, "rect", { class: "fault", x: left, y: 2, width: Math.max(2, right - left), height: height() - 8 });
+      make(band, "title", {}, what);
+      // A label ends where the next one begins.
+      const next = data.faults[number + 1];
+      const room = next ? x(next[0]) - unit / 2 - Math.max(left, 0) : Infinity;
+      make(lanes, "text", { class: "fault-text", x: Math.max(left, 0) + 4, y: 14 }, fitted(what, room));
+    });
     for (const [column, skipped] of data.breaks) {
       if (column < first || column > last) continue;
       const at = x(column) - unit / 2;

@@ -1,6 +1,7 @@
 //! A failure of real programs at a glance: the key events of its timeline, as a list and as a picture.
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_histories::{History, SortedSet};
 
@@ -166,14 +167,18 @@ impl<'a> Stage<'a> {
             columns: self.columns.len(),
             ..Scene::default()
         };
-        for &(begin, end) in self
+        let faults = fault_spans(history);
+        for &(begin, _) in self
             .spans
             .iter()
             .filter(|it| events[it.0].kind == Kind::Fault)
         {
-            // A hold has no event for its end.
-            let is_momentary = || events[begin..].iter().all(|it| it.began != Some(begin));
-            let end = end.or_else(|| is_momentary().then_some(begin));
+            let fault = faults
+                .iter()
+                .find(|it| Some(it.began) == events[begin].position);
+            let ended = fault.and_then(|it| it.ended);
+            let end =
+                ended.and_then(|ended| events.iter().position(|it| it.position == Some(ended)));
             add_fault(
                 &mut scene,
                 &events[begin],
@@ -269,7 +274,7 @@ fn add_fault(scene: &mut Scene, event: &Event, from: usize, to: usize) {
         scene
             .bars
             .iter()
-            .all(|bar| bar.lane != *lane || bar.to < from)
+            .all(|bar| bar.lane != *lane || bar.to <= from)
     };
     let Some(lane) = (0..FAULT_LANES_MAX)
         .find(is_free)
