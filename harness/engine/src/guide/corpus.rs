@@ -47,11 +47,19 @@ pub struct Corpus {
 struct Known {
     /// The number of runs that have reached it, or have branched off at it.
     visits: u64,
-    /// The plan, the seed and the moment of the first run that has reached it and can branch there.
+    /// The plan, the seed and the moment of the run that has reached it soonest and can branch there.
     place: Option<(usize, u64, u8)>,
     /// For a goal, the number of runs that have reached it and were no branches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     roots: Option<u64>,
+}
+
+impl Known {
+    /// Counts a run that has reached it. The sooner a run does, the more time its branches have.
+    fn visit(&mut self, place: Option<(usize, u64, u8)>) {
+        self.visits += 1;
+        self.place = self.place.into_iter().chain(place).min_by_key(|it| it.2);
+    }
 }
 
 impl Corpus {
@@ -242,19 +250,12 @@ impl Brancher {
         let (before, mut seen) = (corpus.situations.len(), SortedSet::new());
         for (situation, at_us) in situations.into_iter().filter(|it| seen.insert(it.0)) {
             let known = corpus.situations.entry(situation).or_default();
-            known.visits += 1;
-            known.place = known.place.or(place(at_us));
+            known.visit(place(at_us));
         }
         for (goal, at_us) in timeline.goals {
             let known = corpus.goals.entry(goal).or_default();
-            known.visits += 1;
+            known.visit(place(at_us));
             *known.roots.get_or_insert(0) += u64::from(is_root);
-            // The sooner a run reaches a goal, the more time its branches have.
-            known.place = known
-                .place
-                .into_iter()
-                .chain(place(at_us))
-                .min_by_key(|it| it.2);
         }
         news.push((corpus.situations.len() - before) as u64);
     }
