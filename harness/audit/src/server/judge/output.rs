@@ -21,7 +21,7 @@ pub(super) struct JudgedOutput {
     pub(super) violation: Option<(String, Verdict)>,
     /// The number of matching lines for each property that must sometimes hold.
     pub(super) probes: SortedMap<&'static str, u64>,
-    /// Digests of the templates of lines, each with the time at which it first appeared.
+    /// Digests of the templates of lines, each with a time by which it had appeared, so that a branch can keep it.
     pub(super) situations: SortedMap<u64, u64>,
     /// The same for those properties.
     pub(super) goals: SortedMap<u64, u64>,
@@ -69,7 +69,7 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
 fn note(reached: &mut SortedMap<u64, u64>, situation: &str, line: &Line) {
     reached
         .entry(Digest::default().then(situation).0)
-        .or_insert(line.at_us);
+        .or_insert(line.until_us);
 }
 
 fn forbidden(properties: &OutputProperties, line: &Line) -> Option<(String, Verdict)> {
@@ -152,6 +152,7 @@ mod tests {
         let lines = texts.iter().zip(0..).map(|(text, index)| Line {
             node: NodeId(index),
             at_us: 0,
+            until_us: 200,
             text: text.to_string(),
         });
         let properties = toml::from_str::<OutputTable>(TABLE)
@@ -195,5 +196,6 @@ mod tests {
             ),
             (2, 1, 1)
         );
+        assert!(reached.goals.values().eq([&200]));
     }
 }

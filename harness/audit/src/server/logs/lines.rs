@@ -19,11 +19,12 @@ pub(crate) struct LogLengths {
     lengths: SortedMap<u64, Vec<usize>>,
 }
 
-/// A line that a node has printed, with the last moment before it at which the lengths were recorded.
+/// A line that a node has printed, between two moments at which the lengths were recorded.
 #[derive(Debug)]
 pub(crate) struct Line {
     pub(crate) node: NodeId,
     pub(crate) at_us: u64,
+    pub(crate) until_us: u64,
     pub(crate) text: String,
 }
 
@@ -62,7 +63,12 @@ impl LogLengths {
                 {
                     read[node.index()] += line.len();
                     let text = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
-                    lines.push(Line { node, at_us, text });
+                    lines.push(Line {
+                        node,
+                        at_us,
+                        until_us: *until_us,
+                        text,
+                    });
                 }
             }
             at_us = *until_us;
@@ -100,6 +106,9 @@ mod tests {
             lengths.note(second * 1_000_000);
         }
         let last = lengths.lines().pop().unwrap();
-        assert_eq!((last.at_us, &*last.text), (3_000_000, "second 4"));
+        assert_eq!(
+            (last.at_us, last.until_us, &*last.text),
+            (3_000_000, 4_000_000, "second 4")
+        );
     }
 }
