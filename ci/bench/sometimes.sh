@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Counts the runs that searches need for a bug behind three rare conditions, with and without `Sometimes` assertions on
-# the first two. The program is harness/examples/compose/broker/src/bin/stages.rs.
-# usage: ci/bench/sometimes.sh path/to/tribunal [SEARCHES [BUDGET]]
+# Counts the runs that searches need for a bug behind three rare conditions, if the first two have `Sometimes`
+# assertions, ordinary log lines or nothing, and with feedback switched off. The program is
+# harness/examples/compose/broker/src/bin/stages.rs.
+# usage: [ARMS="sometimes log none off"] ci/bench/sometimes.sh path/to/tribunal [SEARCHES [BUDGET]]
 set -euo pipefail
 tribunal=$(realpath "${1:?path to the tribunal binary}")
 top=$(realpath "$(dirname "$0")/../..")
@@ -21,11 +22,13 @@ command = ["/stages", "{hints}"]
 END
 
 for search in $(seq "${2:-10}"); do
-    for hints in sometimes none; do
-        "$tribunal" audit subject.toml --set hints=$hints --virtual-time --faults none --time-limit 10 --shrink off \
+    for arm in ${ARMS:-sometimes log none off}; do
+        flags=(--set "hints=$arm")
+        [ "$arm" != off ] || flags=(--without feedback)
+        "$tribunal" audit subject.toml "${flags[@]}" --virtual-time --faults none --time-limit 10 --shrink off \
             --seeds "${search}0000.." --budget "${3:-10m}" --expect invalid --message-format json --jobs 1 --quiet >log &&
             result=found || result=missed
-        echo "search $search, $hints: $result in $(grep -c '^{"event":"run"' log) runs"
+        echo "search $search, $arm: $result in $(grep -c '^{"event":"run"' log) runs"
         rm -rf target
     done
 done

@@ -15,12 +15,19 @@ fn wait_for_condition() {
 
 fn main() {
     let has_hints = std::env::args().any(|it| it == "sometimes");
+    let log = |line: &str| {
+        if std::env::args().any(|it| it == "log") {
+            eprintln!("{line}");
+        }
+    };
     antithesis_init();
 
     wait_for_condition();
     assert_sometimes!(has_hints, "the first condition holds");
+    log("first condition");
     wait_for_condition();
     assert_sometimes!(has_hints, "the second condition holds");
+    log("second condition");
     wait_for_condition();
     assert_unreachable!("all three conditions hold");
     loop {
