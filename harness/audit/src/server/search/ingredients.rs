@@ -137,12 +137,18 @@ impl Ingredients {
             }
             Focus::Race => {
                 // Long and frequent holds let more happen in one race, but starve the operations that wait for locks.
+                // Bugs need either kind, so each gets half of the races.
                 let step_us = self.operation_us.max(4 * SHORTEST_US);
-                let longest_us = spread(draw, step_us / 4, RACE_OPERATIONS * step_us);
+                let most_us = RACE_OPERATIONS * step_us;
+                let (longest_us, overlaps) = if draw.chance(500_000) {
+                    (spread(draw, 2 * step_us, most_us), [4, 8, 16])
+                } else {
+                    (spread(draw, step_us / 4, most_us / 2), [2, 4, 8])
+                };
                 let longest_us = longest_us.min(self.scale_us);
                 let aim = Aim::Race {
                     longest_us,
-                    mean_us: longest_us / draw.pick(&[2, 4, 8]),
+                    mean_us: longest_us / draw.pick(&overlaps),
                 };
                 AimedLane::new(vec![&HOLD_THREAD], aim, begin_us)
             }
