@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::digest::Digest;
 use crate::node::NodeId;
 use crate::node_set::NodeSet;
-use crate::primaries::{HistoryClaim, PrimariesView};
+use crate::primaries::{HistoryClaim, PrimariesView, Zxid};
 use crate::quorum::Quorum;
 use crate::transaction::{CommitmentView, TransactionId};
 use crate::value::Value;
@@ -136,6 +136,13 @@ pub enum Facet<'a> {
     Replicas(NodeSet),
     /// Its part in a broadcast with primaries, each of which has its own epoch.
     Primaries(PrimariesView<'a>),
+    /// Like [`Replicas`](Self::Replicas), for a primary that also serves reads.
+    Primary {
+        /// The members of its view.
+        members: NodeSet,
+        /// The round of the last read that it has answered in this view, or 0. Each read begins a round.
+        served_round: u64,
+    },
 }
 
 /// A record of a table that spreads from node to node.
@@ -453,6 +460,30 @@ pub enum Claim {
     },
     /// A node asks another to reach a member on its behalf.
     AskedToReach(NodeId),
+    /// A node votes for a leader, and says how new that leader's history is (ZooKeeper: `Notification`).
+    Elects {
+        /// The round of the election.
+        round: u64,
+        /// The node that gets the vote.
+        leader: NodeId,
+        /// The current epoch and the last transaction of that node.
+        history: (u64, Zxid),
+        /// False if the sender already follows or leads.
+        is_looking: bool,
+    },
+    /// A follower reports the last epoch that it has promised (ZAB: CEPOCH).
+    ReportsEpoch(u64),
+    /// A follower joins the epoch of the message, and reports its current epoch and last transaction (ZAB: ACK-E).
+    ReportsHistory(u64, Zxid),
+    /// A backup confirms that it knows of no newer view, in this round of reads.
+    ConfirmsRound(u64),
+    /// A node lists the nodes that have a tombstone.
+    KnowsHolders {
+        /// The tombstone.
+        tombstone: TableEntry,
+        /// The number of nodes that have it.
+        holders: usize,
+    },
 }
 
 /// A value in a slot under a ballot, which is what nodes vote for in Paxos (`Voting.tla`: `votes`).

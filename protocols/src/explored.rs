@@ -52,7 +52,7 @@ pub trait Explored: Staged {
     /// option that changes its steps, crashes, slow disks, late packets. `tribunal explore PROTOCOL` begins with them.
     const QUICK: &'static [SearchPreset] = &[];
 
-    /// The recommended larger searches. `tribunal explore PROTOCOL` ends with the first one.
+    /// The recommended larger searches. `tribunal explore PROTOCOL` completes the first one, which takes seconds.
     const GRID: &'static [SearchPreset] = &[];
 
     /// Returns whether a message belongs to an election, including how a new leader learns what was accepted before. A

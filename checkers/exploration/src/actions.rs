@@ -16,6 +16,9 @@ use super::runner::{ActionResult, CrashPoint, SearchAction, initiator};
 use super::search::Search;
 use super::state::SearchState;
 
+/// The number of oldest unsynced writes of which an unordered disk loses every subset.
+const UNORDERED_WRITES_MAX: usize = 4;
+
 impl Search {
     /// Adds every action that is possible in a state, always in the same order.
     pub(super) fn add_actions(&self, state: &SearchState, actions: &mut Vec<SearchAction>) {
@@ -336,14 +339,8 @@ impl Search {
             if !cluster.is_up(node) {
                 steps.extend(may_restart.then_some(Step::Restart { node }));
             } else if self.may_crash(state) {
-                let loss = CrashLoss::All;
-                steps.push(Step::Crash { node, loss });
-                // Its writes may have reached the disk already, even though the node was not told.
-                if self.setup.sync == SyncMode::Explicit && cluster.node(node).unsynced_count() > 0
-                {
-                    let loss = CrashLoss::Last(0);
-                    steps.push(Step::Crash { node, loss });
-                }
+                let losses = self.losses(cluster.node(node).unsynced_count());
+                steps.extend(losses.into_iter().map(|loss| Step::Crash { node, loss }));
             }
         }
 
@@ -353,6 +350,24 @@ impl Search {
                 false => actions.push(SearchAction::of(step)),
             }
         }
+    }
+
+    /// Lists what a crash may do to so many unsynced writes.
+    fn losses(&self, writes: usize) -> Vec<CrashLoss> {
+        let mut losses = vec![CrashLoss::All];
+        if self.setup.sync == SyncMode::Immediate || writes == 0 {
+            return losses;
+        }
+
+        // The writes may have reached the disk already, even though the node was not told.
+        losses.push(CrashLoss::Last(0));
+        if self.unordered_disks {
+            let all = (1_u64 << writes.min(UNORDERED_WRITES_MAX)) - 1;
+            let end = all + u64::from(writes > UNORDERED_WRITES_MAX);
+            losses.extend((1..end).map(CrashLoss::Some));
+            losses.extend((0..).take(writes).map(CrashLoss::Torn));
+        }
+        losses
     }
 
     /// Adds the cut of each link that is whole, and the healing of all cuts.
@@ -425,7 +440,7 @@ fn crash_during(step: &Step, effects: usize) -> Step {
 }
 
 /// Returns every subset, the empty one first: of {n1, n3} these are {}, {n1}, {n3} and {n1, n3}.
-fn subsets(of: NodeSet) -> impl Iterator<Item = NodeSet> {
+pub(super) fn subsets(of: NodeSet) -> impl Iterator<Item = NodeSet> {
     let all = of.bits();
     let mut next = Some(0_u64);
     std::iter::from_fn(move || {

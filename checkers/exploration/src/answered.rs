@@ -3,7 +3,7 @@
 //! For example, a search without election timeouts visits every state of a Raft cluster in which `write x 1` is never
 //! answered. It finds nothing wrong, and shows nothing.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use tribunal_histories::{EventRecord, Kind, Process};
 use tribunal_protocols::Cluster;
@@ -12,10 +12,11 @@ use tribunal_protocols::Cluster;
 #[derive(Debug)]
 pub(super) struct AnsweredOperations(Vec<Vec<Answers>>);
 
+/// Each is 0 or 1, so that a checkpoint can store it like a counter.
 #[derive(Debug, Default)]
 struct Answers {
-    has_succeeded: AtomicBool,
-    was_refused: AtomicBool,
+    has_succeeded: AtomicU64,
+    was_refused: AtomicU64,
 }
 
 impl AnsweredOperations {
@@ -34,12 +35,20 @@ impl AnsweredOperations {
                 && let Some(answers) = operations.get(sequence as usize - 1)
             {
                 match event.kind {
-                    Kind::Ok => answers.has_succeeded.store(true, Ordering::Relaxed),
-                    Kind::Fail => answers.was_refused.store(true, Ordering::Relaxed),
+                    Kind::Ok => answers.has_succeeded.store(1, Ordering::Relaxed),
+                    Kind::Fail => answers.was_refused.store(1, Ordering::Relaxed),
                     Kind::Invoke | Kind::Info => {}
                 }
             }
         }
+    }
+
+    /// Returns all flags, for a checkpoint.
+    pub(super) fn counters(&self) -> impl Iterator<Item = &AtomicU64> {
+        self.0
+            .iter()
+            .flatten()
+            .flat_map(|answers| [&answers.has_succeeded, &answers.was_refused])
     }
 
     /// Returns the operations that never succeeded. With `even_refused`, those that were refused count as answered.
@@ -49,8 +58,8 @@ impl AnsweredOperations {
         even_refused: bool,
     ) -> Vec<&'o str> {
         let is_missing = |answers: &Answers| {
-            let refused = even_refused && answers.was_refused.load(Ordering::Relaxed);
-            !refused && !answers.has_succeeded.load(Ordering::Relaxed)
+            let refused = even_refused && answers.was_refused.load(Ordering::Relaxed) > 0;
+            !refused && answers.has_succeeded.load(Ordering::Relaxed) == 0
         };
         let answers = self.0.iter().flatten();
         let all = operations.iter().flatten().zip(answers);

@@ -4,12 +4,14 @@
 //! every packet arrives and every write reaches its disk, so that n1 leads. Only then does the search begin, with its
 //! whole budget left.
 
+use tribunal_checkers::properties::PropertyInfo;
 use tribunal_histories::NodeSet;
 use tribunal_protocols::cluster::{Observer, Setup};
 use tribunal_protocols::{Cluster, Step};
 
 use super::bounds::{Atomicity, Budget, Reductions};
 use super::runner::{ActionRunner, SearchAction};
+use super::state::CheckerState;
 
 /// Why a search cannot begin.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,6 +42,8 @@ const STEPS_MAX: usize = 10_000;
 pub(super) struct InitialState {
     pub(super) cluster: Cluster,
     pub(super) steps: Vec<Step>,
+    /// The checkers, which have seen these steps.
+    pub(super) checkers: CheckerState,
 }
 
 impl InitialState {
@@ -47,10 +51,15 @@ impl InitialState {
     ///
     /// # Errors
     /// One of them cannot be taken.
-    pub(super) fn of(setup: &Setup, budget: &Budget) -> Result<Self, QuestionError> {
+    pub(super) fn of(
+        setup: &Setup,
+        budget: &Budget,
+        properties: &[&'static PropertyInfo],
+    ) -> Result<Self, QuestionError> {
         let mut initial = Self {
             cluster: started(setup, budget, &mut ()),
             steps: Vec::new(),
+            checkers: CheckerState::of(properties),
         };
         // Nodes may have sent messages when they started.
         if !budget.begin.is_empty() {
@@ -64,6 +73,7 @@ impl InitialState {
             initial.settle()?;
         }
 
+        initial.show(setup, budget);
         Ok(initial)
     }
 
@@ -89,6 +99,7 @@ impl InitialState {
                 ..Reductions::NONE
             },
             absorbs_clients: true,
+            syncs: false,
         };
 
         let name = step.to_string();
@@ -112,12 +123,12 @@ impl InitialState {
         }
     }
 
-    /// Starts a second cluster, and shows an observer everything that happens in it until the search begins.
-    pub(super) fn show(&self, setup: &Setup, budget: &Budget, observer: &mut dyn Observer) {
-        let mut cluster = started(setup, budget, observer);
+    /// Starts a second cluster, and shows the checkers everything that happens in it until the search begins.
+    fn show(&mut self, setup: &Setup, budget: &Budget) {
+        let mut cluster = started(setup, budget, &mut self.checkers);
         for step in &self.steps {
             cluster
-                .take(step, observer)
+                .take(step, &mut self.checkers)
                 .expect("steps that were taken once are taken again");
         }
     }

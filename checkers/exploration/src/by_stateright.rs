@@ -6,10 +6,10 @@ use std::sync::atomic::Ordering;
 
 use stateright::{Checker, HasDiscoveries, Model, Path, Property};
 
-use super::begin::QuestionError;
 use super::bounds::{Limits, Strategy};
 use super::config::{SearchConfig, search_of};
 use super::found::{Cut, Found, found};
+use super::options::{SearchDetails, SearchError, SearchOptions};
 use super::runner::SearchAction;
 use super::search::Search;
 use super::state::SearchState;
@@ -17,6 +17,9 @@ use super::{Progress, levels};
 
 /// The most states that may wait in stateright's queue: about 150 MB, which take less than a second to find.
 const WAITING_MAX: usize = 60_000;
+
+/// With less memory than this, stateright's queue does not fit.
+pub(super) const MEMORY_MIN: usize = 512 << 20;
 
 /// The one property that stateright checks.
 const NOTHING_WRONG: &str = "nothing wrong";
@@ -45,10 +48,11 @@ impl Model for Search {
 /// Searches with stateright. If too many states wait in its queue, the search goes on [by levels](levels).
 pub(super) fn search(
     question: SearchConfig,
+    options: &SearchOptions,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> Result<Found, QuestionError> {
+) -> Result<(Found, SearchDetails), SearchError> {
     let (limits, strategy, threads) = (question.limits, question.strategy, question.threads);
-    let mut search = search_of(question.clone())?;
+    let mut search = search_of(question.clone(), options)?;
     if strategy == Strategy::BreadthFirst {
         search.waiting_max = WAITING_MAX;
     }
@@ -57,12 +61,12 @@ pub(super) fn search(
         .checker()
         .threads(threads.max(1))
         .finish_when(HasDiscoveries::AnyFailures);
-    let (narrow, is_too_wide) = match strategy {
+    let (narrow, details, is_too_wide) = match strategy {
         Strategy::DepthFirst => finish(builder.spawn_dfs(), limits, watch),
         _ => finish(builder.spawn_bfs(), limits, watch),
     };
     if !is_too_wide {
-        return Ok(narrow);
+        return Ok((narrow, details));
     }
 
     // stateright cannot hand its states over, so the search begins again.
@@ -72,9 +76,10 @@ pub(super) fn search(
         ..std::cmp::max_by_key(narrow.progress, *progress, |progress| progress.distinct)
     };
     let watch = &mut |progress: &Progress| watch(&furthest(progress));
-    let mut wide = levels::search(&search_of(question)?, threads, limits, watch);
+    let (mut wide, details) =
+        levels::search(&search_of(question, options)?, threads, options, watch)?;
     wide.progress = furthest(&wide.progress);
-    Ok(wide)
+    Ok((wide, details))
 }
 
 /// Watches a search until it ends. Also returns whether it ended only because it is too wide.
@@ -82,7 +87,7 @@ fn finish(
     checker: impl Checker<Search>,
     limits: Limits,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
-) -> (Found, bool) {
+) -> (Found, SearchDetails, bool) {
     let mut cut = None;
     while cut.is_none() && !checker.is_done() {
         cut = Cut::reached(&measure(&checker), limits, watch);
@@ -102,7 +107,15 @@ fn finish(
     }
 
     let is_too_wide = search.is_too_wide.load(Ordering::Relaxed) && cut.is_none() && path.is_none();
-    (found(search, measure(&checker), cut, path), is_too_wide)
+    let details = SearchDetails {
+        fair_states: search.fair_states(),
+        ..SearchDetails::default()
+    };
+    (
+        found(search, measure(&checker), cut, path),
+        details,
+        is_too_wide,
+    )
 }
 
 fn measure(checker: &impl Checker<Search>) -> Progress {

@@ -12,6 +12,8 @@ use super::begin::{InitialState, QuestionError};
 use super::bounds::{Budget, Limits, Reductions, Strategy};
 use super::cost::Cost;
 use super::coverage::Coverage;
+use super::fair::FairCheck;
+use super::options::SearchOptions;
 use super::runner::ActionRunner;
 use super::search::{self, KnownAnswers, Search, WRONG_HISTORY};
 use super::seen::KnownHistories;
@@ -74,7 +76,20 @@ impl SearchConfig {
 }
 
 /// Builds the model that is searched.
-pub(super) fn search_of(question: SearchConfig) -> Result<Search, QuestionError> {
+pub(super) fn search_of(
+    question: SearchConfig,
+    options: &SearchOptions,
+) -> Result<Search, QuestionError> {
+    let initial = InitialState::of(&question.setup, &question.budget, &question.properties)?;
+    search_from(initial, question, options)
+}
+
+/// Builds a model with this first state.
+pub(super) fn search_from(
+    initial: InitialState,
+    question: SearchConfig,
+    options: &SearchOptions,
+) -> Result<Search, QuestionError> {
     let protocol = question.setup.protocol;
     let request = |operation: &String| {
         let unknown = || QuestionError::Operation {
@@ -95,6 +110,8 @@ pub(super) fn search_of(question: SearchConfig) -> Result<Search, QuestionError>
     // which may lie on the order that is left out.
     reductions.order &=
         trace_bounds.is_none() && !matches!(question.strategy, Strategy::RandomWalks { .. });
+    // A lasso continues the steps of its path, so the state at its end must be the one that they lead to.
+    reductions.inert &= options.fairness.is_none();
     let renamings = search::renamings(
         &question.setup,
         &budget,
@@ -102,7 +119,6 @@ pub(super) fn search_of(question: SearchConfig) -> Result<Search, QuestionError>
         trace_bounds.as_ref(),
         reductions,
     );
-    let initial = InitialState::of(&question.setup, &budget)?;
     let answered = AnsweredOperations::none_of(budget.operations.iter().map(Vec::len));
 
     Ok(Search {
@@ -127,6 +143,8 @@ pub(super) fn search_of(question: SearchConfig) -> Result<Search, QuestionError>
         verdicts: KnownAnswers::default(),
         misfit: OnceLock::new(),
         finally,
+        fair: options.fairness.map(FairCheck::new),
+        unordered_disks: options.unordered_disks,
         endings: KnownAnswers::default(),
         kinds: RwLock::default(),
         waiting_max: usize::MAX,

@@ -97,6 +97,11 @@ impl Coverage {
             .filter(|(_, count)| *count > 0)
     }
 
+    /// Returns all counters, for a checkpoint.
+    pub(super) fn counters(&self) -> impl Iterator<Item = &AtomicU64> {
+        self.steps.iter().chain([&self.hit, &self.tested])
+    }
+
     /// Returns the probes that were hit.
     pub(super) fn probes(&self) -> impl Iterator<Item = &'static str> {
         marked(self.probes, &self.hit)

@@ -7,6 +7,7 @@ use tribunal_protocols::cluster::Setup;
 use super::begin::QuestionError;
 use super::config::{SearchConfig, search_of};
 use super::found::steps_of;
+use super::options::SearchOptions;
 use super::runner::{ActionKind, SearchAction};
 use super::search::{NOT_LIVE, Search, WRONG_HISTORY};
 use super::state::SearchState;
@@ -26,7 +27,7 @@ pub fn serve(
     draw: Draw,
 ) -> Result<(), QuestionError> {
     // People want to see both orders of two actions.
-    let mut search = search_of(question)?;
+    let mut search = search_of(question, &SearchOptions::default())?;
     search.reductions.order = false;
     Explorer { search, draw }.checker().serve(address);
     Ok(())

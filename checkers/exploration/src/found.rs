@@ -34,6 +34,7 @@ pub enum Cut {
 
 impl Cut {
     /// Returns why a search has to end now, if it has to. `watch` sleeps for a moment.
+    #[cfg(feature = "stateright")]
     pub(super) fn reached(
         progress: &Progress,
         limits: Limits,
@@ -119,6 +120,9 @@ pub(super) fn found(
     if endless > 0 {
         cut = cut.or(Some(Cut::Endless(endless)));
     }
+    if let Some(why) = search.fair.as_ref().and_then(|fair| fair.undecided.get()) {
+        cut = Some(Cut::Stopped(why.clone()));
+    }
     if let Some(why) = search.misfit.get() {
         cut = Some(Cut::Misfit(why.clone()));
     }
@@ -131,10 +135,15 @@ pub(super) fn found(
             None => search.violated_in_the_end(last).map(str::to_owned),
         });
         let violated = violated.unwrap_or_else(|| NOT_LIVE.to_owned());
+        let stuck = last
+            .filter(|last| last.violation.is_none())
+            .zip(search.fair.as_ref());
+        let lasso = stuck
+            .and_then(|(last, fair)| fair.lasso(search, &last.cluster, search.finally.as_ref()?));
         let places = places_of(search, &path);
         let actions: Vec<_> = path.into_iter().filter_map(|(_, action)| action).collect();
         SearchPath {
-            steps: steps_of(search, &actions),
+            steps: [steps_of(search, &actions), lasso.unwrap_or_default()].concat(),
             actions: actions.len(),
             violated,
             places,

@@ -29,7 +29,9 @@
 //! | `runner` | carries out an action, which may be many steps |
 //! | `alike`, `commuting` | leave out states that differ only in names, and orders that lead to the same state |
 //! | `by_stateright` | lets stateright search the model |
-//! | `levels` | searches breadth-first where states no longer fit in memory, and in builds without the feature `stateright` |
+//! | `levels` | searches breadth-first without storing states: on disk, with checkpoints, in shards, and in builds without the feature `stateright` |
+//! | `deep` | searches around a state of a simulated run |
+//! | `fair` | looks for fair cycles in which an operation never completes |
 //! | `recovery` | would the cluster answer if no further fault happened? |
 //! | `trace_bounds` | searches around a known failure for a shorter trace |
 //! | `walks` | random walks, where there are too many states |
@@ -45,10 +47,14 @@ mod commuting;
 mod config;
 mod cost;
 mod coverage;
+mod deep;
 #[cfg(feature = "stateright")]
 mod explorer;
+mod fair;
 mod found;
+mod identity;
 mod levels;
+mod options;
 mod recovery;
 mod runner;
 mod search;
@@ -61,10 +67,17 @@ pub use begin::QuestionError;
 pub use bounds::{Asked, Atomicity, Budget, KINDS_MAX, Limits, Reductions, Strategy, Timeouts};
 pub use config::SearchConfig;
 use config::search_of;
+#[doc(hidden)]
+pub use deep::{DeepState, Neighbourhood, Surroundings};
 #[cfg(feature = "stateright")]
 #[doc(hidden)]
 pub use explorer::{Draw, serve};
+#[doc(hidden)]
+pub use fair::{LOOP_BEGINS, loop_of};
 pub use found::{Cut, Found, SearchPath};
+pub use options::{
+    Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, ShardSummary, Storage,
+};
 #[doc(hidden)]
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
 #[doc(hidden)]
@@ -82,20 +95,46 @@ pub fn explore(
     question: SearchConfig,
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
 ) -> Result<Found, QuestionError> {
-    let (limits, threads) = (question.limits, question.threads);
-    match question.strategy {
-        Strategy::RandomWalks { seed } => {
-            let search = search_of(question)?;
-            Ok(walks::walk(&search, (seed, threads), limits, watch))
-        }
-        #[cfg(feature = "stateright")]
-        _ => by_stateright::search(question, watch),
-        #[cfg(not(feature = "stateright"))]
-        _ => Ok(levels::search(
-            &search_of(question)?,
-            threads,
-            limits,
-            watch,
-        )),
+    match explore_with(question, &SearchOptions::default(), watch) {
+        Ok((found, _)) => Ok(found),
+        Err(SearchError::Question(error)) => Err(error),
+        Err(SearchError::Checkpoint { .. }) => unreachable!("there are no checkpoints"),
     }
+}
+
+/// Like [`explore`], with further options. Random walks use neither storage nor shards.
+///
+/// # Errors
+/// Also fails if a checkpoint cannot be used.
+pub fn explore_with(
+    question: SearchConfig,
+    options: &SearchOptions,
+    watch: &mut dyn FnMut(&Progress) -> Option<String>,
+) -> Result<(Found, SearchDetails), SearchError> {
+    let (limits, threads) = (question.limits, question.threads);
+    if let Strategy::RandomWalks { seed } = question.strategy {
+        let search = search_of(question, options)?;
+        let found = walks::walk(&search, (seed, threads), limits, watch);
+        let details = SearchDetails {
+            engine: Engine::RandomWalks,
+            fair_states: search.fair_states(),
+            ..SearchDetails::default()
+        };
+        return Ok((found, details));
+    }
+
+    #[cfg(feature = "stateright")]
+    {
+        let is_small = |storage: &Storage| storage.memory_bytes < by_stateright::MEMORY_MIN;
+        let lacks_memory = question.strategy == Strategy::BreadthFirst
+            && options.storage.as_ref().is_some_and(is_small);
+        if !(options.by_levels
+            || options.has_checkpoints()
+            || options.shard.is_some()
+            || lacks_memory)
+        {
+            return by_stateright::search(question, options, watch);
+        }
+    }
+    levels::search(&search_of(question, options)?, threads, options, watch)
 }

@@ -145,6 +145,8 @@ pub(super) struct ActionRunner {
     pub(super) reductions: Reductions,
     /// True if requests of clients and their answers arrive at once.
     pub(super) absorbs_clients: bool,
+    /// True if a node's writes reach its disk right after each of its steps, even where that is a step of its own.
+    pub(super) syncs: bool,
 }
 
 impl ActionRunner {
@@ -159,6 +161,29 @@ impl ActionRunner {
             grain: budget.grain,
             reductions,
             absorbs_clients: reductions.absorb && requests_arrive_once,
+            syncs: false,
+        }
+    }
+
+    /// Lets the writes of a step reach the disk, if this runner does that.
+    fn sync_after(
+        &self,
+        step: &Step,
+        cluster: &mut Cluster,
+        observer: &mut dyn Observer,
+        on_step: &mut dyn FnMut(&Step),
+    ) {
+        let Some(node) = step.node().filter(|_| self.syncs) else {
+            return;
+        };
+        // A node may write again when it hears of the sync.
+        for _ in 0..DELIVERIES_MAX {
+            let writes = u16::try_from(cluster.node(node).unsynced_count()).unwrap_or(u16::MAX);
+            let sync = Step::Sync { node, writes };
+            if cluster.take(&sync, observer).is_err() {
+                return;
+            }
+            on_step(&sync);
         }
     }
 
@@ -249,6 +274,7 @@ impl ActionRunner {
         }
         cluster.take(step, observer)?;
         on_step(step);
+        self.sync_after(step, cluster, observer, on_step);
 
         let mut exchange = Exchange::after(step, self, action, cluster);
         exchange.count_effects = count_effects;
@@ -422,6 +448,8 @@ impl<'a> Exchange<'a> {
         match self.cluster.take(&step, observer) {
             Ok(()) => {
                 on_step(&step);
+                self.runner
+                    .sync_after(&step, self.cluster, observer, on_step);
                 self.collect_sent(|_| false);
                 if let Some(node) = receiver.filter(|_| sent.is_exchanged) {
                     self.result.reached.insert(node);

@@ -22,6 +22,7 @@ use super::begin::InitialState;
 use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions};
 use super::cost::Cost;
 use super::coverage::Coverage;
+use super::fair::FairCheck;
 use super::recovery::{Recovery, ending, recovery};
 use super::runner::{ActionKind, ActionRunner, SearchAction};
 use super::seen::KnownHistories;
@@ -34,27 +35,37 @@ use tribunal_checkers::{Answer, CheckRequest, check_history};
 /// Answers that the threads of a search share, by the fingerprint of the question. Many states ask the same: a history
 /// of two operations, for example, goes with thousands of clusters.
 #[derive(Debug, Default)]
-pub(super) struct KnownAnswers<A>(RwLock<FxHashMap<u64, A>>);
+pub(super) struct KnownAnswers<A> {
+    known: RwLock<FxHashMap<u64, A>>,
+    /// The number of answers that were computed.
+    pub(super) count: AtomicU64,
+}
+
+/// The number of answers at which their table is emptied: some tens of megabytes.
+const ANSWERS_MAX: usize = 1 << 20;
 
 impl<A: Copy> KnownAnswers<A> {
     /// Returns the answer to a question, and computes it if it is not known yet.
     fn get(&self, question: u64, find_out: impl FnOnce() -> A) -> A {
-        let known = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
         if let Some(answer) = known.get(&question) {
             return *answer;
         }
         drop(known);
 
         let answer = find_out();
-        let mut known = self.0.write().unwrap_or_else(PoisonError::into_inner);
-        known.insert(question, answer);
+        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        if known.len() >= ANSWERS_MAX {
+            known.clear();
+        }
+        let is_new = known.insert(question, answer).is_none();
+        self.count.fetch_add(is_new.into(), Ordering::Relaxed);
         answer
     }
 
     /// Returns how many questions were answered.
     pub(super) fn count(&self) -> usize {
-        let known = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        known.len()
+        self.count.load(Ordering::Relaxed) as usize
     }
 }
 
@@ -79,6 +90,10 @@ pub(super) struct Search {
     pub(super) model: String,
     /// The request that the cluster must be able to answer from every state.
     pub(super) finally: Option<AnyDatum>,
+    /// Looks for fair runs on which that request is never answered.
+    pub(super) fair: Option<FairCheck>,
+    /// See [`SearchOptions::unordered_disks`](super::SearchOptions::unordered_disks).
+    pub(super) unordered_disks: bool,
 
     pub(super) coverage: Coverage,
     pub(super) answered: AnsweredOperations,
@@ -118,20 +133,14 @@ const RENAMINGS_MAX: usize = 24;
 impl Search {
     /// Returns the first state.
     pub(super) fn start(&self) -> SearchState {
-        let mut checkers = CheckerState {
-            monitor: (!self.properties.is_empty()).then(|| Monitor::new(&self.properties)),
-            ..CheckerState::default()
-        };
-        self.initial.show(&self.setup, &self.budget, &mut checkers);
+        let mut checkers = self.initial.checkers.clone();
         self.coverage.see(&checkers);
         checkers.notes.clear();
         self.extend_history(&mut checkers, false);
 
         let violation = self.violation(&checkers, !self.budget.begin.is_empty());
         let (cluster, used) = (self.initial.cluster.clone(), BudgetUsed::default());
-        let mut start = SearchState::new(cluster, checkers, used, None, &self.renamings);
-        start.violation = violation;
-        start
+        SearchState::new(cluster, checkers, used, None, &self.renamings).violating(violation)
     }
 
     /// Visits a state: adds its actions, unless the search ends there.
@@ -181,7 +190,7 @@ impl Search {
     }
 
     /// Returns the state after an action, unless that is beyond the bounds or needless.
-    fn take(
+    pub(super) fn take(
         &self,
         state: &SearchState,
         action: &SearchAction,
@@ -243,8 +252,8 @@ impl Search {
             self.stopped.store(true, Ordering::Relaxed);
         }
 
-        let mut next = SearchState::new(cluster, checkers, used, Some(state), &self.renamings);
-        next.violation = violation;
+        let mut next = SearchState::new(cluster, checkers, used, Some(state), &self.renamings)
+            .violating(violation);
         // Clients see the order of a `read` and a `write`. So only an action of which they saw nothing can change
         // places with another.
         if self.reductions.order && !is_seen {
@@ -398,6 +407,9 @@ impl Search {
         let question = fingerprint(&(cluster.fingerprint(&self.renamings, 0), seen));
 
         self.endings.get(question, || {
+            if let Some(fair) = &self.fair {
+                return fair.lasso(self, cluster, request).map(|_| NOT_LIVE);
+            }
             let ended = match is_local {
                 true => ending(cluster, request, &state.checkers.seen.events, &self.model),
                 false => Err(recovery(cluster, request)),
@@ -412,6 +424,11 @@ impl Search {
                 }
             }
         })
+    }
+
+    /// Returns the number of states without faults from which no fair cycle is reached.
+    pub(super) fn fair_states(&self) -> usize {
+        self.fair.as_ref().map_or(0, FairCheck::states)
     }
 
     /// Returns whether no order explains the clients' history.

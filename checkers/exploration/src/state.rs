@@ -16,7 +16,7 @@ use super::bounds::KINDS_MAX;
 use super::commuting::{LastAction, PossibleActions};
 use super::seen::Seen;
 use super::trace_bounds::BoundsUsed;
-use tribunal_checkers::properties::Monitor;
+use tribunal_checkers::properties::{Monitor, PropertyInfo};
 
 /// How much of the budget a path has used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -43,6 +43,16 @@ pub(super) struct CheckerState {
     pub(super) new_events: Vec<EventRecord>,
     /// The probes that the last action hit.
     pub(super) notes: Vec<&'static str>,
+}
+
+impl CheckerState {
+    /// Returns the state of checkers that have seen nothing yet.
+    pub(super) fn of(properties: &[&'static PropertyInfo]) -> Self {
+        Self {
+            monitor: (!properties.is_empty()).then(|| Monitor::new(properties)),
+            ..Self::default()
+        }
+    }
 }
 
 impl Observer for CheckerState {
@@ -113,6 +123,16 @@ impl SearchState {
         state.fingerprint = under.min().unwrap_or_default();
 
         state
+    }
+
+    /// Marks the state with the property that was violated on the way to it. Another path may lead to the same cluster
+    /// without a violation, so the mark makes it a different state.
+    pub(super) fn violating(mut self, violation: Option<Arc<str>>) -> Self {
+        if let Some(violation) = &violation {
+            self.fingerprint = fingerprint(&(self.fingerprint, violation));
+        }
+        self.violation = violation;
+        self
     }
 
     pub(super) fn fingerprint(&self) -> u64 {

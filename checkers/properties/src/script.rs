@@ -73,6 +73,8 @@ pub(super) struct Actor {
     pub(super) lease: bool,
     /// The members of its view, if it is the primary of a protocol with views.
     pub(super) members: Option<NodeSet>,
+    /// The round of the last read that it has answered as a primary.
+    pub(super) served_round: u64,
     pub(super) disk: ActorDisk,
 }
 
@@ -136,7 +138,10 @@ impl Acted for Actor {
             applied_index: self.applied_index,
             peers: &self.peers,
             state: self.state,
-            facet: self.members.map_or(group, Facet::Replicas),
+            facet: self.members.map_or(group, |members| Facet::Primary {
+                members,
+                served_round: self.served_round,
+            }),
         }
     }
 

@@ -1,11 +1,14 @@
 //! Explores a protocol, and turns a counterexample into a trace that can be replayed.
 
+pub mod deep;
+
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::quantity::counted;
 use tribunal_exploration::{
-    Budget, Cut, Limits, Progress, QuestionError, Reductions, SearchConfig, Strategy, explore,
+    Budget, Cut, Found, Limits, Progress, QuestionError, Reductions, SearchConfig, SearchDetails,
+    SearchOptions, Strategy, explore, explore_with,
 };
 use tribunal_histories::Trace;
 use tribunal_protocols::Bugs;
@@ -49,7 +52,7 @@ pub struct ExploreRequest {
 const NO_CLOCK: &str = "Leases rely on bounded clock drift, and a search has no clock: this is a bug only if a simulation finds it too.";
 
 /// The result of a search.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct Exploration {
     /// The progress of the search.
     pub progress: Progress,
@@ -110,26 +113,76 @@ pub fn explore_protocol(
     watch: &mut dyn FnMut(&Progress) -> Option<String>,
 ) -> Result<Exploration, ExploreError> {
     let config = search_config(protocol, request)?;
-    let (setup, model) = (config.setup.clone(), config.model.clone());
-    let mut found = explore(config, watch)?;
-    // Clients do not see what becomes of a change of the cluster: it is an event of the nemesis.
-    found.silent.retain(|operation| {
-        let request = protocol.request(operation);
-        request.is_none_or(|request| !protocol.is_administrative(&request))
-    });
-    let has_failed = found.counterexample.is_some();
-    let is_judged = has_failed || found.has_judged();
-    let is_answered = has_failed || found.silent.is_empty();
-    let missing = match (is_judged, is_answered) {
-        (false, _) => Some(Cut::Unjudged),
-        (true, false) => Some(Cut::Unanswered(found.silent.clone())),
-        (true, true) => None,
-    };
+    let found = explore(config.clone(), watch)?;
+    Ok(conclude_search(&config, with_gaps(protocol, found)))
+}
 
+/// Like [`explore_protocol`], with further options.
+pub fn explore_protocol_with(
+    protocol: &'static dyn Implementation,
+    request: &ExploreRequest,
+    options: &SearchOptions,
+    watch: &mut dyn FnMut(&Progress) -> Option<String>,
+) -> anyhow::Result<(Exploration, SearchDetails)> {
+    let config = search_config(protocol, request)?;
+    let (mut found, mut details) = explore_with(config.clone(), options, watch)?;
+    match &mut details.shard {
+        // Another shard may have tested what this one has not.
+        Some(shard) => shard
+            .silent
+            .retain(|operation| is_of_client(protocol, operation)),
+        None => found = with_gaps(protocol, found),
+    }
+    Ok((conclude_search(&config, found), details))
+}
+
+/// Clients do not see what becomes of a change of the cluster: it is an event of the nemesis.
+fn is_of_client(protocol: &dyn Implementation, operation: &str) -> bool {
+    let request = protocol.request(operation);
+    request.is_none_or(|request| !protocol.is_administrative(&request))
+}
+
+/// Returns why a search that has visited every state proves too little, if it does.
+pub fn gap(has_judged: bool, silent: &[String]) -> Option<Cut> {
+    if !has_judged {
+        return Some(Cut::Unjudged);
+    }
+    (!silent.is_empty()).then(|| Cut::Unanswered(silent.to_vec()))
+}
+
+fn with_gaps(protocol: &dyn Implementation, mut found: Found) -> Found {
+    found
+        .silent
+        .retain(|operation| is_of_client(protocol, operation));
+    if found.counterexample.is_none() && found.cut.is_none() {
+        found.cut = gap(found.has_judged(), &found.silent);
+    }
+    found
+}
+
+fn conclude_search(config: &SearchConfig, found: Found) -> Exploration {
+    let is_walk = matches!(config.strategy, Strategy::RandomWalks { .. });
+    conclude(
+        &config.setup,
+        &config.model,
+        config.budget.finally.as_deref(),
+        found,
+        is_walk,
+    )
+}
+
+/// Turns the path to a violation into a trace. With `shrinks`, the path is long, and steps are removed from it.
+fn conclude(
+    setup: &Setup,
+    model: &str,
+    finally: Option<&str>,
+    found: Found,
+    shrinks: bool,
+) -> Exploration {
     let mut exploration = Exploration {
         collision_chance: found.collision_chance(),
         progress: found.progress,
-        cut: found.cut.or(missing),
+        cut: found.cut,
         steps: found.steps,
         probes: found.probes,
         tested: found.tested,
@@ -143,17 +196,16 @@ pub fn explore_protocol(
         counterexample: None,
     };
     let Some(path) = found.counterexample else {
-        return Ok(exploration);
+        return exploration;
     };
 
-    let finally = request.budget.finally.as_deref();
     let limits = tribunal_checkers::Limits::default();
-    let (mut trace, mut because) = record(&setup, &path.steps, &model, finally, limits);
+    let (mut trace, mut because) = record(setup, &path.steps, model, finally, limits);
 
-    // A random walk is long, so it is shrunk. The result is not a path of the search any more, so it has no actions.
-    if !matches!(request.strategy, Strategy::RandomWalks { .. }) {
+    // A shrunk trace is not a path of the search any more, so it has no actions.
+    if !shrinks {
         exploration.actions = Some(path.actions);
-    } else if let Ok(shorter) = shorter(protocol, &trace, limits) {
+    } else if let Ok(shorter) = shorter(setup.protocol, &trace, limits) {
         (trace, because) = shorter;
     }
 
@@ -164,7 +216,7 @@ pub fn explore_protocol(
             "it reached a violation of {} that a replay of its steps does not show",
             path.violated
         )));
-        return Ok(exploration);
+        return exploration;
     }
 
     if setup.config.trusts_clocks() {
@@ -179,7 +231,7 @@ pub fn explore_protocol(
     exploration.because = because;
     exploration.places = path.places;
     exploration.counterexample = Some(trace);
-    Ok(exploration)
+    exploration
 }
 
 /// Says why a search was not complete.

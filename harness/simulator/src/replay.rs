@@ -5,7 +5,7 @@
 //! ends with a [`ReplayError`].
 
 use tribunal_checkers::{Answer, Limits, Verdict};
-use tribunal_exploration::{PATIENCES, Recovery, SETTLED, ending, recovery};
+use tribunal_exploration::{LOOP_BEGINS, PATIENCES, Recovery, SETTLED, ending, loop_of, recovery};
 use tribunal_histories::{
     Digest, EventRecord, History, SortedMap, Trace, TraceEnd, TraceHeader, TraceLine,
     trace::TRACE_VERSION,
@@ -238,12 +238,38 @@ pub(crate) fn record(
 
     let (history, mut judged) = observed.judge(model, limits, &|| false);
     let mut header = header(setup, None, model, true);
-    if let Some(operation) = finally.filter(|_| judged.violated.is_empty()) {
+    if is_lasso(steps) {
+        judge_lasso(setup, steps, &mut judged);
+    } else if let Some(operation) = finally.filter(|_| judged.violated.is_empty()) {
         observed.judge_recovery(operation, (&history, model), &mut judged);
         header.finally = Some(operation.to_owned());
     }
     let trace = observed.into_trace(header, &judged);
     (trace, Verdict::merge("run", judged.parts).sentences)
+}
+
+fn is_lasso(steps: &[Step]) -> bool {
+    steps
+        .iter()
+        .any(|step| matches!(step, Step::Remark(text) if text == LOOP_BEGINS))
+}
+
+/// Adds a violation of liveness if the steps end in a cycle.
+fn judge_lasso(setup: &Setup, steps: &[Step], judged: &mut Judged) {
+    let Some(remark) = loop_of(setup.start(&mut ()), steps) else {
+        return;
+    };
+    let cycle = if remark + 1 == steps.len() {
+        "After the last step nothing more can happen".to_owned()
+    } else {
+        format!(
+            "Steps {} to {} can repeat forever: they lead back to the same state, apart from growing counters",
+            remark + 2,
+            steps.len()
+        )
+    };
+    let verdict = judged.unanswered(format!("{cycle}. The last operation never completes."));
+    judged.parts.push(verdict);
 }
 
 /// Builds the trace of a run from its steps and verdicts.
@@ -288,6 +314,7 @@ pub(crate) fn replay_until(
     // For each packet in flight, the step that sent it. Packets that were sent at the start are missing.
     let mut sent: SortedMap<SharedPacket, usize> = SortedMap::new();
     observed.cluster.take_sent();
+    let mut steps = Vec::new();
 
     for (number, name) in (1..).zip(trace.steps()) {
         let seen = observed.observer.events.len();
@@ -296,6 +323,7 @@ pub(crate) fn replay_until(
         if stop() {
             return Ok(None);
         }
+        steps.extend((trace.end.violated == LIVENESS).then(|| step.clone()));
         let Some(watch) = &mut watch else {
             observed.cluster.take_sent();
             continue;
@@ -345,6 +373,8 @@ pub(crate) fn replay_until(
     let (history, mut judged) = observed.judge(model, limits, stop);
     if let Some(operation) = &trace.header.finally {
         observed.judge_recovery(operation, (&history, model), &mut judged);
+    } else if is_lasso(&steps) {
+        judge_lasso(&setup, &steps, &mut judged);
     } else if trace.end.violated == LIVENESS && judged.violated.is_empty() {
         let why = "a trace has no clock, so it cannot show a liveness failure; run the seed again";
         let unknown = Verdict::unknown(LIVENESS, why, vec![LIVENESS.to_owned()]);

@@ -5,7 +5,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::NodeId;
+use tribunal_histories::{Claim, NodeId, TableEntry};
 
 use super::table::{Cell, Record, Stamp};
 use crate::listed::listed;
@@ -36,6 +36,21 @@ pub struct TombstoneHolder {
     pub stamp: Stamp,
     /// The nodes in order, each with the first message that it sent after it had stored the tombstone.
     pub by: Vec<(NodeId, Number)>,
+}
+
+impl TombstoneHolder {
+    /// Returns the list as properties see it.
+    pub(super) fn claim(&self) -> Claim {
+        let tombstone = TableEntry {
+            key: self.cell.key.0,
+            owner: self.cell.owner,
+            time: self.stamp.time,
+            author: self.stamp.author,
+            value: None,
+        };
+        let holders = self.by.len();
+        Claim::KnowsHolders { tombstone, holders }
+    }
 }
 
 impl fmt::Display for TombstoneHolder {

@@ -131,8 +131,9 @@ impl Node for Gossip {
         }
     }
 
-    fn message_view(to: NodeId, _: &Message) -> MessageView {
-        MessageView::of(to, 0, Vec::new())
+    fn message_view(to: NodeId, message: &Message) -> MessageView {
+        let claims = message.held.iter().map(message::TombstoneHolder::claim);
+        MessageView::of(to, 0, claims.collect())
     }
 
     fn reply(_: &Request, response: &Output) -> Reply {

@@ -31,6 +31,8 @@ impl Explored for Membership {
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "4-ticks" "3 masters, 4 ticks, one link cut at any time"
+            "--nodes 3 --grain exchanges --timeouts tick=4 --cuts 1 --set timeout_ticks=1 --set ping_ticks=1";
         "lost-link" "3 masters, one link cut at any time, in the style of Redis Cluster"
             "--nodes 3 --grain exchanges --timeouts tick=6 --cuts 1 --set timeout_ticks=1 --set ping_ticks=1 --strategy dfs";
         "swim" "3 members, one link cut at any time, in the style of SWIM"

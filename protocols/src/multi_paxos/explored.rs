@@ -27,6 +27,8 @@ impl Explored for MultiPaxos {
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "2-ballots" "2 slots, 2 nodes that lead, 2 ballots"
+            "--ballots 2 --timeouts any --grain exchanges --actors 2 --asks own --op 'write x 1' --op 'write x 2'";
         "2-leaders" "2 slots, 2 nodes that lead, 3 ballots"
             "--ballots 4 --timeouts any --grain exchanges --actors 2 --asks own --op 'write x 1' --op 'write x 2' --strategy dfs";
         "crash" "the same with a crash, 2 ballots"

@@ -23,15 +23,21 @@ impl Explored for PrimaryBackup {
             "--grain exchanges --timeouts view=3,heartbeat=1";
         "twice" "packets in any order, one of them twice"
             "--nodes 2 --grain packets --op 'write x 1; write x 2' --timeouts view=1,heartbeat=1 --duplicates 1";
+        "5-nodes" "the quorum of a read among 5 nodes"
+            "--nodes 5 --actors 1 --grain exchanges --op 'read x; read x' --timeouts view=1,heartbeat=1";
         "walks" "random walks on 3 nodes, with all faults"
             "--terms 4 --timeouts any --crashes 1 --op 'write x 1; write x 3' --op 'write x 2; read x' --strategy random --states 250000";
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "2-views" "2 views, a write, backups that are given up"
+            "--terms 2 --timeouts any --grain exchanges --op 'write x 1' --set silent_heartbeats_max=1";
         "2-crashes" "2 views, 2 crashes"
             "--terms 2 --timeouts any --grain exchanges --op 'write x 1' --set silent_heartbeats_max=1 --crashes 2 --strategy dfs";
         "views" "3 views, 2 writes"
             "--terms 3 --timeouts any --grain exchanges --op 'write x 1; write x 2' --asks own --set silent_heartbeats_max=1 --strategy dfs";
+        "torn-view" "a crash that loses any of the writes of a view change"
+            "--terms 2 --timeouts view=1,0 --actors 2 --contacts 1 --begin 'fire n1 view' --grain exchanges --sync explicit --unordered-disks --crashes 1 --restarts 0 --asks own --op 'write x 1' --op 'write x 2'";
     };
 
     fn is_of_election(message: &Message) -> bool {

@@ -189,7 +189,10 @@ impl Node for PrimaryBackup {
 
     fn view<'a>(&'a self, store: &'a Store) -> View<'a> {
         let facet = match self.role {
-            Role::Leader => Facet::Replicas(self.primary_state.members),
+            Role::Leader => Facet::Primary {
+                members: self.primary_state.members,
+                served_round: self.primary_state.round - self.primary_state.reads.len() as u64,
+            },
             _ => Facet::None,
         };
         View {
@@ -206,19 +209,22 @@ impl Node for PrimaryBackup {
     }
 
     fn message_view(to: NodeId, message: &Message) -> MessageView {
-        let claim = match message {
-            Message::Accepted { view, index, .. } => Some(Claim::Accepted(Vote {
-                ballot: *view,
-                slot: *index,
-                value: Value::Nil,
-            })),
-            _ => None,
+        let claims = match message {
+            Message::Accepted { view, index, round } => {
+                let vote = Vote {
+                    ballot: *view,
+                    slot: *index,
+                    value: Value::Nil,
+                };
+                vec![Claim::Accepted(vote), Claim::ConfirmsRound(*round)]
+            }
+            _ => Vec::new(),
         };
         MessageView {
             to,
             term: message.view(),
             grants_vote: matches!(message, Message::Granted { .. }),
-            claims: claim.into_iter().collect(),
+            claims,
         }
     }
 

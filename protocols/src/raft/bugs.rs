@@ -93,7 +93,7 @@ planted_bugs! {
     FirstEntriesAlwaysFit "RF15" "first-entries-always-fit"
         "A follower accepts entries from index 1 without checking its log, even after compaction, so they are \
          appended after its snapshot."
-        breaks ["RI4", "RI10", "RI6", "RI7", "RI11"], minimum "2 nodes, a duplicate, a snapshot",
+        breaks ["RI21", "RI4", "RI10", "RI6", "RI7", "RI11"], minimum "2 nodes, a duplicate, a snapshot",
         source "WRaft#118.1", found by [Simulation, Scenario, Exploration],
         hunt Hunt { nodes: 2, nemesis: "packet,kill", set: SMALL, seeds: 150, ..Hunt::USUAL },
         explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain packets --duplicates 1 --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
@@ -123,7 +123,7 @@ planted_bugs! {
         explore "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1";
     HeartbeatTruncates "RF20" "heartbeat-truncates"
         "A follower truncates its log on an empty AppendEntries, which may be stale."
-        breaks ["RI6", "RI7", "RI11", "RI13"], minimum "3 nodes, reordered messages",
+        breaks ["RI21", "RI6", "RI7", "RI11", "RI13"], minimum "3 nodes, reordered messages",
         source "CCF (NSDI 2025) bug 4", found by [Simulation, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },
         explore "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --grain exchanges --late 1 --op 'write x 1; write x 2' --set pre_vote=false";

@@ -99,6 +99,8 @@ impl Explored for Raft {
             "--terms 2 --timeouts any --grain exchanges --set pre_vote=false --strategy dfs --op 'write x 1' --op 'read x'";
         "packets" "one term, packet by packet, an answer lost or late"
             "--terms 1 --timeouts election=1,heartbeat=1,0 --set pre_vote=false --op 'write x 1' --strategy dfs --properties=-RI2,-RI9,-RI14";
+        "torn-conflict" "a crash that loses any of the writes that resolve a conflict"
+            "--terms 2 --timeouts election=1,0 --actors 2 --contacts 1 --begin 'fire n1 election' --grain exchanges --sync explicit --unordered-disks --crashes 1 --restarts 0 --asks own --op 'write x 1' --op 'write x 2' --set pre_vote=false";
     };
 
     fn is_of_election(message: &Message) -> bool {

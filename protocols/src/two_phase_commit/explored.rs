@@ -27,6 +27,10 @@ impl Explored for TwoPhaseCommit {
             "--nodes 1 --grain packets --op 'read; transfer a b 500' --resends 1 --timeouts 0";
         "transactions" "two transactions that read and write lists"
             "--nodes 2 --grain packets --timeouts 0 --op 'txn r 1, r 2' --op 'txn append 1 1, append 2 2'";
+        "backup-lost" "liveness after the question to the backup is lost"
+            "--grain exchanges --op 'transfer a b 5' --timeouts 2 --set scheme=backup --finally read";
+        "sessions" "a client that moves on, and sends a request again"
+            "--nodes 2 --grain exchanges --op 'transfer a b 5; transfer a b 3' --resends 1 --late 1 --timeouts 1 --crashes 1";
         "walks" "random walks on 3 nodes, with all faults"
             "--timeouts 6 --crashes 2 --op 'transfer a b 5; read' --op 'transfer b c 3; read' --strategy random --states 250000";
     };

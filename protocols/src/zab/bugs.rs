@@ -58,7 +58,7 @@ planted_bugs! {
         explore "--epochs 2 --timeouts retry=2,decide=3 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1; write x 2; write x 3' --set window=1";
     LogsAfterShutdown "ZB10" "logs-after-shutdown"
         "A node that is looking for a new leader still logs and acknowledges its old leader's proposals."
-        breaks ["ZI7", "ZI3", "ZI8"], minimum "3 nodes, a change of leader",
+        breaks ["ZI15", "ZI7", "ZI3", "ZI8"], minimum "3 nodes, a change of leader",
         source "ZOOKEEPER-4712", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 200, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts leader=2,decide=2,retry=1,0 --contacts 1 --grain elections --asks own --begin 'fire n3 decide' --begin 'fire n2 decide' --begin 'fire n1 decide' --op '' --op 'write y 1' --op 'write x 2' --properties ZI7";
@@ -84,25 +84,25 @@ planted_bugs! {
         explore "--epochs 1 --timeouts retry=2,decide=3 --grain exchanges --silent-start --asks own --op '' --op '' --op 'write x 1'";
     NewestByZxid "ZB15" "newest-by-zxid"
         "Histories are compared by their last transaction alone, ignoring the current epoch."
-        breaks ["ZI7", "ZI8"], minimum "3 nodes, 3 epochs [MC]",
+        breaks ["ZI14", "ZI15", "ZI7", "ZI8"], minimum "3 nodes, 3 epochs [MC]",
         source "paper §5, phase 1, half of it", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 50, ..Hunt::USUAL },
         explore "--epochs 3 --timeouts retry=2,decide=6,leader=2,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7";
     NewestByAcceptedEpoch "ZB16" "newest-by-accepted-epoch"
         "Histories are compared by the accepted epoch instead of the current epoch."
-        breaks ["ZI7", "ZI8"], minimum "3 nodes [MC]",
+        breaks ["ZI14", "ZI15", "ZI7", "ZI8"], minimum "3 nodes [MC]",
         source "paper §5, f.p in place of f.a", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 50, ..Hunt::USUAL },
         explore "--epochs 4 --timeouts retry=1,decide=8,leader=3,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7";
     OwnHistoryKept "ZB17" "own-history-kept"
         "A leader is elected by its name, and keeps its own history though a follower has a newer one."
-        breaks ["ZI7", "ZI8"], minimum "3 nodes, depth 10 [MC]",
+        breaks ["ZI14", "ZI15", "ZI7", "ZI8"], minimum "3 nodes, depth 10 [MC]",
         source "paper §5, phase 1 left out", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, workload: "append", nemesis: "kill,partition", seeds: 50, ..Hunt::USUAL },
         explore "--epochs 2 --timeouts retry=2,decide=4,leader=1 --grain exchanges --silent-start --asks own --op 'write x 1' --op 'write x 2' --op 'write x 3'";
     NewestByCounter "ZB18" "newest-by-counter"
         "Histories are compared by the counter of their last transaction, ignoring its epoch."
-        breaks ["ZI7", "ZI8", "ZI3"], minimum "3 nodes [MC]",
+        breaks ["ZI14", "ZI15", "ZI7", "ZI8", "ZI3"], minimum "3 nodes [MC]",
         source "derived: histories compared by length", found by [Simulation, Exploration],
         hunt Hunt { nodes: 3, seeds: 20, ..Hunt::USUAL },
         explore "--epochs 3 --timeouts retry=2,decide=6,leader=2,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7";
@@ -178,7 +178,7 @@ planted_bugs! {
         explore "--epochs 2 --timeouts retry=2,decide=4,leader=1 --grain exchanges --silent-start --asks own --op 'write x 1' --op 'write x 2' --op 'write x 3'";
     HalfIsEnough "ZB34" "half-is-enough"
         "Half of the nodes are a quorum: of four nodes, two."
-        breaks ["ZI1", "ZI13"], minimum "4 nodes",
+        breaks ["ZI15", "ZI14", "ZI1", "ZI13"], minimum "4 nodes",
         source "derived: QuorumMaj with `>=` for `>`", found by [Simulation, Exploration],
         hunt Hunt { nodes: 4, seeds: 20, ..Hunt::USUAL },
         explore "--nodes 4 --epochs 1 --timeouts retry=2,decide=4 --grain exchanges --silent-start";

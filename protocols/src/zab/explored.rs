@@ -39,17 +39,21 @@ impl Explored for Zab {
             "--epochs 3 --timeouts retry=2,decide=6,leader=2,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7 --depth 14";
         "failed-elections" "the same with failed elections, up to 16 actions"
             "--epochs 4 --timeouts retry=1,decide=8,leader=3,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7 --depth 16";
+        "votes" "an election and its discovery, packet by packet, up to 9 actions"
+            "--epochs 2 --timeouts retry=1,decide=3,0 --silent-start --depth 9";
         "walks" "random walks on 3 nodes, with all faults"
             "--epochs 3 --timeouts any --crashes 2 --resends 1 --op 'append x 1; append x 2' --op 'append x 3; read x' --set window=1 --strategy random --states 250000";
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "total-order" "2 epochs, writes through 2 servers, a leader that is given up"
+            "--epochs 2 --timeouts retry=2,decide=4,leader=1,0 --grain exchanges --silent-start --asks own --op '' --op 'write x 1' --op 'write x 2'";
         "3-epochs" "3 epochs, a crash, a leader that gives up"
-            "--epochs 3 --timeouts retry=any,decide=any,leader=1,ping=any,0 --grain exchanges --silent-start --asks own --op 'write x 1' --crashes 1 --strategy dfs";
+            "--epochs 3 --timeouts retry=any,decide=any,leader=1,ping=any,0 --grain exchanges --silent-start --asks own --op 'write x 1' --crashes 1 --strategy dfs --properties=-ZI14,-ZI15";
         "2-writes" "2 writes through different servers, leaders that give up twice"
-            "--epochs 3 --timeouts retry=any,decide=any,leader=2,ping=any,0 --grain exchanges --silent-start --asks own --op 'write x 1' --op 'write x 2' --strategy dfs";
+            "--epochs 3 --timeouts retry=any,decide=any,leader=2,ping=any,0 --grain exchanges --silent-start --asks own --op 'write x 1' --op 'write x 2' --strategy dfs --properties=-ZI14,-ZI15";
         "5-servers" "5 servers, 3 of which act, 2 epochs"
-            "--nodes 5 --epochs 2 --timeouts retry=4,decide=any,leader=1,ping=1,0 --actors 3 --grain exchanges --contacts 2 --silent-start --asks own --op '' --op '' --op 'write x 1' --strategy dfs";
+            "--nodes 5 --epochs 2 --timeouts retry=4,decide=any,leader=1,ping=1,0 --actors 3 --grain exchanges --contacts 2 --silent-start --asks own --op '' --op '' --op 'write x 1' --strategy dfs --properties=-ZI14,-ZI15";
     };
 
     fn is_of_election(message: &Message) -> bool {

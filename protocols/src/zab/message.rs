@@ -9,7 +9,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{NodeId, Zxid};
+use tribunal_histories::{Claim, NodeId, Zxid};
 
 use super::history::{Epoch, Index, Snapshot, Transaction};
 use crate::listed::listed;
@@ -86,6 +86,18 @@ pub struct Notification {
     pub vote: Vote,
     /// What the sender is doing.
     pub standing: ServerState,
+}
+
+impl Notification {
+    /// Returns the vote as properties see it.
+    pub(super) fn claim(&self) -> Claim {
+        Claim::Elects {
+            round: self.round,
+            leader: self.vote.leader,
+            history: (self.vote.epoch, self.vote.zxid),
+            is_looking: self.standing == ServerState::Looking,
+        }
+    }
 }
 
 /// ACK-E: a follower joins an epoch, and reports how new its history is.

@@ -280,10 +280,15 @@ impl Node for Zab {
         };
 
         let (term, claims) = match message {
-            Message::Notification { .. } => (0, Vec::new()),
-            Message::FollowerInfo { accepted } => (*accepted, Vec::new()),
+            Message::Notification(notification) => (0, vec![notification.claim()]),
+            Message::FollowerInfo { accepted } => (*accepted, vec![Claim::ReportsEpoch(*accepted)]),
+            Message::AckEpoch(AckEpoch {
+                epoch,
+                current,
+                last,
+                ..
+            }) => (*epoch, vec![Claim::ReportsHistory(*current, *last)]),
             Message::NewEpoch { epoch }
-            | Message::AckEpoch(AckEpoch { epoch, .. })
             | Message::Sync { epoch, .. }
             | Message::UpToDate { epoch, .. }
             | Message::Ping { epoch, .. }

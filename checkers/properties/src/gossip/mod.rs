@@ -4,6 +4,7 @@
 //! clients' final reads. How fast a rumour spreads, and how many nodes it misses (GI6), takes many runs: `tribunal
 //! spread` measures it.
 
+pub mod collected;
 pub mod monotone;
 pub mod no_resurrection;
 pub mod one_value_a_stamp;
@@ -20,6 +21,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &monotone::INFO,
     &one_value_a_stamp::INFO,
     &no_resurrection::INFO,
+    &collected::INFO,
 ];
 
 #[cfg(test)]

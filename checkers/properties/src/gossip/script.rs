@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use tribunal_histories::{Cause, Digest, Facet, NodeId, TableEntry, View};
+use tribunal_histories::{Cause, Claim, Digest, Facet, NodeId, TableEntry, View};
 
 use crate::Monitor;
 use crate::script::{Acted, Script};
@@ -106,6 +106,10 @@ impl Directed for Vec<TableEntry> {
         match verb {
             "holds" => script.holds(node, &table),
             "restarts-with" => script.crashes(node, &table),
+            "lists" => {
+                let (tombstone, holders) = (*table.first()?, words.take());
+                script.send(node, node, Claim::KnowsHolders { tombstone, holders });
+            }
             _ => return None,
         }
         Some(())

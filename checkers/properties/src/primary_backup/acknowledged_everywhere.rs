@@ -20,7 +20,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 
 fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let (node, view) = (context.now.node, &context.now.view);
-    let Facet::Replicas(members) = view.facet else {
+    let (Facet::Replicas(members) | Facet::Primary { members, .. }) = view.facet else {
         return Ok(false);
     };
     let index = view.commit_index;

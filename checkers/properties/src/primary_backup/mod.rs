@@ -4,18 +4,20 @@
 //! protocols call a term, the primary its leader.
 //!
 //! PB-I6, that reads are current, is judged by the clients' history (`linearizability`), because a primary cannot tell
-//! from its own state whether it has been replaced.
+//! from its own state whether it has been replaced. PB-I8 judges the steps by which it finds that out.
 
 pub mod acknowledged_everywhere;
 pub mod deterministic;
 pub mod fenced;
 pub mod kept_on_rejoin;
 pub mod new_primary_complete;
+pub mod read_quorum;
 pub mod same_operations;
+pub mod view_bounds;
 
 use super::PropertyInfo;
 
-/// The properties of primary-backup, PB-I1 to PB-I5 and PB-I7.
+/// The properties of primary-backup, PB-I1 to PB-I5 and PB-I7 to PB-I9.
 pub const PROPERTIES: &[&PropertyInfo] = &[
     &acknowledged_everywhere::INFO,
     &fenced::INFO,
@@ -23,6 +25,8 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &same_operations::INFO,
     &deterministic::INFO,
     &kept_on_rejoin::INFO,
+    &read_quorum::INFO,
+    &view_bounds::INFO,
 ];
 
 #[cfg(test)]

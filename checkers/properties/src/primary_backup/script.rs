@@ -31,6 +31,17 @@ impl Script {
                 let accepted = accepted(words.take(), words.take());
                 self.step_and_send(node, |_| {}, &[accepted]);
             }
+            "confirms" => {
+                let confirmed = MessageView::of(
+                    NodeId(0),
+                    words.take(),
+                    vec![Claim::ConfirmsRound(words.take())],
+                );
+                self.step_and_send(node, |_| {}, &[confirmed]);
+            }
+            "serves" => self.step(node, |primary| {
+                (primary.voted_for, primary.served_round) = (Some(node), words.take())
+            }),
             _ => return None,
         }
         Some(())

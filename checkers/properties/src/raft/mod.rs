@@ -11,6 +11,7 @@
 
 pub mod commit_durable;
 pub mod configuration;
+pub mod conflict;
 pub mod current_term_commit;
 pub mod election_safety;
 pub mod index_bounds;
@@ -52,6 +53,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &read_index::INFO,
     &lease::INFO,
     &same_state::INFO,
+    &conflict::INFO,
 ];
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use tribunal_histories::{Digest, Facet, LogView, NodeId, PrimariesView, Zxid};
+use tribunal_histories::{Digest, Facet, LogView, NodeId, NodeSet, PrimariesView, Zxid};
 
 use crate::StepContext;
 
@@ -61,6 +61,12 @@ pub(super) fn primaries<'a>(context: &StepContext<'a>) -> PrimariesView<'a> {
         Facet::Primaries(view) => view,
         _ => PrimariesView::default(),
     }
+}
+
+/// Returns whether some nodes are a quorum in the observed node's configuration. A node that is down shows none.
+pub(super) fn is_quorum(context: &StepContext<'_>, nodes: NodeSet) -> bool {
+    let quorum = primaries(context).quorum;
+    quorum.is_none_or(|quorum| quorum.is_reached(nodes, context.nodes()))
 }
 
 /// Returns the names of the transactions that are new in the observed node's log.

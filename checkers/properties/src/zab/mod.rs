@@ -9,6 +9,8 @@
 pub mod agreement;
 pub mod commit_consistency;
 mod delivery;
+pub mod discovery;
+pub mod election;
 pub mod epoch_order;
 pub mod global_primary_order;
 pub mod history_consistency;
@@ -25,7 +27,7 @@ pub mod total_order;
 
 use super::PropertyInfo;
 
-/// The properties of ZAB, ZI1 to ZI13. If a step breaks several of them, the first is reported. So a node that delivers
+/// The properties of ZAB, ZI1 to ZI15. If a step breaks several of them, the first is reported. So a node that delivers
 /// something uncommitted is blamed before any primary that is right to know nothing of it.
 pub const PROPERTIES: &[&PropertyInfo] = &[
     &primary_uniqueness::INFO,
@@ -41,6 +43,8 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &history_consistency::INFO,
     &message_sanity::INFO,
     &epoch_order::INFO,
+    &discovery::INFO,
+    &election::INFO,
 ];
 
 #[cfg(test)]

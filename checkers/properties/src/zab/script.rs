@@ -237,6 +237,39 @@ impl Directed for ZabActor {
             "syncs" => script.sync(node),
             "promises" => script.promise(node, words.take(), words.take()),
             "has-epochs-on-disk" => script.actor(node).disk.epochs = (words.take(), words.take()),
+            "elects" => {
+                let (leader, round, current, Pair(epoch, counter)) =
+                    (words.take(), words.take(), words.take(), words.take());
+                let (history, is_looking) = ((current, Zxid { epoch, counter }), true);
+                script.actor(node).role = Role::PreCandidate;
+                script.send(
+                    node,
+                    leader,
+                    Claim::Elects {
+                        round,
+                        leader,
+                        history,
+                        is_looking,
+                    },
+                );
+            }
+            "wins" => script.step(node, |actor| actor.role = Role::Candidate),
+            "reports" => script.send(node, words.take(), Claim::ReportsEpoch(words.take())),
+            "joins" => {
+                let (to, term, current, Pair(epoch, counter)) =
+                    (words.take(), words.take(), words.take(), words.take());
+                let promise = MessageView {
+                    to,
+                    term,
+                    grants_vote: true,
+                    claims: vec![Claim::ReportsHistory(current, Zxid { epoch, counter })],
+                };
+                script.step_and_send(
+                    node,
+                    |actor| actor.accepted = actor.accepted.max(term),
+                    &[promise],
+                );
+            }
             "tells" => {
                 let (to, verb) = (words.take(), words.word());
                 let about = claim(words.take(), words.take(), words.take());

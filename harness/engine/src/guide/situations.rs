@@ -30,6 +30,10 @@ pub struct Situations {
     step: u64,
     nodes: Vec<NodeSummary>,
     pub(super) timeline: Timeline,
+    /// The position in the run of the current step, in any unit.
+    position: u64,
+    /// Each combination, with the position at which it first appeared.
+    firsts: Vec<(u64, u64)>,
 }
 
 /// The situations that a run of real programs has reached, with their times. Times are in microseconds.
@@ -102,6 +106,25 @@ impl Situations {
         self.step |= 1 << (digest % 64) | 1 << (digest >> 58);
     }
 
+    /// Sets the position in the run of the current step, for [`firsts`](Self::firsts).
+    pub fn set_position(&mut self, position: u64) {
+        self.position = position;
+    }
+
+    /// Returns the combinations of situations, each with the position at which it first appeared.
+    pub fn firsts(&self) -> &[(u64, u64)] {
+        &self.firsts
+    }
+
+    /// Adds a combination, and returns whether it is new.
+    fn combine(&mut self, combination: u64) -> bool {
+        let is_new = self.combined.insert(combination);
+        if is_new {
+            self.firsts.push((combination, self.position));
+        }
+        is_new
+    }
+
     /// Ends the step of a node, and returns its situation.
     pub fn end_step(&mut self, node: NodeId, view: &View<'_>) -> Situation {
         if self.nodes.len() <= node.index() {
@@ -127,14 +150,14 @@ impl Situations {
         self.nodes[node.index()] = after;
 
         let pair = Digest(before.situation).then(&after.situation).0;
-        let is_new = self.combined.insert(pair);
+        let is_new = self.combine(pair);
         if is_new {
             self.single.insert(after.situation);
         }
         let has_moved = (before.role, before.term, before.last_term)
             != (after.role, after.term, after.last_term);
         if has_moved {
-            self.combined.insert(self.cluster_around(&after));
+            self.combine(self.cluster_around(&after));
         }
 
         Situation {

@@ -121,7 +121,7 @@ fn facts(facet: &Facet<'_>) -> Vec<Fact> {
             let owners = slots.map(|(slot, ownership)| Fact::Owner(slot, ownership.owner));
             members.chain(owners).collect()
         }
-        Facet::Replicas(members) => vec![Fact::Replicas(*members)],
+        Facet::Replicas(members) | Facet::Primary { members, .. } => vec![Fact::Replicas(*members)],
         Facet::Primaries(view) if view.phase != Phase::Election => {
             vec![Fact::Phase(view.phase, view.epoch)]
         }

@@ -48,7 +48,9 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use serde::Serialize;
-use tribunal_exploration::{Asked, Budget, KINDS_MAX, Limits, Reductions, Strategy, Timeouts};
+use tribunal_exploration::{
+    Asked, Budget, Fairness, KINDS_MAX, Limits, Reductions, SearchOptions, Strategy, Timeouts,
+};
 use tribunal_protocols::Bugs;
 use tribunal_protocols::actor::Actor;
 use tribunal_protocols::actor::interface::{
@@ -60,11 +62,12 @@ use tribunal_protocols::explored::Explored;
 use tribunal_protocols::quorum::NODES_MAX;
 use tribunal_protocols::state_machine::{Command, NotACommand};
 
-use super::explored_outcome::outcome;
+use super::explored_outcome::{outcome, with_deep_states};
 use super::explored_watch::Watch;
 use super::seeds::budget_of_environment;
 use super::{Failure, Visited, config_field, properties, watchdog};
-use crate::explore::{ExploreRequest, explore_protocol};
+use crate::explore::deep::DeepSearch;
+use crate::explore::{ExploreRequest, explore_protocol_with};
 use crate::runner::protocol_of;
 
 /// The default time limit of a search.
@@ -87,6 +90,8 @@ pub struct Explore<A: Actor> {
     is_service: bool,
     /// True if an operation was given that such clients do not send.
     has_other_operations: bool,
+    options: SearchOptions,
+    deep_states: usize,
     actor: PhantomData<fn() -> A>,
 }
 
@@ -166,6 +171,8 @@ impl<A: Actor> Explore<A> {
             clients: None,
             is_service: I::model().is_some(),
             has_other_operations: false,
+            options: SearchOptions::default(),
+            deep_states: 0,
             actor: PhantomData,
         }
     }
@@ -284,6 +291,22 @@ impl<A: Actor> Explore<A> {
         self
     }
 
+    /// Checks the operation of [`finally`](Self::finally) on every run that is fair in this way, instead of on three
+    /// schedules. The counterexample is a cycle.
+    #[must_use]
+    pub fn fairness(mut self, fairness: Fairness) -> Self {
+        self.options.fairness = Some(fairness);
+        self
+    }
+
+    /// Also searches around this many rare states, which guided simulations reach under all faults. Liveness is checked
+    /// there only if there is a [`finally`](Self::finally).
+    #[must_use]
+    pub fn deep_states(mut self, count: usize) -> Self {
+        self.deep_states = count;
+        self
+    }
+
     /// Sets the state limit. A search that reaches any limit is unknown.
     #[must_use]
     pub fn states(mut self, most: usize) -> Self {
@@ -324,7 +347,7 @@ impl<A: Actor> Explore<A> {
             let operations = operations.map_err(Failure::refused)?;
             self.request.budget.operations.push(operations);
         }
-        search(self.protocol, self.request)
+        search(self.protocol, self.request, self.options, self.deep_states)
     }
 
     /// Visits every state, and panics with the report if one violates a property.
@@ -349,6 +372,17 @@ impl<A: Actor> Explore<A> {
                        and `finally_call`";
             return Err(why.to_owned());
         }
+        if self.is_service && self.deep_states > 0 {
+            return Err(
+                "`deep_states` needs the built-in operations; use `simulate_service` for a service"
+                    .to_owned(),
+            );
+        }
+        if self.options.fairness.is_some() && self.request.budget.finally.is_none() {
+            return Err(
+                "`fairness` needs an operation that must complete; add `finally`".to_owned(),
+            );
+        }
         let Timeouts { named, .. } = &self.request.budget.timeouts;
         if named.len() > KINDS_MAX {
             Err(format!("at most {KINDS_MAX} kinds of timers can be named"))
@@ -361,6 +395,8 @@ impl<A: Actor> Explore<A> {
 fn search(
     protocol: &'static dyn Implementation,
     mut request: ExploreRequest,
+    options: SearchOptions,
+    deep_states: usize,
 ) -> Result<Visited, Failure> {
     let time = budget_of_environment()?.or(request.limits.time);
     request.limits.time = time;
@@ -368,9 +404,20 @@ fn search(
 
     let searched = watchdog::unless_stuck(time.saturating_add(time / 10 + GRACE), move |_| {
         let watch = Watch::new(request.limits);
-        let explored = explore_protocol(protocol, &request, &mut |_| watch.look());
-        let explored = explored.map_err(|error| Failure::refused(error.to_string()))?;
-        outcome(protocol, &request, explored)
+        let refused = |error: anyhow::Error| Failure::refused(error.to_string());
+        let explored = explore_protocol_with(protocol, &request, &options, &mut |_| watch.look());
+        let visited = outcome(protocol, &request, explored.map_err(refused)?.0)?;
+        if deep_states == 0 {
+            return Ok(visited);
+        }
+
+        let checks_liveness = request.budget.finally.is_some();
+        let mut deep = DeepSearch::new(protocol, &request, &[request.nodes], checks_liveness, 0)
+            .map_err(refused)?;
+        let end = deep
+            .round(deep_states, &mut |_| watch.reached_limit())
+            .map_err(refused)?;
+        with_deep_states(protocol, &request, visited, deep.coverage, end)
     });
     searched.unwrap_or_else(|| {
         Err(Failure::unknown(format!(

@@ -16,6 +16,7 @@ use tribunal_report::{Fact, Report};
 
 use super::outcome::text_of;
 use super::{Failure, Reason};
+use crate::explore::deep::{DeepCoverage, DeepEnd};
 use crate::explore::{Exploration, ExploreRequest, why_cut};
 use crate::steps::story_of;
 
@@ -27,6 +28,7 @@ const STEPS_MAX: usize = 60;
 pub struct Visited {
     what: String,
     progress: Progress,
+    deep: Option<DeepCoverage>,
 }
 
 impl Visited {
@@ -54,6 +56,9 @@ impl fmt::Display for Visited {
             "complete: every state within the bounds was visited",
         );
         report.facts = evidence(&self.what, &self.progress);
+        report
+            .facts
+            .extend(self.deep.as_ref().map(DeepCoverage::fact));
         f.write_str(&text_of(&report))
     }
 }
@@ -84,7 +89,11 @@ pub(super) fn outcome(
     let why = match (&explored.cut, &explored.unanswered[..]) {
         (None, []) => {
             let progress = explored.progress;
-            return Ok(Visited { what, progress });
+            return Ok(Visited {
+                what,
+                progress,
+                deep: None,
+            });
         }
         (None | Some(Cut::Unanswered(_)), missing) => format!(
             "these operations never completed: {}; allow more timeouts or retries",
@@ -99,6 +108,47 @@ pub(super) fn outcome(
     );
     report.facts = evidence(&what, &explored.progress);
     Err(Failure::of(Reason::Unknown, &report))
+}
+
+/// Adds the searches around deep states to a complete search.
+///
+/// # Errors
+/// The way to a state in which something is wrong, or the limit that has ended the searches.
+pub(super) fn with_deep_states(
+    protocol: &'static dyn Implementation,
+    request: &ExploreRequest,
+    visited: Visited,
+    coverage: DeepCoverage,
+    end: Option<DeepEnd>,
+) -> Result<Visited, Failure> {
+    let mut facts = evidence(&visited.what, &visited.progress);
+    facts.push(coverage.fact());
+    match end {
+        None => Ok(Visited {
+            deep: Some(coverage),
+            ..visited
+        }),
+        Some(DeepEnd::InNeighbourhood(explored)) => match &explored.counterexample {
+            Some(trace) => Err(counterexample(protocol, trace, &explored.because, facts)),
+            None => outcome(protocol, request, *explored),
+        },
+        Some(DeepEnd::InRun(finding)) => {
+            let report = Report::of_failure("", Explanation::of_finding(&finding, coverage.runs));
+            let violated = finding.run.violated.clone();
+            Err(Failure::of(
+                Reason::Reachable { violated },
+                &Report { facts, ..report },
+            ))
+        }
+        Some(DeepEnd::Stopped(why)) => {
+            let report = Report::new(
+                "",
+                Status::Unknown,
+                format!("no violation so far, but {why}"),
+            );
+            Err(Failure::of(Reason::Unknown, &Report { facts, ..report }))
+        }
+    }
 }
 
 /// Describes the cluster and its clients: `vsr, 3 nodes; clients: write x 1 | read x`.

@@ -34,7 +34,7 @@ impl Watch {
         reason
     }
 
-    fn reached_limit(&self) -> Option<String> {
+    pub(super) fn reached_limit(&self) -> Option<String> {
         if self.deadline.is_some_and(|deadline| deadline.is_over()) {
             let time = self.limits.time.unwrap_or_default();
             return Some(format!(

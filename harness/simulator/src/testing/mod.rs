@@ -106,7 +106,7 @@ pub use page::page_of;
 pub use service::{Call, Service, explore_service, simulate_service};
 #[doc(hidden)]
 pub use test_run::drop_long_table;
-pub use tribunal_exploration::Asked;
+pub use tribunal_exploration::{Asked, Fairness};
 
 /// The steps that the shrinking of a failure may take.
 const SHRINK_STEPS: u64 = 1_000_000;

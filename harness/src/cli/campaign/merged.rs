@@ -7,10 +7,12 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 use tribunal_engine::command::{of_trace, program};
-use tribunal_engine::quantity::counted;
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_exploration::ShardSummary;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
 use tribunal_report::{Fact, Report, escape};
+use tribunal_simulator::explore::{gap, why_cut};
 
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
@@ -46,6 +48,9 @@ pub(super) struct Merged {
     /// For each setting, what its runs have shown. Each item has the first shard that showed it.
     shown: SortedMap<usize, SortedMap<String, usize>>,
     shards: usize,
+    /// For each divided search, the sum of its shards.
+    #[serde(skip)]
+    searches: SortedMap<usize, ShardSummary>,
 }
 
 /// Returns the length of a failure's trace. If there is no trace, failures are compared by their first seed.
@@ -124,7 +129,40 @@ impl Merged {
                 merged.add(shard, part);
             }
         }
+
+        if merged.missing.is_empty() {
+            let gaps = merged
+                .searches
+                .values()
+                .filter_map(|all| gap(all.has_judged, &all.silent));
+            merged.unknown.extend(gaps.map(|cut| why_cut(&cut)));
+        }
         Ok(merged)
+    }
+
+    fn add_share(&mut self, cell: usize, share: &ShardSummary) {
+        match self.searches.get_mut(&cell) {
+            None => drop(self.searches.insert(cell, share.clone())),
+            Some(all) if all.search == share.search => all.merge(share),
+            Some(_) => {
+                let why = "different builds have divided a search differently; run all shards with the same build";
+                self.unknown.insert(why.to_owned());
+            }
+        }
+    }
+
+    /// Says how many states each divided search has, and how many of them were visited by several shards.
+    fn repetition(&self) -> impl Iterator<Item = Fact> {
+        self.searches.values().map(|all| {
+            let distinct = all.distinct().max(1);
+            let text = format!(
+                "about {}; the shards visited {} in all, {:.1} times as many",
+                counted(distinct, "distinct state"),
+                grouped(all.states),
+                all.states as f64 / distinct as f64
+            );
+            Fact::new("searched", text)
+        })
     }
 
     fn add(&mut self, shard: usize, part: PartResult) {
@@ -135,6 +173,10 @@ impl Merged {
             let why = part.conclusion["reasons"][0].as_str();
             let why = why.unwrap_or(headline.trim());
             self.unknown.insert(why.to_owned());
+        }
+
+        if let Some(share) = &part.share {
+            self.add_share(part.cell, share);
         }
 
         let shown = self.shown.entry(part.cell).or_default();
@@ -203,6 +245,11 @@ impl Merged {
     pub(super) fn json(&self) -> String {
         let mut json = json!(self);
         json["answer"] = self.exit().status().answer().name().into();
+        if !self.searches.is_empty() {
+            let counts =
+                |all: &ShardSummary| json!({"visited": all.states, "distinct": all.distinct()});
+            json["searches"] = self.searches.values().map(counts).collect();
+        }
         json.to_string()
     }
 
@@ -263,6 +310,7 @@ impl Merged {
         if !counts.is_empty() {
             report.facts.push(Fact::new("ran", counts.join(", ")));
         }
+        report.facts.extend(self.repetition());
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
             report.facts.push(Fact::new("missing", &missing));

@@ -9,7 +9,7 @@ use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
 
 use super::super::seeds::seeds;
-use crate::cli::Failure;
+use crate::cli::{Failure, explore};
 
 /// The version of the file. It increases when a field changes its meaning or is removed.
 const VERSION: u32 = 1;
@@ -43,6 +43,9 @@ pub(super) struct ShardPlan {
 pub(super) struct SeedlessCommand {
     pub(super) arguments: Vec<String>,
     pub(super) seeds: Option<Range<u64>>,
+    /// True for an exhaustive search of which every shard makes a part.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_divided: bool,
 }
 
 impl SeedlessCommand {
@@ -99,16 +102,28 @@ impl ShardPlan {
                 return Err(Failure::usage(why));
             }
         };
-        let mut cells = vec![SeedlessCommand { arguments, seeds }];
+        let mut cells = vec![SeedlessCommand {
+            arguments,
+            seeds,
+            is_divided: false,
+        }];
         for (flag, values) in grid {
             let with_values = |cell: SeedlessCommand| {
                 let with_value = move |value: &String| SeedlessCommand {
                     arguments: cell.with(&[format!("--{flag}"), value.clone()]),
-                    seeds: cell.seeds.clone(),
+                    ..cell.clone()
                 };
                 values.iter().map(with_value)
             };
             cells = cells.into_iter().flat_map(with_values).collect();
+        }
+
+        // Shards of one search repeat some of each other's work, so whole searches are dealt out if there are enough.
+        if kind == "explore" && cells.len() < shards {
+            for cell in &mut cells {
+                let args = explore::Args::parse(&cell.arguments[1..]);
+                cell.is_divided = args.is_ok_and(|args| args.can_be_divided());
+            }
         }
         Ok(Self::of(cells, shards))
     }
@@ -157,10 +172,10 @@ impl ShardPlan {
     }
 
     /// Returns the parts of a shard. It has its share of the seeds of each setting. Settings without seeds are
-    /// distributed among the shards.
+    /// dealt out to the shards, unless they are divided.
     pub(super) fn parts(&self, shard: usize) -> Vec<(usize, Option<Range<u64>>)> {
         let share = |(number, cell): (usize, &SeedlessCommand)| match &cell.seeds {
-            None => (number % self.shards == shard).then_some((number, None)),
+            None => (cell.is_divided || number % self.shards == shard).then_some((number, None)),
             Some(seeds) => {
                 let count = u128::from(seeds.end - seeds.start);
                 let cut = |at: usize| {
@@ -217,6 +232,21 @@ mod tests {
         let next = plan.next(&[0, 1]);
         let counts = next.cells.iter().map(|cell| cell.seeds.clone().unwrap());
         assert_eq!(counts.collect::<Vec<_>>(), [105..145, 105..265]);
+    }
+
+    #[test]
+    fn only_a_single_exhaustive_search_is_divided() {
+        let parts = |command: &str| ShardPlan::new(&words(command), &[], 2).unwrap().parts(1);
+        for command in ["explore raft --terms 2", "explore paxos --search 3-ballots"] {
+            assert_eq!(parts(command), [(0, None)], "{command}");
+        }
+        for command in [
+            "explore raft",
+            "explore raft --search walks",
+            "explore raft --terms 2 --strategy dfs",
+        ] {
+            assert_eq!(parts(command), [], "{command}");
+        }
     }
 
     #[test]

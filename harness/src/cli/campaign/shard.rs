@@ -8,10 +8,12 @@ use std::process::{Command, Stdio};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_engine::guide::Corpus;
+use tribunal_exploration::ShardSummary;
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_whole;
 
 use super::plan::ShardPlan;
+use crate::cli::explore::SHARD_FILE;
 use crate::cli::{Failure, corpus};
 
 /// The file of a shard.
@@ -36,6 +38,9 @@ pub(super) struct PartResult {
     /// The search's corpus, if the command audits a server in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) corpus: Option<Corpus>,
+    /// Its share of a divided search.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) share: Option<ShardSummary>,
 }
 
 /// A failure, with a trace that shows it.
@@ -91,7 +96,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
 
     let parts = plan.parts(shard).into_iter();
     let parts: anyhow::Result<Vec<_>> = parts
-        .map(|part| run_part(plan, part, directory, work.path()))
+        .map(|part| run_part(plan, shard, part, directory, work.path()))
         .collect();
     let result = ShardResult {
         plan: plan.digest(),
@@ -107,6 +112,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
 
 fn run_part(
     plan: &ShardPlan,
+    shard: usize,
     (number, seeds): (usize, Option<Range<u64>>),
     directory: &Path,
     work: &Path,
@@ -116,6 +122,9 @@ fn run_part(
     let mut flags = vec!["--out-dir".to_owned(), out.display().to_string()];
     if let Some(Range { start, end }) = &seeds {
         flags.extend(["--seeds".to_owned(), format!("{start}..{end}")]);
+    }
+    if cell.is_divided {
+        flags.extend(["--shard".to_owned(), format!("{shard}/{}", plan.shards)]);
     }
     let learned = work.join(format!("{number}.json"));
     if cell.audits_server() {
@@ -138,7 +147,14 @@ fn run_part(
     }
 
     let (conclusion, findings) = read_verdict(&out.join("latest"))?;
+    let share = cell.is_divided.then(|| out.join("latest").join(SHARD_FILE));
+    let share = share
+        .map(|path| fs::read(&path).map_err(Failure::cannot("read", &path)))
+        .transpose()?;
     Ok(PartResult {
+        share: share
+            .map(|text| serde_json::from_slice(&text))
+            .transpose()?,
         cell: number,
         seeds,
         exit,

@@ -39,11 +39,9 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let (mut searches, mut cases, mut rows) = (Vec::new(), Vec::new(), vec![HEADING.to_owned()]);
     for (number, (protocol, preset)) in (1..).zip(&presets).take_while(|_| !interrupted()) {
         let label = format!("search {number}/{}: ", presets.len());
-        let searched = FinishedSearch::of(
-            &args.with_preset(protocol.name, preset)?,
-            protocol,
-            label.clone(),
-        )?;
+        let search = args.with_preset(protocol.name, preset)?;
+        let options = search.options_with_storage(reporter.publisher.path())?;
+        let searched = FinishedSearch::of(&search, protocol, options, label.clone())?;
         let name = format!("{}/{}", protocol.name, preset.name);
         if args.report.message_format == MessageFormat::Json {
             let mut json = searched.json();

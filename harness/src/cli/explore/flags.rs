@@ -6,13 +6,16 @@ use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches};
 use tribunal_engine::quantity;
-use tribunal_exploration::{Asked, Atomicity, Budget, Limits, Reductions, Strategy, Timeouts};
+use tribunal_exploration::{
+    Asked, Atomicity, Budget, Fairness, Limits, Reductions, SearchOptions, Strategy, Timeouts,
+};
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
 use tribunal_simulator::explore::ExploreRequest;
 
 use super::bounds;
+use super::long::LongSearch;
 use crate::cli::answer::ReportArgs;
 use crate::cli::help::{Help, LIMITS, WithHelp};
 use crate::cli::values::{named, seconds};
@@ -22,11 +25,15 @@ const HELP: Help = Help {
     examples: &[
         (
             "tribunal explore paxos",
-            "the small recommended searches, then the default one",
+            "the quick searches, and those around deep states",
         ),
         (
             "tribunal explore zab --budget 10m",
-            "all recommended searches, as far as ten minutes allow",
+            "wider and wider bounds, for ten minutes",
+        ),
+        (
+            "tribunal explore paxos --search 3-ballots --checkpoint night --resume",
+            "a long search that survives interruptions",
         ),
         (
             "tribunal explore raft --terms 2 --grain exchanges --client 'write x 1'",
@@ -45,8 +52,8 @@ const HELP: Help = Help {
         "bugs", "search", "nodes", "client", "terms", "timeouts", "crashes", "budget", "expect",
         "quiet", "verbose",
     ],
-    notes: "Without bounds, the protocol's small searches run first, one for each of its features, and then its default \
-            search (see `tribunal list searches`).\n\n\
+    notes: "Without bounds, `explore` runs the protocol's small searches, its default search (see `tribunal list searches`), \
+            and searches around rare states that guided simulation reaches. That takes less than half a minute.\n\n\
             The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
             unknown.",
 };
@@ -91,6 +98,19 @@ pub(crate) struct Args {
     #[arg(long, value_name = "OPERATION")]
     pub(super) finally: Option<String>,
 
+    /// Check --finally on every fair run instead, and report a cycle in which the operation never completes
+    #[arg(
+        long,
+        value_name = "ASSUMPTION",
+        requires = "finally",
+        conflicts_with = "serve"
+    )]
+    pub(super) fairness: Option<Assumption>,
+
+    /// Also search around this many rare states that guided simulation reaches [default: 100 without bounds, else 0]
+    #[arg(long, value_name = "N", conflicts_with_all = ["all_searches", "serve", "shard"])]
+    pub(super) deep_states: Option<usize>,
+
     /// State-space reductions, which never change the verdict: `all`, `none`, a list of nodes, absorb, moot, inert,
     /// history and order, or `-NAME` for all except that one
     #[arg(long, value_name = "NAMES", default_value = "all", value_parser = bounds::reductions, allow_hyphen_values = true)]
@@ -100,7 +120,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME", default_value = "bfs")]
     pub(super) strategy: SearchOrder,
 
-    /// The seed of `--strategy random`
+    /// The seed of `--strategy random`, and of the runs that lead to deep states
     #[arg(long, value_name = "S", default_value = "0", value_parser = seed)]
     pub(super) seed: u64,
 
@@ -114,8 +134,8 @@ pub(crate) struct Args {
 
     /// Stop after this much wall time [default: 2m per search]
     ///
-    /// Unless bounds, --search or --near select one search, the time is divided among all recommended searches. Those
-    /// that cannot finish are sampled by random walks, with wider bounds in each round.
+    /// Unless bounds, --search or --near select one search, the bounds of the recommended searches are widened step by
+    /// step until the time is over. A search with --checkpoint or --shard has no limit by default.
     #[arg(long, value_name = "TIME", value_parser = seconds, help_heading = LIMITS)]
     pub(super) budget: Option<Duration>,
 
@@ -131,7 +151,7 @@ pub(crate) struct Args {
     #[arg(long, alias = "states", value_name = "N", help_heading = LIMITS)]
     pub(super) max_states: Option<usize>,
 
-    /// Stop when the process uses this much memory
+    /// The most memory to use. A breadth-first search moves its states to disk before that, and any other stops
     #[arg(long, alias = "memory", value_name = "SIZE", default_value = "8GiB")]
     #[arg(value_parser = quantity::bytes, help_heading = LIMITS)]
     pub(super) max_memory: usize,
@@ -140,6 +160,9 @@ pub(crate) struct Args {
     #[arg(short, long, alias = "threads", value_name = "N", default_value = "1")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..), help_heading = LIMITS)]
     pub(super) jobs: u16,
+
+    #[command(flatten)]
+    pub(super) long: LongSearch,
 
     #[command(flatten)]
     pub(super) report: ReportArgs,
@@ -237,6 +260,18 @@ pub(super) struct Bounds {
     /// Whether writes reach the disk immediately, or in separate steps
     #[arg(long, value_name = "WHEN", default_value = "immediate", value_parser = named(SYNC_MODES))]
     pub(super) sync: SyncMode,
+
+    /// With `--sync explicit`, let a crash lose any of the unsynced writes or tear one, instead of all or none
+    #[arg(long, conflicts_with = "serve")]
+    pub(super) unordered_disks: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Assumption {
+    /// Every packet arrives, and every timer fires unless packets of its own node are in flight
+    Weak,
+    /// One node at a time tries to lead: timers fire only while no packet is in flight, shorter ones first
+    SingleLeader,
 }
 
 /// The default number of nodes.
@@ -245,7 +280,7 @@ const NODES: u8 = 3;
 /// Returns the flags that cannot be combined with a failure's trace: all bounds, and everything else that determines
 /// what is searched and how.
 fn conflicts_of_near() -> Vec<clap::Id> {
-    let others = "all_searches search serve protocol bugs set properties finally reduce strategy max_depth jobs";
+    let others = "all_searches search serve protocol bugs set properties finally reduce strategy max_depth jobs deep_states checkpoint shard";
     let bounds = Bounds::augment_args(clap::Command::new("explore"));
     let bounds = bounds.get_arguments().map(|flag| flag.get_id().clone());
     bounds
@@ -280,7 +315,11 @@ impl Args {
     /// Parses these words as flags for a search of a protocol.
     pub(crate) fn of_words(protocol: &str, words: &str) -> Result<Self, Failure> {
         let words = shell_words::split(words).map_err(Failure::usage)?;
-        let words = [protocol.to_owned()].into_iter().chain(words);
+        Self::parse(&[vec![protocol.to_owned()], words].concat())
+    }
+
+    /// Parses the words after `tribunal explore`.
+    pub(crate) fn parse(words: &[String]) -> Result<Self, Failure> {
         let command = Self::augment_args(clap::Command::new("explore").no_binary_name(true));
         let matches = command.try_get_matches_from(words);
         let parsed = matches.and_then(|matches| Self::from_arg_matches(&matches));
@@ -293,7 +332,16 @@ impl Args {
             finally: None,
             ..self.budget()
         };
-        bounds == Budget::default() && self.set.is_empty() && self.bounds.nodes == NODES
+        bounds == Budget::default()
+            && self.set.is_empty()
+            && self.bounds.nodes == NODES
+            && !self.bounds.unordered_disks
+    }
+
+    /// Returns whether the user has chosen one search, instead of the recommended ones.
+    pub(super) fn is_one_search(&self) -> bool {
+        let is_chosen = self.near.is_some() || self.search.is_some() || self.serve.is_some();
+        is_chosen || self.long.is_wanted() || !self.has_no_bounds()
     }
 
     pub(super) fn is_quiet(&self) -> bool {
@@ -339,11 +387,9 @@ impl Args {
         })
     }
 
-    /// Returns these arguments with wider bounds: `by` more terms and timers, and, from the second time on, a crash.
+    /// Returns these arguments with `by` more terms and timers.
     pub(super) fn widened(&self, by: u8) -> Self {
         let mut wider = self.clone();
-        wider.max_depth = None;
-        wider.max_states = None;
         let bounds = &mut wider.bounds;
         bounds.terms = bounds.terms.map(|terms| terms + u64::from(by));
         let named = bounds.timeouts.named.iter_mut().map(|(_, count)| count);
@@ -352,7 +398,6 @@ impl Args {
                 *count = count.saturating_add(by);
             }
         }
-        bounds.crashes = bounds.crashes.max(u8::from(by > 1));
         wider
     }
 
@@ -393,7 +438,24 @@ impl Args {
         })
     }
 
-    fn budget(&self) -> Budget {
+    /// Returns the options that decide what is searched.
+    pub(super) fn options(&self) -> Result<SearchOptions, Failure> {
+        if self.bounds.unordered_disks && self.bounds.sync != SyncMode::Explicit {
+            return Err(Failure::usage(
+                "--unordered-disks needs `--sync explicit`, because otherwise no write is unsynced",
+            ));
+        }
+
+        let mut options = SearchOptions::default();
+        options.unordered_disks = self.bounds.unordered_disks;
+        options.fairness = self.fairness.map(|assumption| match assumption {
+            Assumption::Weak => Fairness::Weak,
+            Assumption::SingleLeader => Fairness::SingleLeader,
+        });
+        Ok(options)
+    }
+
+    pub(super) fn budget(&self) -> Budget {
         let bounds = &self.bounds;
         let clients = bounds.operations.iter().map(|operations| {
             let each = operations

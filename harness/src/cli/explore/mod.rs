@@ -2,10 +2,13 @@
 
 mod all;
 mod bounds;
-mod budget;
+mod deep;
 mod flags;
 mod front;
+mod long;
 pub(crate) mod near;
+mod proved;
+mod recommended;
 mod report;
 mod searched;
 mod serve;
@@ -14,19 +17,21 @@ mod wider;
 
 pub(crate) use bounds::reductions;
 pub(crate) use flags::Args;
+pub(crate) use long::SHARD_FILE;
 pub(crate) use watch::Watcher;
 
+use std::time::Duration;
+
 use tribunal_checkers::Answer;
-use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::spelling;
-use tribunal_exploration::Cut;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
-use tribunal_report::Fact;
-use tribunal_simulator::explore::{Exploration, why_cut};
+use tribunal_simulator::explore::deep::DeepEnd;
 use tribunal_simulator::runner::runner;
 
-use super::{Exit, Failure, Resolved, interrupt, interrupted, protocol_named, shown_name};
+use super::{Exit, Failure, Resolved, interrupt, protocol_named, shown_name};
+use flags::SearchOrder;
+use recommended::Rounds;
 use report::Reporter;
 use searched::FinishedSearch;
 
@@ -36,12 +41,14 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if args.output.is_none() && resolved.is_typed("out-dir") {
         args.output = Some(args.report.out.join("explore.jsonl"));
     }
-    let is_one_search = args.near.is_some()
-        || args.search.is_some()
-        || args.serve.is_some()
-        || !args.has_no_bounds();
+    let is_one_search = args.is_one_search();
     if is_one_search && resolved.is_default("time") {
-        args.time = args.budget.unwrap_or(args.time);
+        let usual = if args.long.is_wanted() {
+            Duration::MAX
+        } else {
+            args.time
+        };
+        args.time = args.budget.unwrap_or(usual);
     }
     let args = &args;
 
@@ -53,111 +60,74 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     }
     let protocol = protocol_named(&args.protocol)?;
     check_operations(args, protocol)?;
-    if let Some(budget) = args.budget.filter(|_| args.all_searches || !is_one_search) {
-        return budget::run(args, resolved, protocol, budget);
-    }
-
-    let main = match preset_of(args, protocol)? {
-        Some(preset) => &args.with_preset(protocol.name, preset)?,
-        None => args,
-    };
+    let main = main_search(args, protocol)?;
     if let Some(address) = args.serve {
-        return serve::run(main, protocol, address);
+        return serve::run(&main, protocol, address);
     }
-
-    // Without bounds, a few small searches come first. Each reaches something that the default search does not.
-    let small = if is_one_search {
-        &[]
-    } else {
-        runner(protocol).quick()
-    };
+    if args.long.is_wanted()
+        && (args.strategy != SearchOrder::Bfs || main.strategy == SearchOrder::Random)
+    {
+        return Err(Failure::usage(
+            "--checkpoint and --shard need a breadth-first search; use `--strategy bfs`",
+        )
+        .into());
+    }
     main.request(protocol)?;
+    main.options()?;
     interrupt::listen()?;
-    search(
-        Reporter::begin(args, resolved, &[]),
-        args,
-        main,
-        protocol,
-        small,
-    )
+
+    // A protocol of another crate may recommend no searches.
+    if is_one_search && !args.all_searches || runner(protocol).grid().is_empty() {
+        return one_search(Reporter::begin(args, resolved, &[]), &main, protocol);
+    }
+    let mut rounds = Rounds::new(args, protocol)?;
+    let reporter = Reporter::begin(args, resolved, &[]);
+    let end = rounds.run()?;
+    proved::finish(reporter, rounds, end)
 }
 
-/// Runs the small searches, the main one, and then those around the small ones, until one finds a violation.
-fn search(
+/// Makes a search and, if it is complete and the user has asked for them, those around deep states.
+fn one_search(
     reporter: Reporter<'_>,
     args: &Args,
-    main: &Args,
     protocol: &'static Protocol,
-    presets: &[SearchPreset],
 ) -> anyhow::Result<Exit> {
-    let label = |number: usize| format!("search {number}/{}: ", presets.len() + 1);
-    let mut small = Vec::new();
-    for (number, preset) in (1..).zip(presets).take_while(|_| !interrupted()) {
-        let searched = FinishedSearch::of(
-            &args.with_preset(protocol.name, preset)?,
-            protocol,
-            label(number),
-        )?;
-        if searched.answer() == Answer::Invalid {
-            return reporter.finish(&searched, vec![report::preset(preset)]);
-        }
-        small.push((preset.name, searched.explored));
-    }
-    if small.is_empty() {
-        return reporter.finish(
-            &FinishedSearch::of(main, protocol, String::new())?,
-            Vec::new(),
-        );
-    }
+    let count = args.deep_states.filter(|count| *count > 0);
+    let sizes = [usize::from(args.bounds.nodes)];
+    let deep = count
+        .map(|_| deep::prepare(args, protocol, &sizes, args.finally.is_some()))
+        .transpose()?;
+    let options = args.options_with_storage(reporter.publisher.path())?;
+    let searched = FinishedSearch::of(args, protocol, options, String::new())?;
+    let Some((mut deep, count)) = deep
+        .zip(count)
+        .filter(|_| searched.answer() == Answer::Valid)
+    else {
+        return reporter.finish(&searched, Vec::new(), None);
+    };
 
-    let mut searched = FinishedSearch::of(main, protocol, label(presets.len() + 1))?;
-    let mut facts = vec![merge(small, &mut searched.explored)];
-    if searched.answer() != Answer::Invalid {
-        let widened = wider::search(args, protocol, presets)?;
-        if let Some((searched, fact)) = widened.violated {
-            return reporter.finish(&searched, vec![fact]);
-        }
-        facts.push(widened.fact());
-    }
-    reporter.finish(&searched, facts)
+    let mut watcher = Watcher::new(
+        args.is_quiet(),
+        args.time.saturating_sub(searched.elapsed),
+        args.max_memory,
+    );
+    watcher.limit = args.time;
+    let end = deep::round(&mut deep, count, &mut watcher)?;
+    watcher.finish();
+    let stopped = match end {
+        None => None,
+        Some(DeepEnd::Stopped(why)) => Some(why),
+        Some(end) => return deep::finish(reporter, protocol, &end, &deep.coverage),
+    };
+    reporter.finish(&searched, Vec::new(), Some((&deep.coverage, stopped)))
 }
 
-/// Adds the results of the small searches to the main one: probes that were hit, properties that were exercised, and why
-/// a search ended early. Returns a summary of them.
-fn merge(small: Vec<(&str, Exploration)>, main: &mut Exploration) -> Fact {
-    let (count, mut states, mut walks, mut bounded) = (small.len(), 0, 0, 0);
-    for (name, explored) in small {
-        states += explored.progress.distinct;
-        main.probes.extend(explored.probes);
-        main.tested.extend(explored.tested);
-        match explored.cut {
-            None | Some(Cut::Unjudged) => continue,
-            Some(Cut::RandomWalks) => walks += 1,
-            Some(_) => bounded += 1,
-        }
-        let why = match explored.cut {
-            Some(Cut::Stopped(why)) => why,
-            Some(cut @ Cut::Unanswered(_)) => why_cut(&cut),
-            _ => continue,
-        };
-        if main.counterexample.is_none() {
-            main.cut
-                .get_or_insert(Cut::Stopped(format!("{why} in search `{name}`")));
-        }
+/// Returns the search that the user has described or named, or else the default one.
+fn main_search(args: &Args, protocol: &Protocol) -> Result<Args, Failure> {
+    match preset_of(args, protocol)? {
+        Some(preset) => args.with_preset(protocol.name, preset),
+        None => Ok(args.clone()),
     }
-
-    for seen in [&mut main.probes, &mut main.tested] {
-        seen.sort_unstable();
-        seen.dedup();
-    }
-    let complete = grouped((count - walks - bounded) as u64);
-    let states = counted(states as u64, "state");
-    Fact::new(
-        "small searches",
-        format!(
-            "no violation in {states} ({complete} complete, {bounded} bounded, {walks} random)"
-        ),
-    )
 }
 
 /// Returns the recommended search that the user named, or the default one if the user gave no bounds.

@@ -1,23 +1,24 @@
 //! The report on a search.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tribunal_engine::command::{self, program};
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::verdict::Status;
-use tribunal_exploration::Cut;
-use tribunal_protocols::explored::SearchPreset;
+use tribunal_exploration::{Cut, Engine, Fairness, Shard};
 use tribunal_protocols::registry::Protocol;
-use tribunal_report::directory::kept;
+use tribunal_report::directory::{kept, write_json};
 use tribunal_report::explain::labelled;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::{Checked, Fact, Report};
+use tribunal_simulator::explore::deep::DeepCoverage;
 use tribunal_simulator::explore::why_cut;
 
 use super::bounds;
 use super::flags::Args;
+use super::long::SHARD_FILE;
 use super::searched::FinishedSearch;
 use crate::cli::publish::Publisher;
 use crate::cli::traces::{Replay, property_label};
@@ -29,7 +30,7 @@ pub(super) struct Reporter<'a> {
     /// The name of the report, and of its JUnit suite.
     pub(super) title: String,
     /// The file that gets a copy of a counterexample's trace.
-    output: PathBuf,
+    pub(super) output: PathBuf,
 }
 
 impl<'a> Reporter<'a> {
@@ -96,11 +97,13 @@ impl<'a> Reporter<'a> {
             .collect()
     }
 
-    /// Reports a search. `facts` say which search it is, or what ran before it.
+    /// Reports a search. `facts` say which search it is. `deep` is the coverage of the searches around deep states, and why
+    /// they were stopped.
     pub(super) fn finish(
         mut self,
         searched: &FinishedSearch,
         facts: Vec<Fact>,
+        deep: Option<(&DeepCoverage, Option<String>)>,
     ) -> anyhow::Result<Exit> {
         let explored = &searched.explored;
         let replay = explored
@@ -110,6 +113,18 @@ impl<'a> Reporter<'a> {
             .transpose()?;
         let mut report = summary(&self.title, searched);
         report.facts.extend(facts);
+        let mut json = searched.json();
+        if let Some((coverage, stopped)) = deep {
+            report.facts.push(coverage.fact());
+            json["deep"] = serde_json::json!(coverage);
+            if let Some(why) = stopped {
+                (report.status, report.headline) =
+                    (Status::Unknown, format!("no violation found, but {why}"));
+            }
+        }
+        if let Some((folder, shard)) = self.publisher.path().zip(searched.details.shard.as_ref()) {
+            write_json(&folder.join(SHARD_FILE), shard)?;
+        }
 
         if let Some(replay) = &replay {
             let failure = self.counterexample(replay, &explored.because);
@@ -117,19 +132,19 @@ impl<'a> Reporter<'a> {
             report.failures.push(failure);
         } else {
             let protocol = shown_name(searched.protocol.name);
-            report.links.push(Fact::new(
-                "next",
-                format!("{} explore {protocol} --budget 10m", program()),
-            ));
+            let next = match checkpoints(searched) {
+                Some(_) if explored.cut.is_some() => "the same command with --resume".to_owned(),
+                _ => format!("{} explore {protocol} --budget 10m", program()),
+            };
+            report.links.push(Fact::new("next", next));
             if interrupted() {
                 report.status = Status::Unknown;
                 "no violation found so far".clone_into(&mut report.headline);
             }
         }
-        self.publisher.json = Some(vec![searched.json().to_string()]);
-        Ok(self
-            .publisher
-            .finish(report, unless_interrupted(searched.answer())))
+        self.publisher.json = Some(vec![json.to_string()]);
+        let verdict = report.status.answer();
+        Ok(self.publisher.finish(report, unless_interrupted(verdict)))
     }
 }
 
@@ -139,7 +154,12 @@ pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> 
     let headline = match (searched.violated(), &explored.cut) {
         (Some(id), _) => format!("{} is violated", property_label(searched.protocol.name, id)),
         (None, Some(cut)) => format!("no violation found, but {}", why_incomplete(cut)),
-        (None, None) => "complete: every state within the bounds was visited".to_owned(),
+        (None, None) => match searched.options.shard {
+            Some(Shard { index, count }) => {
+                format!("shard {index}/{count} is complete; the search needs all {count}")
+            }
+            None => "complete: every state within the bounds was visited".to_owned(),
+        },
     };
     let mut report = Report::new(title, searched.answer(), headline);
     report.elapsed = searched.elapsed;
@@ -160,19 +180,28 @@ pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> 
     report.facts = vec![
         Fact::new(
             "ran",
-            format!(
-                "{protocol}, {nodes}{bugs}; {}",
-                bounds::describe(&request.budget)
-            ),
+            format!("{protocol}, {nodes}{bugs}; {}", describe_budget(searched)),
         ),
         Fact::new(
             "covered",
             format!(
-                "{states}, depth {depth}, in {:.1} s",
-                searched.elapsed.as_secs_f64()
+                "{states}, depth {depth}, in {:.1} s, by {}",
+                searched.elapsed.as_secs_f64(),
+                engine(searched.details.engine)
             ),
         ),
     ];
+    if let Some(folder) = checkpoints(searched) {
+        let resumed = match searched.details.resumed_from {
+            Some(states) => format!("resumed at {}", counted(states as u64, "state")),
+            None => "started from the initial state".to_owned(),
+        };
+        report.facts.push(Fact::new(
+            "checkpoint",
+            format!("{}, {resumed}", folder.display()),
+        ));
+    }
+    report.facts.extend(fairness(searched));
     report.statistics = statistics(searched);
 
     // Missing coverage matters most if it may be why the verdict is unknown.
@@ -186,9 +215,63 @@ pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> 
     report
 }
 
-/// Names the recommended search that found a violation.
-pub(super) fn preset(preset: &SearchPreset) -> Fact {
-    Fact::new("search", format!("{} ({})", preset.name, preset.about))
+fn checkpoints(searched: &FinishedSearch) -> Option<&Path> {
+    let storage = searched.options.storage.as_ref()?;
+    storage.checkpoint_every.map(|_| &*storage.folder)
+}
+
+fn engine(engine: Engine) -> &'static str {
+    match engine {
+        Engine::Stateright => "stateright",
+        Engine::LevelsOnDisk => "Tribunal's breadth-first search, on disk",
+        Engine::RandomWalks => "random walks",
+        _ => "Tribunal's breadth-first search",
+    }
+}
+
+fn describe_budget(searched: &FinishedSearch) -> String {
+    let disks = if searched.options.unordered_disks {
+        "unordered disks, "
+    } else {
+        ""
+    };
+    format!("{disks}{}", bounds::describe(&searched.request.budget))
+}
+
+/// Describes the cluster and the bounds of a search.
+pub(super) fn bounds_of(searched: &FinishedSearch) -> String {
+    format!(
+        "{}; {}",
+        counted(searched.request.nodes as u64, "node"),
+        describe_budget(searched)
+    )
+}
+
+/// States what a check for fair cycles has assumed and, if it found none, what it has covered.
+fn fairness(searched: &FinishedSearch) -> Vec<Fact> {
+    let (Some(fairness), Some(operation)) =
+        (searched.options.fairness, &searched.request.budget.finally)
+    else {
+        return Vec::new();
+    };
+    let timers = if fairness == Fairness::SingleLeader {
+        "timers fire only while no packet is in flight, in an order that their durations allow"
+    } else {
+        "every timer fires, unless packets of its own node are in flight"
+    };
+    let assumed = format!(
+        "faults end, though a minority may stay down; every later packet arrives; {timers}; the client retries; \
+         counters that are far apart matter only by their order"
+    );
+    let mut facts = vec![Fact::new("assumed", assumed)];
+    if searched.explored.counterexample.is_none() {
+        let states = counted(searched.details.fair_states as u64, "further state");
+        facts.push(Fact::new(
+            "fair cycles",
+            format!("none in {states} before `{operation}` completes"),
+        ));
+    }
+    facts
 }
 
 fn statistics(searched: &FinishedSearch) -> Vec<Fact> {

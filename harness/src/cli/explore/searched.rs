@@ -5,9 +5,9 @@ use std::time::Duration;
 use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
-use tribunal_protocols::any::Implementation;
+use tribunal_exploration::{SearchDetails, SearchOptions};
 use tribunal_protocols::registry::Protocol;
-use tribunal_simulator::explore::{Exploration, ExploreRequest, explore_protocol};
+use tribunal_simulator::explore::{Exploration, ExploreRequest, explore_protocol_with};
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
@@ -16,9 +16,10 @@ use crate::cli::Failure;
 
 pub(super) struct FinishedSearch {
     pub(super) protocol: &'static Protocol,
-    pub(super) steps: &'static dyn Implementation,
     pub(super) request: ExploreRequest,
+    pub(super) options: SearchOptions,
     pub(super) explored: Exploration,
+    pub(super) details: SearchDetails,
     pub(super) elapsed: Duration,
     /// The processor time of the whole process during the search.
     pub(super) cpu: Duration,
@@ -26,25 +27,41 @@ pub(super) struct FinishedSearch {
 }
 
 impl FinishedSearch {
-    /// Runs a search. `label` begins its lines of progress.
+    /// Runs a single search. `label` begins its lines of progress.
     pub(super) fn of(
         args: &Args,
         protocol: &'static Protocol,
+        options: SearchOptions,
         label: String,
+    ) -> anyhow::Result<Self> {
+        let mut watcher = Watcher::new(args.is_quiet(), args.time, args.max_memory);
+        watcher.restart(label, args.time);
+        let searched = Self::watched(args, protocol, options, &mut watcher);
+        watcher.finish();
+        searched
+    }
+
+    /// Runs a search with a watcher that has just been restarted.
+    pub(super) fn watched(
+        args: &Args,
+        protocol: &'static Protocol,
+        options: SearchOptions,
+        watcher: &mut Watcher,
     ) -> anyhow::Result<Self> {
         let request = args.request(protocol)?;
         let cpu = cpu_time();
-        let mut watcher = Watcher::new(args.is_quiet(), args.time, args.max_memory);
-        watcher.label = label;
         let steps = runner(protocol).stepped().map_err(Failure::usage)?;
-        let explored = explore_protocol(steps, &request, &mut |progress| watcher.look(progress))
-            .map_err(Failure::usage)?;
+        let explored = explore_protocol_with(steps, &request, &options, &mut |progress| {
+            watcher.look(progress)
+        });
+        let (explored, details) = explored.map_err(Failure::usage)?;
         Ok(Self {
             protocol,
-            steps,
             request,
+            options,
             explored,
-            elapsed: watcher.finish(),
+            details,
+            elapsed: watcher.elapsed(),
             cpu: cpu_time().saturating_sub(cpu),
             peak_bytes: watcher.peak_bytes,
         })
@@ -76,6 +93,9 @@ impl FinishedSearch {
             "steps": counterexample.map(|trace| trace.end.steps),
             "budget": self.request.budget,
             "reductions": self.request.reductions,
+            "engine": self.details.engine,
+            "fairness": self.options.fairness,
+            "resumed_from": self.details.resumed_from,
             "elapsed_ms": u64::try_from(self.elapsed.as_millis()).unwrap_or(u64::MAX),
             "cpu_ms": u64::try_from(self.cpu.as_millis()).unwrap_or(u64::MAX),
             "peak_bytes": self.peak_bytes,

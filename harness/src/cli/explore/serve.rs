@@ -23,6 +23,12 @@ pub(super) fn run(
     protocol: &'static Protocol,
     address: SocketAddr,
 ) -> anyhow::Result<Exit> {
+    if args.bounds.unordered_disks {
+        return Err(Failure::usage(
+            "--serve cannot show a search with unordered disks; choose another search",
+        )
+        .into());
+    }
     let request = args.request(protocol)?;
     let server = Server::http(address).map_err(|error| {
         Failure::unavailable(format!(

@@ -18,11 +18,15 @@ pub(crate) struct Watcher {
     progress: tribunal_report::progress::Progress,
     began: Instant,
     time: Duration,
+    /// The limit that the user has set, of which `time` is left.
+    pub(super) limit: Duration,
     memory: usize,
     /// The most memory that the process has used since the search began.
     pub(super) peak_bytes: usize,
     /// The beginning of each line of progress: `search 12/39: `.
-    pub(super) label: String,
+    label: String,
+    /// The states at the first look, which may come from a checkpoint.
+    generated_before: Option<usize>,
 }
 
 impl Watcher {
@@ -31,37 +35,47 @@ impl Watcher {
             progress: tribunal_report::progress::Progress::without_end(quiet),
             began: now(),
             time,
+            limit: time,
             memory,
             peak_bytes: 0,
             label: String::new(),
+            generated_before: None,
         }
     }
 
-    /// Waits a moment. Returns why the search must end, if it must.
+    /// Begins to watch another search, with its own limit of time. Lines of progress keep their pace.
+    pub(super) fn restart(&mut self, label: String, time: Duration) {
+        (self.label, self.time, self.began) = (label, time, now());
+        (self.peak_bytes, self.generated_before) = (0, None);
+    }
+
+    /// Waits a moment, unless the search ends. Returns why the search must end, if it must.
     pub(crate) fn look(&mut self, search: &tribunal_exploration::Progress) -> Option<String> {
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "the search runs on other threads, which this one polls"
-        )]
-        thread::sleep(TICK);
-        let elapsed = self.began.elapsed();
-        let rate = search.generated as f64 / elapsed.as_secs_f64().max(0.001);
-        self.progress.tick(&format!(
-            "{}{}, {} queued, depth {}, {} states/s",
-            self.label,
+        thread::park_timeout(TICK);
+        let generated = search
+            .generated
+            .saturating_sub(*self.generated_before.get_or_insert(search.generated));
+        let rate = generated as f64 / self.elapsed().as_secs_f64().max(0.001);
+        self.check(&format!(
+            "{}, {} queued, depth {}, {} states/s",
             counted(search.distinct as u64, "state"),
             grouped(search.frontier as u64),
             search.depth,
             grouped(rate as u64),
-        ));
+        ))
+    }
+
+    /// Shows this progress. Returns why the search must end, if it must.
+    pub(super) fn check(&mut self, progress: &str) -> Option<String> {
+        self.progress.tick(&format!("{}{progress}", self.label));
         if interrupted() {
             return Some("the search was interrupted".to_owned());
         }
 
-        if elapsed >= self.time {
+        if self.elapsed() >= self.time {
             return Some(format!(
                 "the time limit of {:.0?} was reached (--budget)",
-                self.time
+                self.limit
             ));
         }
         // If the operating system does not report the memory, there is no limit.
@@ -73,6 +87,10 @@ impl Watcher {
                 size(self.memory as u64)
             )
         })
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
     }
 
     /// Ends the watch. Returns how long the search took.

@@ -1,4 +1,4 @@
-//! Makes the small searches of a protocol wider by one step in each direction.
+//! Makes a search wider by one step in each direction.
 //!
 //! For example, Raft's search `2-reads` has 3 nodes, 2 terms, 2 elections, and two clients that write and read. The
 //! searches next to it are:
@@ -12,96 +12,12 @@
 //!
 //! The bounds of the small searches were chosen to find known bugs. Unknown ones often lie one step outside.
 
-use tribunal_checkers::Answer;
-use tribunal_engine::quantity::counted;
 use tribunal_histories::SortedMap;
-use tribunal_protocols::explored::SearchPreset;
-use tribunal_protocols::registry::Protocol;
-use tribunal_report::Fact;
-use tribunal_simulator::explore::config_of;
-use tribunal_simulator::runner::runner;
 
 use super::flags::{Args, SearchOrder};
-use super::searched::FinishedSearch;
-use crate::cli::{Failure, interrupted};
 
-/// The most distinct states of a wider search. One that has more is given up, so that all together take seconds.
-const STATES: usize = 5_000;
-
-/// The results of the wider searches of a protocol.
-#[derive(Default)]
-pub(super) struct Widened {
-    pub(super) exhausted: usize,
-    pub(super) given_up: usize,
-    pub(super) states: usize,
-    /// The search that found a violation, and its description.
-    pub(super) violated: Option<(FinishedSearch, Fact)>,
-}
-
-impl Widened {
-    /// Summarises searches that found no violation.
-    pub(super) fn fact(&self) -> Fact {
-        let (states, complete, too_large) = (
-            counted(self.states as u64, "state"),
-            self.exhausted,
-            self.given_up,
-        );
-        Fact::new(
-            "wider searches",
-            format!("no violation in {states} ({complete} complete, {too_large} too large)"),
-        )
-    }
-}
-
-/// Makes all searches next to the small ones of a protocol, until one finds a violation.
-pub(super) fn search(
-    args: &Args,
-    protocol: &'static Protocol,
-    presets: &[SearchPreset],
-) -> anyhow::Result<Widened> {
-    let rows = presets
-        .iter()
-        .map(|preset| args.with_preset(protocol.name, preset));
-    let rows: Vec<_> = rows.collect::<Result<_, _>>()?;
-    let requests = requests(&rows);
-    let mut widened = Widened::default();
-    for (preset, row) in presets.iter().zip(&rows) {
-        for (what, next) in neighbours(row, &requests) {
-            if interrupted() {
-                return Ok(widened);
-            }
-            let Some(searched) = attempt(&next, protocol)? else {
-                continue;
-            };
-            widened.states += searched.explored.progress.distinct;
-            match searched.answer() {
-                Answer::Valid => widened.exhausted += 1,
-                Answer::Unknown => widened.given_up += 1,
-                Answer::Invalid => {
-                    let text = format!("{} ({}), with {what}", preset.name, preset.about);
-                    widened.violated = Some((searched, Fact::new("search", text)));
-                    return Ok(widened);
-                }
-            }
-        }
-    }
-    Ok(widened)
-}
-
-/// Makes a search, unless its cluster is correct only with clocks: in a search, no clock ends a lease.
-fn attempt(
-    args: &Args,
-    protocol: &'static Protocol,
-) -> Result<Option<FinishedSearch>, anyhow::Error> {
-    let request = args.request(protocol)?;
-    let steps = runner(protocol).stepped().map_err(Failure::usage)?;
-    // Not every protocol can have any number of nodes.
-    let trusts_clocks = config_of(steps, &request).map(|config| config.trusts_clocks());
-    match trusts_clocks {
-        Ok(false) => FinishedSearch::of(args, protocol, "wider search: ".to_owned()).map(Some),
-        Ok(true) | Err(_) => Ok(None),
-    }
-}
+/// The most nodes of a wider search.
+const NODES_MAX: u8 = 7;
 
 /// Returns an example of each kind of request that the small searches have: `write x 1`.
 pub(super) fn requests(rows: &[Args]) -> SortedMap<String, String> {
@@ -116,7 +32,7 @@ pub(super) fn requests(rows: &[Args]) -> SortedMap<String, String> {
 }
 
 /// Returns the searches next to this one, each with a description of the change.
-fn neighbours(row: &Args, requests: &SortedMap<String, String>) -> Vec<(String, Args)> {
+pub(super) fn neighbours(row: &Args, requests: &SortedMap<String, String>) -> Vec<(String, Args)> {
     // Random walks have no bounds that matter, and a search that ends at a depth is too large already.
     if row.strategy == SearchOrder::Random || row.max_depth.is_some() {
         return Vec::new();
@@ -125,22 +41,32 @@ fn neighbours(row: &Args, requests: &SortedMap<String, String>) -> Vec<(String, 
     let mut add = |what: &str, change: &dyn Fn(&mut Args)| {
         let mut next = row.clone();
         change(&mut next);
-        next.max_states = Some(STATES);
         found.push((what.to_owned(), next));
     };
 
-    add("one more node", &|next| next.bounds.nodes += 1);
-    if row.bounds.terms.is_some() {
-        add("one more term", &|next| *next = next.widened(1));
+    if row.bounds.nodes < NODES_MAX {
+        add("one more node", &|next| next.bounds.nodes += 1);
     }
-    if let Some(actors) = row.bounds.actors {
+    let more = if row.bounds.terms.is_some() {
+        "one more term"
+    } else {
+        "more timeouts"
+    };
+    add(more, &|next| *next = next.widened(1));
+    if let Some(actors) = row
+        .bounds
+        .actors
+        .filter(|actors| *actors < row.bounds.nodes)
+    {
         add("one more active node", &|next| {
             next.bounds.actors = Some(actors + 1)
         });
     }
-    add("one more crash", &|next| next.bounds.crashes += 1);
+    add("one more crash", &|next| {
+        next.bounds.crashes = next.bounds.crashes.saturating_add(1)
+    });
     add("one more duplicate packet", &|next| {
-        next.bounds.duplicates += 1
+        next.bounds.duplicates = next.bounds.duplicates.saturating_add(1);
     });
 
     let has = |kind: &str| {

@@ -23,6 +23,9 @@ impl Simulation {
         let Some(situations) = &mut self.situations else {
             return;
         };
+        // In a recorded run, positions are lines of the trace.
+        let lines = self.lines.as_ref();
+        situations.set_position(lines.map_or(self.stats.events, |lines| lines.len() as u64));
         situations.add(&(cause as u8));
         for action in actions {
             match action {

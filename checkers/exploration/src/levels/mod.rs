@@ -1,0 +1,529 @@
+//! A breadth-first search that stores no states. It can keep its data on disk, be resumed, and be divided into shards.
+//!
+//! stateright keeps each state that it has not visited yet. In a wide search of Raft these are three of four states, at
+//! 2 kB each. Here a state is only a fingerprint and a [`Link`]: the number of its parent, and that of an action.
+//!
+//! ```text
+//! level 0    start
+//! level 1    a = (start, action 0)    b = (start, action 2)
+//! level 2    c = (a, action 1)        d = (a, action 4)        e = (b, action 0)
+//! ```
+//!
+//! To visit `c`, a thread takes the actions from the start again, and keeps the path `start a c`. For `d` it takes one
+//! action from `a`, and for `e` two from the start. A level is sorted by parents, so most states cost one action. The
+//! states of a narrow level are kept, which saves that action.
+//!
+//! States are visited in batches, which end with their level, when memory is full, or when a checkpoint is due. A new
+//! state is compared with those in memory at once, and with those on [disk](store) after its batch, in one sorted pass
+//! (delayed duplicate detection). On one thread, states are found in the same order as by stateright, wherever batches
+//! end.
+//!
+//! Every shard visits the same first levels, and then only its part of the first level that is wide enough.
+
+mod files;
+mod store;
+#[cfg(test)]
+mod tests;
+mod visitor;
+
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread;
+use std::time::Instant;
+
+use rustc_hash::FxHashSet;
+use tribunal_histories::fingerprint;
+
+use super::Progress;
+use super::found::{Cut, Found, found};
+use super::options::{Engine, SearchDetails, SearchError, SearchOptions, ShardSummary};
+use super::runner::SearchAction;
+use super::search::Search;
+use super::state::SearchState;
+use store::{Identity, Link, Store};
+use visitor::Visitor;
+
+/// The number of states that a thread takes at a time.
+const CHUNK: u64 = 128;
+
+/// The most states of a level whose children are kept: some tens of megabytes. Tests have levels of both kinds.
+const NARROW_MAX: u64 = if cfg!(test) { 64 } else { 4_096 };
+
+/// The fingerprints are split, so that threads rarely wait for each other, and a table that grows is small.
+const TABLES: usize = 256;
+
+/// The most memory that a state takes until it is on disk: in a table, in its batch, and while it is sorted.
+const STATE_BYTES: usize = 64;
+
+/// A level is divided if it has this many states for each shard.
+const SPLIT_STATES: u64 = 16;
+
+/// New states in the order in which they were found.
+#[derive(Default)]
+struct Children {
+    /// Their links and fingerprints.
+    links: Vec<(Link, u64)>,
+    /// The state of each link, if the level above is narrow. Otherwise none.
+    kept: Kept,
+}
+
+/// States are boxed because they are large, and the list grows and is moved.
+type Kept = Vec<Box<SearchState>>;
+
+/// A path from the start to a state: each state, and the action that was taken there.
+type Path = Vec<(SearchState, Option<SearchAction>)>;
+
+/// How far a search has come. States are numbered in the order in which they were found.
+#[derive(Clone, Copy)]
+struct Position {
+    level: u64,
+    /// The states of this level that are still to be visited.
+    next: u64,
+    end: u64,
+    /// The first state of the next level.
+    next_level: u64,
+    /// The level that was divided among the shards; 0 before that.
+    split_level: u64,
+}
+
+/// The fingerprints, counts and result that the threads of a search share.
+struct Shared<'a> {
+    search: &'a Search,
+    options: &'a SearchOptions,
+    start: SearchState,
+    /// The fingerprints that are not on disk.
+    seen: Vec<Mutex<FxHashSet<u64>>>,
+    /// Until a batch ends, this includes states that are on disk already.
+    distinct: AtomicU64,
+    generated: AtomicU64,
+    depth: AtomicU64,
+    /// See [`ShardSummary::sample`]. Higher hashes than `sample_end` do not belong to it.
+    sample: Mutex<Vec<u64>>,
+    sample_end: AtomicU64,
+    /// Set to end the search after this batch, with a checkpoint.
+    is_paused: AtomicBool,
+    counterexample: OnceLock<Path>,
+}
+
+/// The part of a search that changes only between batches.
+struct Queue {
+    store: Store,
+    at: Position,
+    identity: Identity,
+    saved_at: Instant,
+    is_complete: bool,
+}
+
+/// Searches until a violation is found, every state is visited, a limit is reached, or `watch` returns a reason.
+pub(super) fn search(
+    search: &Search,
+    threads: usize,
+    options: &SearchOptions,
+    watch: &mut dyn FnMut(&Progress) -> Option<String>,
+) -> Result<(Found, SearchDetails), SearchError> {
+    let shared = Shared::new(search, options);
+    let mut queue = shared.open()?;
+    let resumed_from = Some(queue.store.saved() as usize).filter(|states| *states > 0);
+
+    let (mut cut, is_finished) = (None, AtomicBool::new(false));
+    let visited = thread::scope(|scope| {
+        let (shared, queue, is_finished, watching) =
+            (&shared, &mut queue, &is_finished, thread::current());
+        let searching = scope.spawn(move || {
+            let visited = shared.visit_all(queue, threads.max(1));
+            is_finished.store(true, Relaxed);
+            watching.unpark();
+            visited
+        });
+        // A thread that has panicked is finished without saying so.
+        while cut.is_none() && !is_finished.load(Relaxed) && !searching.is_finished() {
+            cut = watch(&shared.progress()).map(Cut::Stopped);
+        }
+        let signal = if options.has_checkpoints() {
+            &shared.is_paused
+        } else {
+            &search.stopped
+        };
+        signal.store(true, Relaxed);
+        searching
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    });
+
+    cut = cut.filter(|_| !queue.is_complete);
+    if let (Err(error), Some(storage)) = (visited, &options.storage) {
+        let folder = storage.folder.display();
+        cut = Some(Cut::Stopped(format!(
+            "states cannot be stored in {folder}: {error}"
+        )));
+    }
+    let sample = std::mem::take(&mut *locked(&shared.sample));
+    let found = shared.into_found(cut);
+
+    let details = SearchDetails {
+        engine: if queue.store.saved() > 0 {
+            Engine::LevelsOnDisk
+        } else {
+            Engine::Levels
+        },
+        resumed_from,
+        fair_states: search.fair_states(),
+        shard: options.shard.map(|shard| ShardSummary {
+            search: fingerprint(&(&queue.identity[1..], shard.count)),
+            states: found.progress.distinct as u64,
+            sample,
+            has_judged: found.has_judged(),
+            silent: found.silent.clone(),
+        }),
+    };
+    if let Some(storage) = options
+        .storage
+        .as_ref()
+        .filter(|_| !options.has_checkpoints())
+    {
+        queue.store.remove(&storage.folder);
+    }
+    Ok((found, details))
+}
+
+/// Makes a small search in memory, on the caller's thread.
+pub(super) fn search_here(search: &Search) -> Found {
+    let options = SearchOptions::default();
+    let shared = Shared::new(search, &options);
+    let mut queue = shared.open().expect("there is no checkpoint");
+    shared.visit_all(&mut queue, 1).expect("there is no disk");
+    shared.into_found(None)
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it decides when a checkpoint is written, which changes no result"
+)]
+fn now() -> Instant {
+    Instant::now()
+}
+
+impl<'a> Shared<'a> {
+    fn new(search: &'a Search, options: &'a SearchOptions) -> Self {
+        Self {
+            search,
+            options,
+            start: search.start(),
+            seen: (0..TABLES).map(|_| Mutex::default()).collect(),
+            distinct: AtomicU64::new(0),
+            generated: AtomicU64::new(0),
+            depth: AtomicU64::new(0),
+            sample: Mutex::default(),
+            sample_end: AtomicU64::new(if options.shard.is_some() { u64::MAX } else { 0 }),
+            is_paused: AtomicBool::new(false),
+            counterexample: OnceLock::new(),
+        }
+    }
+
+    /// Returns the queue of the checkpoint, or one with only the first state.
+    fn open(&self) -> Result<Queue, SearchError> {
+        let mut queue = Queue {
+            store: Store::default(),
+            at: Position {
+                level: 0,
+                next: 0,
+                end: 1,
+                next_level: 1,
+                split_level: 0,
+            },
+            identity: Vec::new(),
+            saved_at: now(),
+            is_complete: false,
+        };
+        if self.options.has_checkpoints() || self.options.shard.is_some() {
+            queue
+                .identity
+                .push(("shard", format!("{:?}", self.options.shard)));
+            queue.identity.extend(self.search.identity());
+        }
+
+        if let Some(storage) = self
+            .options
+            .storage
+            .as_ref()
+            .filter(|_| self.options.has_checkpoints())
+        {
+            let opened = Store::open(&storage.folder, &queue.identity, storage.resume);
+            let folder = storage.folder.clone();
+            let (store, counters) =
+                opened.map_err(|why| SearchError::Checkpoint { folder, why })?;
+            queue.store = store;
+            if let Some(counters) = counters {
+                queue.at = self.restore(&counters);
+                return Ok(queue);
+            }
+        }
+
+        self.insert(&self.start);
+        queue.store.new_links.push(Link::default());
+        Ok(queue)
+    }
+
+    /// Returns the counters that a checkpoint has, after its position and before its sample.
+    fn counters(&self) -> Vec<&AtomicU64> {
+        [
+            vec![
+                &self.distinct,
+                &self.generated,
+                &self.depth,
+                &self.sample_end,
+            ],
+            self.search.counters(),
+        ]
+        .concat()
+    }
+
+    fn save(&self, queue: &mut Queue) -> io::Result<()> {
+        let Some(storage) = &self.options.storage else {
+            return Ok(());
+        };
+        let mut fingerprints = Vec::with_capacity(queue.store.new_links.len());
+        for table in &self.seen {
+            fingerprints.extend(locked(table).drain());
+        }
+        fingerprints.sort_unstable();
+
+        let at = queue.at;
+        let mut counters = vec![at.level, at.next, at.end, at.next_level, at.split_level];
+        counters.extend(self.counters().iter().map(|counter| counter.load(Relaxed)));
+        counters.extend(&*locked(&self.sample));
+        queue
+            .store
+            .save(&storage.folder, fingerprints, &queue.identity, &counters)?;
+        queue.saved_at = now();
+        Ok(())
+    }
+
+    fn restore(&self, saved: &[u64]) -> Position {
+        let mut saved = saved.iter().copied();
+        let [level, next, end, next_level, split_level] =
+            std::array::from_fn(|_| saved.next().unwrap_or_default());
+        for (counter, value) in self.counters().into_iter().zip(&mut saved) {
+            counter.store(value, Relaxed);
+        }
+        locked(&self.sample).extend(saved);
+        Position {
+            level,
+            next,
+            end,
+            next_level,
+            split_level,
+        }
+    }
+
+    fn progress(&self) -> Progress {
+        let [distinct, generated, depth] = [&self.distinct, &self.generated, &self.depth]
+            .map(|count| count.load(Relaxed) as usize);
+        self.search.progress(distinct, generated, depth)
+    }
+
+    fn into_found(self, cut: Option<Cut>) -> Found {
+        // A stopped search does not ask for recovery, but the end of this path still has to be judged.
+        self.search.stopped.store(false, Relaxed);
+        let progress = self.progress();
+        let cut = cut.or_else(|| Cut::of_states(&progress, self.search.limits));
+        found(self.search, progress, cut, self.counterexample.into_inner())
+    }
+
+    fn table(&self, fingerprint: u64) -> MutexGuard<'_, FxHashSet<u64>> {
+        // A fingerprint is the least of those under all renamings, so only its low bits are spread evenly.
+        locked(&self.seen[fingerprint as usize % TABLES])
+    }
+
+    /// Counts a state, and returns whether it is new to the memory.
+    fn insert(&self, state: &SearchState) -> bool {
+        let is_new = self.table(state.fingerprint()).insert(state.fingerprint());
+        self.generated.fetch_add(1, Relaxed);
+        self.distinct.fetch_add(is_new.into(), Relaxed);
+
+        let hash = fingerprint(&state.fingerprint());
+        if hash < self.sample_end.load(Relaxed) {
+            let mut sample = locked(&self.sample);
+            if let Err(index) = sample.binary_search(&hash) {
+                sample.insert(index, hash);
+                sample.truncate(ShardSummary::SAMPLE);
+                self.sample_end.store(
+                    *sample.get(ShardSummary::SAMPLE - 1).unwrap_or(&u64::MAX),
+                    Relaxed,
+                );
+            }
+        }
+        is_new
+    }
+
+    /// Returns whether the search has ended at once, perhaps in the middle of a state.
+    fn is_abandoned(&self) -> bool {
+        self.search.stopped.load(Relaxed) || self.counterexample.get().is_some()
+    }
+
+    fn is_full(&self) -> bool {
+        let most = self.search.limits.states;
+        most.is_some_and(|most| self.distinct.load(Relaxed) >= most as u64)
+    }
+
+    fn must_end(&self) -> bool {
+        self.is_paused.load(Relaxed) || self.is_full()
+    }
+
+    fn must_save(&self, queue: &Queue) -> bool {
+        self.options.storage.as_ref().is_some_and(|storage| {
+            let unsaved = self.distinct.load(Relaxed) - queue.store.saved();
+            let is_due = storage
+                .checkpoint_every
+                .is_some_and(|every| now() - queue.saved_at >= every);
+            is_due || unsaved >= (storage.memory_bytes / 2 / STATE_BYTES) as u64
+        })
+    }
+
+    fn visit_all(&self, queue: &mut Queue, threads: usize) -> io::Result<()> {
+        if !self.search.is_nothing_wrong(&self.start) {
+            self.counterexample
+                .get_or_init(|| vec![(self.start.clone(), None)]);
+        }
+
+        // The kept states of this level, and those of the next one.
+        let (mut kept, mut next_kept) = (Kept::new(), Kept::new());
+        while !self.is_abandoned() && !self.must_end() {
+            if queue.at.next == queue.at.end {
+                let states = queue.at.next_level..queue.store.len();
+                if states.is_empty() {
+                    queue.is_complete = true;
+                    break;
+                }
+                self.begin_level(queue);
+                kept = std::mem::take(&mut next_kept);
+                // Some are missing if the level above was begun before a checkpoint.
+                if kept.len() as u64 != states.end - states.start {
+                    kept.clear();
+                }
+            }
+            self.depth.store(queue.at.level + 1, Relaxed);
+
+            // All shards must number the states alike until they have divided them.
+            let is_common = self.options.shard.is_some() && queue.at.split_level == 0;
+            let batch = self.visit_batch(queue, &kept, if is_common { 1 } else { threads })?;
+            let must_save = self.must_save(queue);
+            self.add_new(batch, &mut queue.store, &mut next_kept)?;
+            if must_save && !self.is_abandoned() {
+                self.save(queue)?;
+            }
+        }
+
+        if queue.store.has_checkpoints() && !self.is_abandoned() {
+            self.save(queue)?;
+        }
+        Ok(())
+    }
+
+    fn begin_level(&self, queue: &mut Queue) {
+        let (at, end) = (&mut queue.at, queue.store.len());
+        (at.level, at.next, at.end, at.next_level) = (at.level + 1, at.next_level, end, end);
+
+        let (first, states) = (at.next, end - at.next);
+        if let Some(shard) = self.options.shard.filter(|_| at.split_level == 0)
+            && states >= split_states() * u64::from(shard.count)
+        {
+            // Neighbours in a level have the same ancestors, and so more descendants in common than others.
+            let boundary = |index: u32| first + states * u64::from(index) / u64::from(shard.count);
+            (at.next, at.end, at.split_level) =
+                (boundary(shard.index), boundary(shard.index + 1), at.level);
+        }
+    }
+
+    /// Visits some states of the current level. Returns what each chunk of them leads to. `kept` is empty, or has all
+    /// states of the level.
+    fn visit_batch(
+        &self,
+        queue: &mut Queue,
+        kept: &[Box<SearchState>],
+        threads: usize,
+    ) -> io::Result<Vec<Children>> {
+        let at = queue.at;
+        let first_kept = at.next_level - kept.len() as u64;
+        let keeps = at.end - at.next <= NARROW_MAX;
+        // Otherwise chunks must be finished, because the search may go on from here.
+        let is_in_memory = queue.store.saved() == 0 && !queue.store.has_checkpoints();
+        let chunks = Mutex::new(Vec::new());
+
+        let work = || -> io::Result<()> {
+            let mut visitor = Visitor::new(self, &queue.store, at.level as usize);
+            loop {
+                let mut taken = locked(&chunks);
+                let (chunk, first) = (taken.len(), at.next + taken.len() as u64 * CHUNK);
+                let is_over = self.is_abandoned() || self.must_end() || self.must_save(queue);
+                if first >= at.end || is_over && chunk > 0 {
+                    return Ok(());
+                }
+                taken.push(Children::default());
+                drop(taken);
+
+                let mut children = Children::default();
+                for index in first..at.end.min(first + CHUNK) {
+                    if self.is_abandoned() || is_in_memory && self.is_full() {
+                        break;
+                    }
+                    let state = index
+                        .checked_sub(first_kept)
+                        .map(|place| &*kept[place as usize]);
+                    visitor.visit(index, state, keeps, &mut children)?;
+                }
+                locked(&chunks)[chunk] = children;
+            }
+        };
+        thread::scope(|scope| {
+            let count = (threads as u64).min((at.end - at.next).div_ceil(CHUNK));
+            let others: Vec<_> = (1..count).map(|_| scope.spawn(work)).collect();
+            let own = work();
+            let others = others.into_iter().map(|other| {
+                other
+                    .join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            });
+            others.fold(own, Result::and)
+        })?;
+
+        let chunks = chunks.into_inner().unwrap_or_else(PoisonError::into_inner);
+        queue.at.next = at.end.min(at.next + chunks.len() as u64 * CHUNK);
+        Ok(chunks)
+    }
+
+    /// Adds the states of a batch that are not on disk.
+    fn add_new(&self, batch: Vec<Children>, store: &mut Store, kept: &mut Kept) -> io::Result<()> {
+        let has_saved = store.saved() > 0;
+        if has_saved {
+            let links = batch.iter().flat_map(|chunk| &chunk.links);
+            let mut fingerprints: Vec<_> = links.map(|(_, fingerprint)| *fingerprint).collect();
+            fingerprints.sort_unstable();
+            store.find_saved(&fingerprints, &mut |fingerprint| {
+                self.table(fingerprint).remove(&fingerprint);
+                self.distinct.fetch_sub(1, Relaxed);
+            })?;
+        }
+
+        for chunk in batch {
+            let mut states = chunk.kept.into_iter();
+            for (link, fingerprint) in chunk.links {
+                let state = states.next();
+                if !has_saved || self.table(fingerprint).contains(&fingerprint) {
+                    store.new_links.push(link);
+                    kept.extend(state);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn split_states() -> u64 {
+    std::env::var("TUNE_SPLIT").map_or(SPLIT_STATES, |it| it.parse().unwrap())
+}

@@ -1,0 +1,226 @@
+//! Searches by levels against stateright's: in memory, on disk, interrupted, and in shards.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tribunal_protocols::cluster::{Setup, SyncMode};
+use tribunal_protocols::contract::Configuration;
+use tribunal_protocols::raft::{Config, Raft};
+use tribunal_protocols::registry::Protocol;
+
+use super::*;
+use crate::{Atomicity, Budget, SearchConfig, Shard, Storage, Timeouts, explore_with};
+
+/// Returns a search of two terms of Raft.
+fn raft(bug: Option<&str>) -> SearchConfig {
+    let config = Config {
+        pre_vote: false,
+        ..Config::of(3)
+    };
+    let bugs = Protocol::named("raft").unwrap().bugs_named(bug).unwrap();
+    let setup = Setup::of::<Raft>(config.with_bugs(bugs), SyncMode::Immediate);
+    let budget = Budget {
+        operations: vec![vec!["write x 1".to_owned()]],
+        crashes: 1,
+        timeouts: Timeouts::of(2),
+        grain: Atomicity::Exchanges,
+        ..Budget::default()
+    };
+    SearchConfig::of(setup, budget)
+}
+
+fn run(
+    config: SearchConfig,
+    options: &SearchOptions,
+) -> Result<(Found, SearchDetails), SearchError> {
+    explore_with(config, options, &mut |_| {
+        thread::park_timeout(Duration::from_millis(1));
+        None
+    })
+}
+
+fn by_levels() -> SearchOptions {
+    SearchOptions {
+        by_levels: true,
+        ..SearchOptions::default()
+    }
+}
+
+/// A folder that is removed after a test.
+struct Folder(PathBuf);
+
+impl Folder {
+    fn named(name: &str) -> Self {
+        Self(std::env::temp_dir().join(format!("tribunal-{name}-{}", std::process::id())))
+    }
+
+    /// Returns options with memory for 100 states.
+    fn options(&self, has_checkpoints: bool) -> SearchOptions {
+        let storage = Storage {
+            folder: self.0.clone(),
+            memory_bytes: 200 * STATE_BYTES,
+            checkpoint_every: has_checkpoints.then_some(Duration::MAX),
+            resume: true,
+        };
+        SearchOptions {
+            storage: Some(storage),
+            ..by_levels()
+        }
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+/// Returns everything that a complete search reports, apart from its time.
+fn summary(found: &Found) -> String {
+    let Progress {
+        distinct,
+        generated,
+        depth,
+        ..
+    } = found.progress;
+    let Found {
+        cut,
+        steps,
+        probes,
+        tested,
+        silent,
+        ..
+    } = found;
+    format!("{distinct} {generated} {depth} {cut:?} {steps:?} {probes:?} {tested:?} {silent:?}")
+}
+
+/// Returns stateright's search, which all others must agree with.
+fn expected() -> &'static Found {
+    static FOUND: OnceLock<Found> = OnceLock::new();
+    FOUND.get_or_init(|| run(raft(None), &SearchOptions::default()).unwrap().0)
+}
+
+fn up_to(states: usize) -> SearchConfig {
+    let mut config = raft(None);
+    config.limits.states = Some(states);
+    config
+}
+
+#[test]
+fn it_visits_the_states_that_stateright_visits() {
+    assert!(expected().progress.distinct as u64 > 4 * CHUNK && expected().cut.is_none());
+    let (ours, details) = run(raft(None), &by_levels()).unwrap();
+    assert_eq!(
+        (summary(&ours), details.engine),
+        (summary(expected()), Engine::Levels)
+    );
+}
+
+#[test]
+fn threads_share_a_disk_and_leave_no_files() {
+    let folder = Folder::named("spilled");
+    let config = SearchConfig {
+        threads: 3,
+        ..raft(None)
+    };
+    let (found, details) = run(config, &folder.options(false)).unwrap();
+    assert_eq!(found.progress.distinct, expected().progress.distinct);
+    assert_eq!(details.engine, Engine::LevelsOnDisk);
+    assert!(!folder.0.exists());
+}
+
+#[test]
+fn it_finds_the_counterexample_that_stateright_finds() {
+    let folder = Folder::named("counterexample");
+    let [theirs, in_memory, on_disk] =
+        [SearchOptions::default(), by_levels(), folder.options(true)].map(|options| {
+            let path = run(raft(Some("RF1")), &options)
+                .unwrap()
+                .0
+                .counterexample
+                .unwrap();
+            (path.violated, path.steps, path.places)
+        });
+    assert_eq!([&in_memory, &on_disk], [&theirs, &theirs]);
+}
+
+#[test]
+fn a_resumed_search_ends_like_an_uninterrupted_one() {
+    let folder = Folder::named("resumed");
+    for part in 1..4 {
+        let states = expected().progress.distinct * part / 5;
+        let (found, _) = run(up_to(states), &folder.options(true)).unwrap();
+        assert_eq!(found.cut, Some(Cut::States));
+    }
+    // The second time, nothing is left to do.
+    for _ in 0..2 {
+        let (found, details) = run(raft(None), &folder.options(true)).unwrap();
+        assert_eq!(summary(&found), summary(expected()));
+        assert!(details.resumed_from.is_some());
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_full_disk_leaves_a_usable_checkpoint() {
+    let folder = Folder::named("full");
+    run(up_to(50), &folder.options(true)).unwrap();
+    let draft = folder.0.join("checkpoint.new");
+    std::os::unix::fs::symlink("/dev/full", &draft).unwrap();
+    let (found, _) = run(raft(None), &folder.options(true)).unwrap();
+    assert!(
+        matches!(&found.cut, Some(Cut::Stopped(why)) if why.contains("No space")),
+        "{:?}",
+        found.cut
+    );
+
+    fs::remove_file(draft).unwrap();
+    let (found, _) = run(raft(None), &folder.options(true)).unwrap();
+    assert_eq!(summary(&found), summary(expected()));
+}
+
+#[test]
+fn a_checkpoint_is_refused_by_any_other_search() {
+    let folder = Folder::named("refused");
+    run(up_to(50), &folder.options(true)).unwrap();
+    let refuses = |config, options: &SearchOptions, why: &str| {
+        let error = run(config, options).unwrap_err().to_string();
+        assert!(error.contains(why), "{error}");
+    };
+
+    let mut options = folder.options(true);
+    let mut wider = raft(None);
+    wider.budget.crashes = 2;
+    refuses(wider, &options, "different set of bounds");
+    refuses(raft(Some("RF1")), &options, "different configuration");
+
+    fs::write(folder.0.join("links"), [1; 8_000]).unwrap();
+    refuses(raft(None), &options, "checksum");
+    fs::write(folder.0.join("checkpoint"), "tribunal-checkpoint\t2\n").unwrap();
+    refuses(raft(None), &options, "format version 2");
+    options.storage.as_mut().unwrap().resume = false;
+    refuses(raft(None), &options, "a checkpoint already");
+}
+
+#[test]
+fn shards_visit_every_state_between_them() {
+    let shard = |index| {
+        let options = SearchOptions {
+            shard: Some(Shard { index, count: 3 }),
+            ..SearchOptions::default()
+        };
+        run(raft(None), &options).unwrap().1.shard.unwrap()
+    };
+    let (mut all, whole) = (shard(0), expected().progress.distinct as u64);
+    assert!(
+        all.states < whole && whole < ShardSummary::SAMPLE as u64,
+        "{} of {whole}",
+        all.states
+    );
+    for other in [shard(1), shard(2)] {
+        assert_eq!(other.search, all.search);
+        all.merge(&other);
+    }
+    assert_eq!(all.distinct(), whole);
+}

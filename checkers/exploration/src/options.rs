@@ -1,0 +1,157 @@
+//! The options of a search besides its [configuration](super::SearchConfig), and what it reports about them.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::begin::QuestionError;
+
+/// Further options of a search. The default changes nothing.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SearchOptions {
+    /// True if a crash may lose any of the unsynced writes, or tear one. Otherwise it loses all of them or none.
+    pub unordered_disks: bool,
+    /// Checks [`Budget::finally`](super::Budget::finally) on every fair run, instead of on three schedules.
+    pub fairness: Option<Fairness>,
+    /// The place for what does not fit in memory, and for checkpoints.
+    pub storage: Option<Storage>,
+    /// The part of the search to make.
+    pub shard: Option<Shard>,
+    /// True for a breadth-first search [by levels](Engine::Levels) from the start. It always stops at the same state when
+    /// it reaches its limit of states. Checkpoints and shards imply this.
+    pub by_levels: bool,
+}
+
+impl SearchOptions {
+    pub(super) fn has_checkpoints(&self) -> bool {
+        self.storage
+            .as_ref()
+            .is_some_and(|storage| storage.checkpoint_every.is_some())
+    }
+}
+
+/// The assumptions under which a cluster must complete an operation once all faults have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Fairness {
+    /// Every packet arrives, and every timer fires unless packets of its own node are in flight.
+    Weak,
+    /// Also, nobody who tries to lead is interrupted: timers fire only while no packet is in flight, and in an order that
+    /// their durations allow.
+    SingleLeader,
+}
+
+/// A folder for the states of a breadth-first search.
+#[derive(Clone, Debug)]
+pub struct Storage {
+    /// The folder. It is created when it is needed. Without checkpoints, it is removed at the end.
+    pub folder: PathBuf,
+    /// The memory of the whole process. States go to the disk when they take half of it.
+    pub memory_bytes: usize,
+    /// The time between two checkpoints; `None` for no checkpoints.
+    pub checkpoint_every: Option<Duration>,
+    /// True to continue from the checkpoint in the folder, if it has one.
+    pub resume: bool,
+}
+
+/// One of several parts of a search, which together visit every state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Shard {
+    /// Its number, from 0.
+    pub index: u32,
+    /// The number of parts.
+    pub count: u32,
+}
+
+/// The program that visited the states.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Engine {
+    /// stateright's checker.
+    #[default]
+    Stateright,
+    /// Our breadth-first search, in memory.
+    Levels,
+    /// The same, with states on disk.
+    LevelsOnDisk,
+    /// Random walks.
+    RandomWalks,
+}
+
+/// How a search went, besides what it [found](super::Found).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SearchDetails {
+    /// The engine.
+    pub engine: Engine,
+    /// The number of states in the checkpoint from which it continued.
+    pub resumed_from: Option<usize>,
+    /// The number of states without faults in which no fair cycle was found.
+    pub fair_states: usize,
+    /// The part that a shard contributes to the verdict.
+    pub shard: Option<ShardSummary>,
+}
+
+/// The facts that are needed to merge the shards of a search.
+#[derive(Clone, Debug, Default, Serialize, serde::Deserialize)]
+#[non_exhaustive]
+pub struct ShardSummary {
+    /// Equal for shards that have divided the same search in the same way.
+    pub search: u64,
+    /// The number of distinct states of this shard.
+    pub states: u64,
+    /// The lowest hashes of these states, in order. Those of all shards give an estimate of their union.
+    pub sample: Vec<u64>,
+    /// True if some property or history was tested.
+    pub has_judged: bool,
+    /// The operations that were answered in no state.
+    pub silent: Vec<String>,
+}
+
+impl ShardSummary {
+    /// The size of a sample. Estimates have a standard error of 1 / √4096, which is 1.6 %.
+    pub(super) const SAMPLE: usize = 4_096;
+
+    /// Adds another shard. States that both have visited count twice in [`states`](Self::states).
+    pub fn merge(&mut self, other: &Self) {
+        self.states += other.states;
+        self.sample.extend(&other.sample);
+        self.sample.sort_unstable();
+        self.sample.dedup();
+        self.sample.truncate(Self::SAMPLE);
+        self.has_judged |= other.has_judged;
+        self.silent
+            .retain(|operation| other.silent.contains(operation));
+    }
+
+    /// Estimates the number of distinct states: the more there are, the lower are the lowest hashes.
+    pub fn distinct(&self) -> u64 {
+        match self.sample.get(Self::SAMPLE - 1) {
+            Some(highest) => ((u64::MAX / (*highest).max(1))
+                .saturating_mul(Self::SAMPLE as u64 - 1))
+            .min(self.states),
+            None => self.sample.len() as u64,
+        }
+    }
+}
+
+/// Why a search with options cannot begin.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum SearchError {
+    /// The configuration is wrong.
+    #[error(transparent)]
+    Question(#[from] QuestionError),
+    /// The checkpoint cannot be used, or its folder cannot be created.
+    #[error("{}: {why}", folder.display())]
+    Checkpoint {
+        /// The folder of the checkpoint.
+        folder: PathBuf,
+        /// What is wrong, and what to do.
+        why: String,
+    },
+}

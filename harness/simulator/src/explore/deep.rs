@@ -1,0 +1,488 @@
+//! Finds rare states by guided simulation, and exhausts their neighbourhoods.
+//!
+//! For example, in one of 1,200 runs a candidate gets a snapshot right after it has started an election. No other run has
+//! these two situations in a row. The run is repeated up to that step, and three small searches start there.
+
+use std::ops::ControlFlow;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use serde::Serialize;
+use tribunal_checkers::Answer;
+use tribunal_engine::deadline::Deadline;
+use tribunal_engine::finding::Finding;
+use tribunal_engine::guide::Situations;
+use tribunal_engine::investigate::{Effort, Investigator};
+use tribunal_engine::judge::{LIVENESS, Outcomes, judges_ends};
+use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::subject::{Description, Repeat, Subject, erased};
+use tribunal_engine::sweep::{self, Run};
+use tribunal_exploration::{Cut, DeepState, Found, Neighbourhood, Surroundings};
+use tribunal_histories::{Kind, SortByIndex, SortedMap, SortedSet, Trace, TraceLine, Value};
+use tribunal_protocols::Step;
+use tribunal_protocols::any::Implementation;
+use tribunal_protocols::cluster::Setup;
+use tribunal_report::Fact;
+
+use super::{Exploration, ExploreRequest, conclude, properties_of};
+use crate::plan::Plan;
+use crate::run;
+use crate::runner::runner;
+
+/// The number of guided runs for each deep state.
+const RUNS_PER_STATE: u64 = 12;
+
+/// The states of a search around a deep state. From each state of [`Neighbourhood::Recovery`] the cluster is simulated,
+/// so it has a tenth of them.
+const STATES: usize = 400;
+
+/// The most events before a deep state. Every later one costs more to reach, to judge and to shrink.
+const EVENTS_MAX: u64 = 1_500;
+
+/// The fewest events between two deep states of a run.
+const EVENTS_BETWEEN: u64 = 20;
+
+/// How long a run may take. The others take milliseconds.
+const RUN_LIMIT: Duration = Duration::from_secs(10);
+
+/// How long a failing run is shrunk.
+const SHRINKING: Duration = Duration::from_secs(2);
+
+/// The coverage of the searches around deep states.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct DeepCoverage {
+    /// The number of guided runs.
+    pub runs: u64,
+    /// The number of deep states.
+    pub deep_states: usize,
+    /// The most steps before one of them.
+    pub steps_max: usize,
+    /// The number of states in their neighbourhoods.
+    pub states: usize,
+    /// The least and the greatest number of actions up to which a neighbourhood was exhausted.
+    pub radius: Option<(usize, usize)>,
+}
+
+impl DeepCoverage {
+    /// Describes the coverage for a report.
+    pub fn fact(&self) -> Fact {
+        let runs = counted(self.runs, "guided run");
+        let text = match self.radius {
+            None => format!("none, after {runs}"),
+            Some((least, greatest)) => format!(
+                "{} from {runs}, up to {} deep; around each, every state within {least} to {greatest} actions ({} in all)",
+                grouped(self.deep_states as u64),
+                counted(self.steps_max as u64, "step"),
+                counted(self.states as u64, "state"),
+            ),
+        };
+        Fact::new("deep states", text)
+    }
+}
+
+/// Why the searches around deep states have ended early.
+#[derive(Debug)]
+pub enum DeepEnd {
+    /// A guided run failed by itself.
+    InRun(Box<Finding>),
+    /// A search found a violation. If a replay does not confirm it, the exploration has a cut instead.
+    InNeighbourhood(Box<Exploration>),
+    /// The caller stopped them for this reason.
+    Stopped(String),
+}
+
+/// Gets the coverage so far, and ends the searches by returning a reason. It must not wait.
+pub type DeepWatch<'a> = &'a mut dyn FnMut(&DeepCoverage) -> Option<String>;
+
+/// The searches around the deep states of a protocol.
+#[derive(Debug)]
+pub struct DeepSearch {
+    protocol: &'static dyn Implementation,
+    request: ExploreRequest,
+    plans: Vec<Plan>,
+    /// False if a cluster need not answer after faults.
+    checks_liveness: bool,
+    next_seed: u64,
+    /// The combinations of situations around which there was a search.
+    searched: SortedSet<u64>,
+    /// What all rounds have covered.
+    pub coverage: DeepCoverage,
+}
+
+/// A combination of situations that guided runs have reached.
+#[derive(Clone, Copy)]
+struct Reached {
+    runs: u64,
+    /// The fewest events before it, and the run that needed them.
+    first: (u64, Run),
+}
+
+/// A plan that notes what its runs reach.
+struct Scout<'a> {
+    plan: &'a Plan,
+    index: usize,
+    reached: &'a Mutex<SortedMap<u64, Reached>>,
+}
+
+impl Subject for Scout<'_> {
+    fn describe(&self) -> Description {
+        self.plan.describe()
+    }
+
+    fn repeat(&self) -> Repeat<'_> {
+        self.plan.repeat()
+    }
+
+    fn run(&self, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+        self.plan.run(seed, record, stop)
+    }
+
+    fn command(&self, seed: u64) -> String {
+        self.plan.command(seed)
+    }
+
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
+        let (outcomes, situations) = self.plan.run_guided(seed, stop);
+        let mut reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
+        for (combination, events) in situations.firsts() {
+            let first = (
+                *events,
+                Run {
+                    seed,
+                    plan: self.index,
+                },
+            );
+            let known = reached
+                .entry(*combination)
+                .or_insert(Reached { runs: 0, first });
+            *known = Reached {
+                runs: known.runs + 1,
+                first: known.first.min(first),
+            };
+        }
+        drop(reached);
+        (outcomes, situations)
+    }
+}
+
+impl DeepSearch {
+    /// Prepares runs of every workload on clusters of these sizes, the largest last. Of the request, its bugs, fields,
+    /// properties and threads count.
+    ///
+    /// # Errors
+    /// If the cluster cannot be simulated.
+    pub fn new(
+        protocol: &'static dyn Implementation,
+        request: &ExploreRequest,
+        sizes: &[usize],
+        checks_liveness: bool,
+        seed: u64,
+    ) -> anyhow::Result<Self> {
+        let usual = Plan {
+            nodes: sizes.last().copied().unwrap_or(request.nodes),
+            bugs: request.bugs,
+            set: request.set.clone(),
+            // A run judges all properties or none.
+            properties: request.properties.is_none(),
+            ..Plan::named(protocol.name(), protocol.workloads()[0])
+        };
+        runner(usual.protocol).check(&usual)?;
+        let drawn = usual.drawn(sizes);
+        Ok(Self {
+            protocol,
+            request: request.clone(),
+            plans: [&usual]
+                .into_iter()
+                .chain(&drawn)
+                .map(Plan::guided)
+                .collect(),
+            checks_liveness,
+            next_seed: seed,
+            searched: SortedSet::new(),
+            coverage: DeepCoverage::default(),
+        })
+    }
+
+    /// Makes new runs, and searches around up to this many of their rarest states.
+    ///
+    /// # Errors
+    /// If a failing run cannot be replayed, or the request names an unknown property.
+    pub fn round(
+        &mut self,
+        deep_states: usize,
+        watch: DeepWatch<'_>,
+    ) -> anyhow::Result<Option<DeepEnd>> {
+        let reached = Mutex::default();
+        if let Some(end) = self.scout(
+            deep_states as u64 * tune("TUNE_RUNS", RUNS_PER_STATE as usize) as u64,
+            &reached,
+            watch,
+        )? {
+            return Ok(Some(end));
+        }
+
+        let reached = reached.into_inner().unwrap_or_else(PoisonError::into_inner);
+        for (run, combinations) in &self.rarest(&reached, deep_states) {
+            if let Some(end) = self.search_along(*run, combinations, watch)? {
+                return Ok(Some(end));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Makes at least this many guided runs.
+    fn scout(
+        &mut self,
+        runs: u64,
+        reached: &Mutex<SortedMap<u64, Reached>>,
+        watch: DeepWatch<'_>,
+    ) -> anyhow::Result<Option<DeepEnd>> {
+        let scouts = self.plans.iter().enumerate();
+        let scouts: Vec<_> = scouts
+            .map(|(index, plan)| Scout {
+                plan,
+                index,
+                reached,
+            })
+            .collect();
+        let subjects = erased(&scouts);
+        let seeds = self.next_seed
+            ..self
+                .next_seed
+                .saturating_add(runs.div_ceil(sweep::runs_per_seed(&subjects) as u64));
+        self.next_seed = seeds.end;
+        let options = sweep::Options {
+            jobs: self.request.threads,
+            ..sweep::Options::of(seeds, RUN_LIMIT)
+        };
+
+        let (mut failing, mut stopped) = (None, None);
+        sweep::sweep(
+            &subjects,
+            &options,
+            &AtomicBool::new(false),
+            &mut |ended, _| {
+                if failing.is_none() && stopped.is_none() {
+                    self.coverage.runs += 1;
+                    let fails = |run: &Outcomes| {
+                        run.verdict.answer() == Answer::Invalid
+                            && (self.checks_liveness || run.violated != LIVENESS)
+                    };
+                    failing = ended
+                        .outcomes
+                        .as_deref()
+                        .map_or(true, fails)
+                        .then_some(ended.run);
+                    stopped = watch(&self.coverage);
+                }
+                if failing.is_some() || stopped.is_some() {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            },
+        );
+        let Some(Run { seed, plan }) = failing else {
+            return Ok(stopped.map(DeepEnd::Stopped));
+        };
+
+        // A node that has panicked does so again here, as it would in any search.
+        let outcomes = self.plans[plan].run(seed, false, &|| false);
+        let (shrinking, describing) = (
+            Deadline::in_time(SHRINKING),
+            Deadline::in_time(2 * SHRINKING),
+        );
+        let investigator = Investigator {
+            effort: Effort::On,
+            stop: &|| shrinking.is_over(),
+            interrupted: &|| describing.is_over(),
+            progress: &|_| {},
+        };
+        let finding = investigator.investigate(&self.plans[plan], outcomes, vec![seed])?;
+        Ok(Some(DeepEnd::InRun(Box::new(finding))))
+    }
+
+    /// Chooses the combinations that the fewest runs have reached, and of those the earliest. Returns them by run.
+    fn rarest(
+        &mut self,
+        reached: &SortedMap<u64, Reached>,
+        count: usize,
+    ) -> SortedMap<Run, Vec<u64>> {
+        // A search has no clock, so it would end leases at the wrong time.
+        let trusts_clocks = |plan: &Plan| {
+            plan.configuration(self.protocol, 0)
+                .is_ok_and(|config| config.trusts_clocks())
+        };
+        let has_leases: Vec<_> = self.plans.iter().map(trusts_clocks).collect();
+        let mut candidates: Vec<_> = reached.iter().collect();
+        candidates
+            .order_by(|(_, one), (_, other)| (one.runs, one.first).cmp(&(other.runs, other.first)));
+
+        let (mut places, mut chosen) = (Vec::new(), SortedMap::<Run, Vec<u64>>::new());
+        for (
+            combination,
+            Reached {
+                first: (events, run),
+                ..
+            },
+        ) in candidates
+        {
+            let is_near =
+                |(at, other): &(u64, Run)| other == run && at.abs_diff(*events) < EVENTS_BETWEEN;
+            let is_suitable =
+                *events <= EVENTS_MAX && !has_leases[run.plan] && !places.iter().any(is_near);
+            if places.len() < count && is_suitable && self.searched.insert(*combination) {
+                places.push((*events, *run));
+                chosen.entry(*run).or_default().push(*combination);
+            }
+        }
+        chosen
+    }
+
+    /// Repeats a run step by step, and searches wherever it first reaches one of these combinations.
+    fn search_along(
+        &mut self,
+        run: Run,
+        combinations: &[u64],
+        watch: DeepWatch<'_>,
+    ) -> anyhow::Result<Option<DeepEnd>> {
+        let plan = self.plans[run.plan].clone();
+        let simulated = runner(plan.protocol).stepped()?;
+        let (outcomes, situations) = run::run(simulated, &plan, run.seed, true, &|| false);
+        let Some(trace) = outcomes.trace else {
+            return Ok(None);
+        };
+        let chosen = situations
+            .firsts()
+            .iter()
+            .filter(|(combination, _)| combinations.contains(combination));
+        let mut lines = chosen.map(|(_, line)| *line as usize).peekable();
+
+        let setup = Setup::from_json(self.protocol, trace.header.config.clone())?;
+        let properties = properties_of(self.protocol.name(), self.request.properties.as_deref())?;
+        let mut state = DeepState::new(setup.clone(), properties);
+        let model = trace.header.model.as_deref().unwrap_or_default();
+        let mut steps = 0;
+        for (line, text) in trace.lines.iter().enumerate() {
+            let TraceLine::Step(name) = text else {
+                continue;
+            };
+            if state.is_between_turns() && lines.next_if(|chosen| *chosen <= line).is_some() {
+                let around = Surroundings {
+                    model,
+                    operation: next_operation(&state, &plan, &trace, line),
+                    finally: final_read(self.protocol, &plan).filter(|_| self.checks_liveness),
+                    states: tune("TUNE_STATES", STATES),
+                };
+                self.coverage.deep_states += 1;
+                self.coverage.steps_max = self.coverage.steps_max.max(steps);
+                let end = self.search_around(&state, &setup, &around)?;
+                if let Some(end) = end.or_else(|| watch(&self.coverage).map(DeepEnd::Stopped)) {
+                    return Ok(Some(end));
+                }
+            }
+
+            let step = state
+                .cluster()
+                .find(name)
+                .ok()
+                .filter(|step| is_searchable(self.protocol, &plan, step));
+            if lines.peek().is_none() || !step.is_some_and(|step| state.take(step)) {
+                break;
+            }
+            steps += 1;
+        }
+        Ok(None)
+    }
+
+    fn search_around(
+        &mut self,
+        state: &DeepState,
+        setup: &Setup,
+        around: &Surroundings<'_>,
+    ) -> anyhow::Result<Option<DeepEnd>> {
+        for kind in [
+            Neighbourhood::Packets,
+            Neighbourhood::Exchanges,
+            Neighbourhood::Recovery,
+        ] {
+            let mut around = around.clone();
+            match kind {
+                Neighbourhood::Recovery if around.finally.is_none() => continue,
+                Neighbourhood::Recovery => around.states /= 10,
+                _ => around.finally = None,
+            }
+
+            let found = state.search(kind, &around)?;
+            self.count(&found);
+            if found.counterexample.is_some() {
+                let explored =
+                    conclude(setup, around.model, around.finally.as_deref(), found, true);
+                return Ok(Some(DeepEnd::InNeighbourhood(Box::new(explored))));
+            }
+        }
+        Ok(None)
+    }
+
+    fn count(&mut self, found: &Found) {
+        self.coverage.states += found.progress.distinct;
+        let radius = found.progress.depth.saturating_sub(1);
+        // A search in which nodes never came to rest, or whose history cannot be checked, proves nothing.
+        let radius = if matches!(found.cut, None | Some(Cut::States)) {
+            radius
+        } else {
+            0
+        };
+        let (least, greatest) = self.coverage.radius.unwrap_or((radius, radius));
+        self.coverage.radius = Some((least.min(radius), greatest.max(radius)));
+    }
+}
+
+/// Returns whether a search can follow a step. It has no clock, and so cannot wait until final reads must agree.
+fn is_searchable(protocol: &dyn Implementation, plan: &Plan, step: &Step) -> bool {
+    match step {
+        Step::Clock { .. } => false,
+        Step::Invoke { request, .. } if judges_ends(plan.workload.model) => {
+            let event = protocol.client_event(0, request, Kind::Invoke, None);
+            &*event.function != plan.workload.final_read
+        }
+        _ => true,
+    }
+}
+
+/// Returns the next operation of a run. Unlike one that is made up, it fits the workload and writes a new value.
+fn next_operation(state: &DeepState, plan: &Plan, trace: &Trace, line: usize) -> Option<String> {
+    let cluster = state.cluster();
+    // An invocation is followed by its event.
+    let step = trace.lines[line..]
+        .windows(2)
+        .find_map(|lines| match lines {
+            [TraceLine::Step(name), TraceLine::Event(event)] if event.kind == Kind::Invoke => {
+                cluster.find(name).ok()
+            }
+            _ => None,
+        })?;
+    match &step {
+        Step::Invoke { request, .. } if is_searchable(cluster.protocol(), plan, &step) => {
+            Some(request.to_string())
+        }
+        _ => None,
+    }
+}
+
+/// Returns a request with which the runs of a plan end.
+fn final_read(protocol: &dyn Implementation, plan: &Plan) -> Option<String> {
+    let keys = (plan.workload.keys)(&plan.workload_options());
+    let key = keys.first().cloned().unwrap_or_default();
+    Some(
+        protocol
+            .request_for(plan.workload.final_read, &key, &Value::Nil)?
+            .to_string(),
+    )
+}
+
+fn tune(name: &str, usual: usize) -> usize {
+    std::env::var(name).map_or(usual, |it| it.parse().unwrap())
+}
