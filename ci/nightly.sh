@@ -20,6 +20,7 @@ step target/release/tribunal spread --quiet --nodes 8,16,64 --trials 100
 step ci/bench/learning.sh
 step target/release/tribunal bugs --by searches --quiet || true # a score, not a test
 step ci/tests/exploration.sh target/release/tribunal
+step ci/tests/long-searches.sh target/release/tribunal
 step target/release/tribunal explore all --grid --time 30m --threads 2
 step ci/tests/reductions.sh target/release/tribunal
 step ci/bench/shortest.sh

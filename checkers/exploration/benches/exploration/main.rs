@@ -5,7 +5,7 @@
 //! machine matters little. Designs that must find the same states are checked for it.
 //!
 //! `cargo bench -p tribunal-exploration --bench exploration`; with `-- NAME`, only the designs whose name contains
-//! that: `-- '4 ballots'` for those that take minutes.
+//! that: `-- '4 ballots'` or `-- '100 million'` for those that take minutes.
 
 #![expect(
     clippy::print_stdout,
@@ -14,6 +14,7 @@
 )]
 
 mod actors;
+mod numbers;
 mod packed_paxos;
 mod packed_specification;
 mod paxos;
@@ -30,7 +31,7 @@ use rustix::time::{ClockId, clock_gettime};
 use specifications::two_phase::TwoPhase;
 use specifications::{Encoding, Specified};
 use stateright::{Checker, HasDiscoveries, Model};
-use tribunal_exploration::{Reductions, SearchConfig, Strategy, explore};
+use tribunal_exploration::{Reductions, SearchConfig, SearchOptions, Strategy, explore_with};
 
 /// One row of the benchmark: a way to search one of the systems.
 struct Design {
@@ -83,6 +84,7 @@ const PACKED_SPECIFICATION: &str = "Paxos.tla, packed by hand";
 
 const TWO_PHASE: &str = "TwoPhase.tla, 7 RMs, explorer";
 const FOUR_BALLOTS: &str = "Paxos.tla, 4 ballots, packed";
+const IN_MEMORY: &str = "100 million numbers, in memory";
 
 const DESIGNS: &[Design] = &[
     Design::new(PACKED, PACKED, || searched(packed_paxos::Packed)),
@@ -130,6 +132,17 @@ const DESIGNS: &[Design] = &[
     })
     .with_the_same_states()
     .with_states(8_220_065)
+    .long(),
+    Design::new(IN_MEMORY, IN_MEMORY, || {
+        ours_with(numbers::question(100, None))
+    })
+    .with_states(100_000_000)
+    .long(),
+    Design::new("100 million numbers, in 1 GB", IN_MEMORY, || {
+        ours_with(numbers::question(100, Some(1_000)))
+    })
+    .with_the_same_states()
+    .with_states(100_000_000)
     .long(),
 ];
 
@@ -188,12 +201,16 @@ fn wait() {
 }
 
 fn ours(question: SearchConfig) -> Reached {
+    ours_with((question, SearchOptions::default()))
+}
+
+fn ours_with((question, options): (SearchConfig, SearchOptions)) -> Reached {
     measured(|| {
-        let found = explore(question, &mut |_| {
+        let found = explore_with(question, &options, &mut |_| {
             wait();
             None
         });
-        let found = found.expect("the operations are the protocol's");
+        let (found, _) = found.expect("the operations are the protocol's");
         assert!(found.counterexample.is_none() && found.cut.is_none());
         (found.progress.generated, found.progress.distinct)
     })

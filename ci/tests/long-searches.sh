@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# A search must end alike if it is killed ten times, and if it is divided into eight shards.
+# usage: ci/tests/long-searches.sh TRIBUNAL [FLAG...]      (the flags of the correct search; it must take some seconds)
+set -euo pipefail
+tribunal=$1
+shift
+search=("$@")
+[ $# -gt 0 ] || search=(primary-backup --search 2-crashes)
+place=$(mktemp -d)
+trap 'rm -rf "$place"' EXIT
+common=(--threads 1 --out "$place/runs" --message-format json)
+
+field() { grep -o "\"$1\":[^,}]*" | head -1 | cut -d: -f2 | tr -d '"'; }
+same() { echo "$1: $2" && [ "$2" = "$3" ] || { echo "expected $3" >&2 && exit 1; }; }
+
+start=$(date +%s%3N)
+states=$("$tribunal" explore "${search[@]}" "${common[@]}" --checkpoint "$place/whole" | field distinct)
+milliseconds=$(($(date +%s%3N) - start))
+echo "uninterrupted: $states states in $milliseconds ms"
+
+# Each process gets a twentieth of the time, and writes several checkpoints in it.
+resumed=(explore "${search[@]}" "${common[@]}" --checkpoint "$place/killed" --resume --checkpoint-every "$((milliseconds / 100))ms")
+for _ in {1..10}; do
+  "$tribunal" "${resumed[@]}" &
+  sleep "$((milliseconds / 20 + RANDOM % 50))e-3"
+  kill -9 $!
+  wait $! 2>/dev/null || true
+done
+json=$("$tribunal" "${resumed[@]}")
+same "killed ten times, last at $(field resumed_from <<<"$json") states" "$(field distinct <<<"$json")" "$states"
+
+# Prints the exit code of a campaign of eight shards, and its report.
+divided() {
+  local exit=0
+  rm -rf "$place/night"
+  "$tribunal" campaign plan "$place/night" --shards 8 -- explore "$@" --threads 1 >/dev/null
+  for shard in {0..6}; do "$tribunal" campaign run-shard "$place/night" "$shard" >/dev/null; done
+  # A missing shard must never be valid.
+  if "$tribunal" campaign merge "$place/night" >/dev/null; then return; fi
+  "$tribunal" campaign run-shard "$place/night" 7 >/dev/null
+  "$tribunal" campaign merge "$place/night" >&2 || exit=$?
+  echo "$exit"
+}
+same "eight shards, exit code" "$(divided "${search[@]}")" 0
+same "eight shards with a planted bug, exit code" "$(divided raft --search 3-terms --bugs RF1)" 1
