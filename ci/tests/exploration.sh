@@ -26,6 +26,6 @@ fi
 cat "$found"
 
 [ "${2:-}" != short ] || exit 0
-for protocol in $(cut -f1 "$table" | sort -u); do
+cut -f1 "$table" | sort -u | while read -r protocol; do
   (ulimit -t 30 && "$tribunal" explore "$protocol" --threads 1)
 done

@@ -11,7 +11,7 @@ trap 'rm -rf "$place"' EXIT
 common=(--threads 1 --out "$place/runs" --message-format json)
 
 field() { grep -o "\"$1\":[^,}]*" | head -1 | cut -d: -f2 | tr -d '"'; }
-same() { echo "$1: $2" && [ "$2" = "$3" ] || { echo "expected $3" >&2 && exit 1; }; }
+same() { echo "$1: $2 (expected $3)" && [ "$2" = "$3" ]; }
 
 start=$(date +%s%3N)
 states=$("$tribunal" explore "${search[@]}" "${common[@]}" --checkpoint "$place/whole" | field distinct)
@@ -42,4 +42,4 @@ divided() {
   echo "$exit"
 }
 same "eight shards, exit code" "$(divided "${search[@]}")" 0
-same "eight shards with a planted bug, exit code" "$(divided raft --search 3-terms --bugs RF1)" 1
+same "eight shards with a planted bug, exit code" "$(divided paxos --search 2-ballots --bugs BP4)" 1

@@ -163,8 +163,8 @@ pub const SECTIONS: &[Section] = &[
     },
     Section {
         name: "searches",
-        about: "Recommended searches (tribunal explore --search). Without bounds, `explore` runs the small ones and the \
-                first large one.",
+        about: "Recommended searches (tribunal explore --search). Without bounds, `explore` begins the small ones and \
+                completes the first large one.",
         entries: searches,
     },
     Section {

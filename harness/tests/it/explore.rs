@@ -36,6 +36,44 @@ fn a_budget_goes_to_the_searches_one_after_another() {
     ended.says("convergence · gossip");
 }
 
+/// Three schedules miss these bugs. The correct protocols pass once a single leader is assumed.
+#[test]
+fn fair_cycles_are_found_and_replayed() {
+    let paxos = "explore paxos --actors 2 --terms 1 --finally 'propose 1'";
+    let raft = "explore raft --terms 1 --timeouts election=1 --grain exchanges --crashes 1 --finally 'read x'";
+    let place = Place::new();
+    for (search, bug) in [(paxos, "BP2"), (raft, "PV2")] {
+        place.run_all(&format!(
+            "0 {search} --bugs {bug}
+             0 {search} --fairness single-leader
+             1 {search} --fairness single-leader --bugs {bug} -o lasso.jsonl => forever
+             1 replay lasso.jsonl"
+        ));
+    }
+}
+
+#[test]
+fn a_checkpoint_is_resumed_only_by_its_own_search() {
+    let search = "explore paxos --ballots 2 --op 'propose 1' --timeouts 0 --checkpoint night";
+    Place::new().run_all(&format!(
+        "2 {search} --max-states 20
+         64 {search} => resume it
+         64 {search} --resume --crashes 1 => night
+         0 {search} --resume"
+    ));
+}
+
+#[test]
+fn a_divided_search_is_valid_only_with_all_shards() {
+    Place::new().run_all(
+        "0 campaign plan night --shards 2 -- explore paxos --ballots 2 --op 'propose 1' --timeouts 0
+         0 campaign run-shard night 0
+         2 campaign merge night
+         0 campaign run-shard night 1
+         0 campaign merge night => times as many",
+    );
+}
+
 /// A counterexample has a page, and so does its trace. If something spreads, the page shows how far.
 #[test]
 fn a_counterexample_is_shown_on_a_page() {

@@ -431,7 +431,7 @@ impl<'a> Shared<'a> {
 
         let (first, states) = (at.next, end - at.next);
         if let Some(shard) = self.options.shard.filter(|_| at.split_level == 0)
-            && states >= split_states() * u64::from(shard.count)
+            && states >= SPLIT_STATES * u64::from(shard.count)
         {
             // Neighbours in a level have the same ancestors, and so more descendants in common than others.
             let boundary = |index: u32| first + states * u64::from(index) / u64::from(shard.count);
@@ -522,8 +522,4 @@ impl<'a> Shared<'a> {
         }
         Ok(())
     }
-}
-
-fn split_states() -> u64 {
-    std::env::var("TUNE_SPLIT").map_or(SPLIT_STATES, |it| it.parse().unwrap())
 }

@@ -215,11 +215,7 @@ impl DeepSearch {
         watch: DeepWatch<'_>,
     ) -> anyhow::Result<Option<DeepEnd>> {
         let reached = Mutex::default();
-        if let Some(end) = self.scout(
-            deep_states as u64 * tune("TUNE_RUNS", RUNS_PER_STATE as usize) as u64,
-            &reached,
-            watch,
-        )? {
+        if let Some(end) = self.scout(deep_states as u64 * RUNS_PER_STATE, &reached, watch)? {
             return Ok(Some(end));
         }
 
@@ -372,9 +368,10 @@ impl DeepSearch {
             if state.is_between_turns() && lines.next_if(|chosen| *chosen <= line).is_some() {
                 let around = Surroundings {
                     model,
+                    judges_ends: judges_ends(model),
                     operation: next_operation(&state, &plan, &trace, line),
                     finally: final_read(self.protocol, &plan).filter(|_| self.checks_liveness),
-                    states: tune("TUNE_STATES", STATES),
+                    states: STATES,
                 };
                 self.coverage.deep_states += 1;
                 self.coverage.steps_max = self.coverage.steps_max.max(steps);
@@ -444,7 +441,10 @@ impl DeepSearch {
 fn is_searchable(protocol: &dyn Implementation, plan: &Plan, step: &Step) -> bool {
     match step {
         Step::Clock { .. } => false,
-        Step::Invoke { request, .. } if judges_ends(plan.workload.model) => {
+        // If the last ordinary read counts as final, a later one replaces it.
+        Step::Invoke { request, .. }
+            if judges_ends(plan.workload.model) && plan.workload.final_read != "read" =>
+        {
             let event = protocol.client_event(0, request, Kind::Invoke, None);
             &*event.function != plan.workload.final_read
         }
@@ -481,8 +481,4 @@ fn final_read(protocol: &dyn Implementation, plan: &Plan) -> Option<String> {
             .request_for(plan.workload.final_read, &key, &Value::Nil)?
             .to_string(),
     )
-}
-
-fn tune(name: &str, usual: usize) -> usize {
-    std::env::var(name).map_or(usual, |it| it.parse().unwrap())
 }

@@ -119,6 +119,22 @@ fn a_failure_is_told_by_its_shortest_steps() {
     assert!(text.contains("everybody is greeted"), "{text}");
 }
 
+/// No timer fires within the bounds, but timers have fired before a deep state.
+#[test]
+fn deep_states_reach_beyond_the_bounds() {
+    let search = || small::<RIGHT>().timeouts(0);
+    search().run().unwrap();
+    let failure = search().deep_states(2).run().unwrap_err();
+    assert!(failure.contains("everybody is greeted"), "{failure}");
+}
+
+#[test]
+fn an_actor_that_never_answers_has_a_fair_cycle() {
+    let search = small::<NEVER_ANSWERS>().timeouts(0).finally("read x");
+    let text = story(search.fairness(Fairness::SingleLeader), "liveness");
+    assert!(text.contains("forever"), "{text}");
+}
+
 #[test]
 fn a_limit_is_unknown_and_not_valid() {
     let text = unknown(small::<RIGHT>().states(5));

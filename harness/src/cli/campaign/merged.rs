@@ -310,7 +310,9 @@ impl Merged {
         if !counts.is_empty() {
             report.facts.push(Fact::new("ran", counts.join(", ")));
         }
-        report.facts.extend(self.repetition());
+        if self.failures.is_empty() {
+            report.facts.extend(self.repetition());
+        }
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
             report.facts.push(Fact::new("missing", &missing));

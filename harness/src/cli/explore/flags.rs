@@ -416,7 +416,10 @@ impl Args {
             set: self.set.clone(),
             sync: self.bounds.sync,
             budget: self.budget(),
-            reductions: self.reduce,
+            reductions: Reductions {
+                inert: self.reduce.inert && self.fairness.is_none(),
+                ..self.reduce
+            },
             properties: match &properties[..] {
                 [] => None,
                 [all] if all == "all" || all == "on" => None,

@@ -152,8 +152,13 @@ fn other_searches(rounds: &Rounds<'_>) -> Vec<Fact> {
         rounds.completed.len(),
     );
     let states = rounds.states.values().sum::<usize>() - default.unwrap_or(0);
+    let rest = if complete < searches {
+        ", the rest cut off at a depth or a limit"
+    } else {
+        ""
+    };
     let text = format!(
-        "{complete} of {searches} complete, the rest cut off at a depth or a limit ({}, and {} on random walks)",
+        "{complete} of {searches} complete{rest} ({}, and {} on random walks)",
         counted(states as u64, "state"),
         grouped(rounds.walked as u64),
     );
