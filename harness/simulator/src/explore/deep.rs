@@ -370,7 +370,8 @@ impl DeepSearch {
                     model,
                     judges_ends: judges_ends(model),
                     operation: next_operation(&state, &plan, &trace, line),
-                    finally: final_read(self.protocol, &plan).filter(|_| self.checks_liveness),
+                    finally: final_read(self.protocol, &plan)
+                        .filter(|_| self.checks_liveness && !ends_with_any_read(&plan)),
                     states: STATES,
                 };
                 self.coverage.deep_states += 1;
@@ -441,15 +442,20 @@ impl DeepSearch {
 fn is_searchable(protocol: &dyn Implementation, plan: &Plan, step: &Step) -> bool {
     match step {
         Step::Clock { .. } => false,
-        // If the last ordinary read counts as final, a later one replaces it.
         Step::Invoke { request, .. }
-            if judges_ends(plan.workload.model) && plan.workload.final_read != "read" =>
+            if judges_ends(plan.workload.model) && !ends_with_any_read(plan) =>
         {
             let event = protocol.client_event(0, request, Kind::Invoke, None);
             &*event.function != plan.workload.final_read
         }
         _ => true,
     }
+}
+
+/// Returns whether the last read of each node counts as its final answer, however early it came. Then a run that is cut
+/// short has no verdict on its history.
+fn ends_with_any_read(plan: &Plan) -> bool {
+    judges_ends(plan.workload.model) && plan.workload.final_read == "read"
 }
 
 /// Returns the next operation of a run. Unlike one that is made up, it fits the workload and writes a new value.
