@@ -36,8 +36,8 @@ pub enum Neighbourhood {
 pub struct Surroundings<'a> {
     /// The model that judges the clients' history.
     pub model: &'a str,
-    /// True if the model judges only how a history ends. Then it is asked only after [`finally`](Self::finally).
-    pub judges_ends: bool,
+    /// False to check only properties. Then there must be no [`finally`](Self::finally), which may need the history.
+    pub judges_history: bool,
     /// The operation of a new client.
     pub operation: Option<String>,
     /// The request of [`Neighbourhood::Recovery`].
@@ -161,7 +161,7 @@ impl DeepState {
         };
         let mut search = search_from(self.first_state(), config, &options)?;
         search.runner.syncs = kind == Neighbourhood::Exchanges;
-        search.judges_history = !around.judges_ends;
+        search.judges_history = around.judges_history;
         Ok(search_here(&search))
     }
 

@@ -368,7 +368,7 @@ impl DeepSearch {
             if state.is_between_turns() && lines.next_if(|chosen| *chosen <= line).is_some() {
                 let around = Surroundings {
                     model,
-                    judges_ends: judges_ends(model),
+                    judges_history: !ends_with_any_read(&plan),
                     operation: next_operation(&state, &plan, &trace, line),
                     finally: final_read(self.protocol, &plan)
                         .filter(|_| self.checks_liveness && !ends_with_any_read(&plan)),
