@@ -130,7 +130,7 @@ fn deep_states_reach_beyond_the_bounds() {
 
 #[test]
 fn an_actor_that_never_answers_has_a_fair_cycle() {
-    let search = small::<NEVER_ANSWERS>().timeouts(0).finally("read x");
+    let search = small::<NEVER_ANSWERS>().nodes(2).finally("read x");
     let text = story(search.fairness(Fairness::SingleLeader), "liveness");
     assert!(text.contains("forever"), "{text}");
 }

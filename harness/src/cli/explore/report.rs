@@ -223,9 +223,9 @@ fn checkpoints(searched: &FinishedSearch) -> Option<&Path> {
 fn engine(engine: Engine) -> &'static str {
     match engine {
         Engine::Stateright => "stateright",
-        Engine::LevelsOnDisk => "Tribunal's breadth-first search, on disk",
+        Engine::LevelsOnDisk => "Tribunal's own search, on disk",
         Engine::RandomWalks => "random walks",
-        _ => "Tribunal's breadth-first search",
+        _ => "Tribunal's own search",
     }
 }
 
