@@ -153,7 +153,8 @@ impl Merged {
 
     /// Says how many states each divided search has, and how many of them were visited by several shards.
     fn repetition(&self) -> impl Iterator<Item = Fact> {
-        self.searches.values().map(|all| {
+        let searches = self.searches.values().filter(|_| self.failures.is_empty());
+        searches.map(|all| {
             let distinct = all.distinct().max(1);
             let text = format!(
                 "about {}; the shards visited {} in all, {:.1} times as many",
@@ -310,9 +311,7 @@ impl Merged {
         if !counts.is_empty() {
             report.facts.push(Fact::new("ran", counts.join(", ")));
         }
-        if self.failures.is_empty() {
-            report.facts.extend(self.repetition());
-        }
+        report.facts.extend(self.repetition());
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
             report.facts.push(Fact::new("missing", &missing));
