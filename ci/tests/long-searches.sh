@@ -42,4 +42,5 @@ divided() {
   echo "$exit"
 }
 same "eight shards, exit code" "$(divided "${search[@]}")" 0
-same "eight shards with a planted bug, exit code" "$(divided paxos --search 2-ballots --bugs BP4)" 1
+buggy=(paxos --bugs BP4 --actors 2 --asks own --op 'propose 1' --op 'propose 2' --ballots 4 --timeouts round=1 --set refusals=false --set votes_to_all=false)
+same "eight shards with a planted bug, exit code" "$(divided "${buggy[@]}")" 1
