@@ -82,7 +82,7 @@ pub enum Engine {
     RandomWalks,
 }
 
-/// How a search went, besides what it [found](super::Found).
+/// Details of a search, besides its [result](super::Found).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct SearchDetails {
@@ -151,7 +151,7 @@ pub enum SearchError {
     Checkpoint {
         /// The folder of the checkpoint.
         folder: PathBuf,
-        /// What is wrong, and what to do.
+        /// The problem and its remedy.
         why: String,
     },
 }

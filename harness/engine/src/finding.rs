@@ -12,7 +12,7 @@ use crate::story::Story;
 use crate::subject::{Artifacts, Description};
 use crate::timeline::{Kind, Timeline, shape};
 
-/// How many faults a fingerprint depends on: the last ones before the run went wrong.
+/// The number of faults in a fingerprint: the last ones before the run went wrong.
 const DECISIVE_FAULTS: usize = 3;
 
 /// A failure, as one representative run shows it.

@@ -27,7 +27,7 @@ pub struct Timeline {
     pub failure: Option<usize>,
     /// False for a run in real time. It has no messages or disk events, and the times of its log lines are estimates.
     pub is_exact: bool,
-    /// How often continuations of the run fail, in order of time. Empty if that was not measured.
+    /// The failure rates of continuations of the run, in order of time. Empty if that was not measured.
     #[serde(skip)]
     pub odds: Vec<Odds>,
 }

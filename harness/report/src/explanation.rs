@@ -53,7 +53,7 @@ pub struct Explanation<'a> {
     pub story: Option<&'a Story>,
     /// The events of a run of real programs, and the indexes of those that tell the story.
     pub timeline: Option<(&'a Timeline, Vec<usize>)>,
-    /// Where the values of the counterexample differ.
+    /// The difference between the values of the counterexample.
     pub difference: Option<Difference>,
     /// For each event of the history, its line in a file. Empty if there is no file.
     pub lines: &'a [u32],

@@ -22,7 +22,7 @@ const BOILERPLATE: [&str; 12] = [
 ];
 const MESSAGE: [&str; 3] = ["msg", "message", "@message"];
 
-/// How many of the following events are looked at for one that overtakes a message.
+/// The number of later events that are searched for one that overtakes a message.
 const OVERTAKERS_MAX: usize = 50;
 
 /// Within a longer period, only a single fault can be blamed.

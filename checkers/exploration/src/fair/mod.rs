@@ -41,7 +41,7 @@ pub const LOOP_BEGINS: &str = "the following steps repeat forever";
 /// The largest distances between counters that are kept exactly, in one attempt after another.
 const GAPS: [u64; 4] = [3, 12, 48, 192];
 
-/// How often a cycle is repeated before it is reported.
+/// The number of times that a cycle must repeat to be reported.
 const REPEATS: usize = 100;
 
 /// The most states that may follow from one state of the search.

@@ -74,7 +74,7 @@ type Kept = Vec<Box<SearchState>>;
 /// A path from the start to a state: each state, and the action that was taken there.
 type Path = Vec<(SearchState, Option<SearchAction>)>;
 
-/// How far a search has come. States are numbered in the order in which they were found.
+/// The progress of a search. States are numbered in the order in which they were found.
 #[derive(Clone, Copy)]
 struct Position {
     level: u64,

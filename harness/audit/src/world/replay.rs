@@ -104,7 +104,7 @@ pub struct Variant {
     pub likeness: Likeness,
 }
 
-/// How the history of a [`Variant`] compares to that of the recorded run.
+/// The comparison of the history of a [`Variant`] with that of the recorded run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Likeness {
     Same,

@@ -29,7 +29,7 @@ const DONE: &str = "done.json";
 /// Scripts are split at multiples of this time, so that many attempts share a snapshot.
 const SPLIT_US: u64 = 1_000_000;
 
-/// How long before its time the second part arrives, and how long before it is read. A branch may be 100 ms late.
+/// The lead times with which the second part arrives and is read. A branch may be 100 ms late.
 const ARRIVES_US: u64 = 200_000;
 const READ_US: u64 = 60_000;
 
@@ -64,7 +64,7 @@ pub(super) fn second_part_after(script: &Script) -> Option<Duration> {
     Some(Duration::from_micros(at_us - ARRIVES_US))
 }
 
-/// What is left of the script of this world. The clients, the nemesis and the traps each take their share.
+/// The rest of this world's script. The clients, the nemesis and the traps each take their share.
 struct Left {
     /// The time of the second part and the index of its branch, until it is read.
     continues: Option<(u64, usize)>,

@@ -18,7 +18,7 @@ const MOMENTS_MAX: usize = 12;
 /// A period without faults is not divided any further.
 const RESOLUTION_US: u64 = 2_000;
 
-/// How many continuations of a run from one moment fail.
+/// The share of continuations of a run from one moment that fail.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Odds {
     pub at_us: u64,

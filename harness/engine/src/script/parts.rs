@@ -10,7 +10,7 @@ use super::{Hold, Script, ScriptedOperation, nodes_of};
 use crate::nemesis::{Fault, Grudge};
 use crate::subject::Affinity;
 
-/// How much later than planned an aimed fault may have been injected.
+/// The longest delay with which an aimed fault may have been injected.
 const AIM_SLACK_US: u64 = 100;
 
 /// Something that can be removed from a script.

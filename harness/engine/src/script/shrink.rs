@@ -45,7 +45,7 @@ pub struct ShrinkProgress {
 pub struct Shrunk {
     /// The smallest run that fails, unless that is the original one.
     pub smaller: Option<(Outcomes, Shrinking)>,
-    /// How often continuations of that run fail.
+    /// The failure rates of continuations of that run.
     pub odds: Vec<Odds>,
 }
 

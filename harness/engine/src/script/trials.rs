@@ -12,7 +12,7 @@ use super::parts::Part;
 use super::{Attempt, Script, Scripted};
 use crate::judge::{Outcomes, broken_isolation};
 
-/// How often the calling thread checks whether to stop.
+/// The interval at which the calling thread checks whether to stop.
 const TICK: Duration = Duration::from_millis(50);
 
 /// A failing run, and the means to vary it.
@@ -20,7 +20,7 @@ pub(super) struct Trials<'a> {
     pub(super) subject: &'a dyn Scripted,
     pub(super) script: Script,
     pub(super) original: &'a Outcomes,
-    /// How many attempts have begun.
+    /// The number of attempts that have begun.
     pub(super) attempts: AtomicUsize,
 }
 

@@ -12,7 +12,7 @@ use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::operation::{plain, shortened};
 
-/// How many elements or characters are shown on each side of the place.
+/// The number of elements or characters shown on each side of the place.
 const ELEMENTS: usize = 3;
 const CHARACTERS: usize = 20;
 

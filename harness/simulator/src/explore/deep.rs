@@ -43,10 +43,10 @@ const EVENTS_MAX: u64 = 1_500;
 /// The fewest events between two deep states of a run.
 const EVENTS_BETWEEN: u64 = 20;
 
-/// How long a run may take. The others take milliseconds.
+/// The timeout of a run. Ordinary runs take milliseconds.
 const RUN_LIMIT: Duration = Duration::from_secs(10);
 
-/// How long a failing run is shrunk.
+/// The time limit for shrinking a failing run.
 const SHRINKING: Duration = Duration::from_secs(2);
 
 /// The coverage of the searches around deep states.
@@ -107,7 +107,7 @@ pub struct DeepSearch {
     next_seed: u64,
     /// The combinations of situations around which there was a search.
     searched: SortedSet<u64>,
-    /// What all rounds have covered.
+    /// The coverage of all rounds.
     pub coverage: DeepCoverage,
 }
 

@@ -11,7 +11,7 @@ use tribunal_engine::deadline::Deadline;
 
 use crate::cli::serve::host::{REFUSAL, is_local};
 
-/// How long a request waits for the explorer to start.
+/// The longest wait of a request for the explorer to start.
 const STARTUP: Duration = Duration::from_secs(10);
 
 /// Returns a free address for the explorer that a web page cannot guess. All of 127.0.0.0/8 is loopback on Linux, and

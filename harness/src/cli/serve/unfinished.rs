@@ -21,7 +21,7 @@ pub(super) struct Unfinished {
     pub(super) is_running: bool,
     /// The events of the runs that have ended.
     pub(super) runs: Vec<Json>,
-    /// What it is doing.
+    /// Its current activity.
     pub(super) status: String,
     pub(super) elapsed: Option<Duration>,
 }

@@ -6,7 +6,7 @@ use super::{Kernel, ObjectId, Time};
 use crate::hosts::{Host, Message, NOWHERE};
 use crate::journal::{Entry, Kind};
 
-/// How many bytes of a message are kept, and how many entries.
+/// The most bytes that are kept of a message, and the most entries.
 const BYTES_MAX: usize = 8192;
 const ENTRIES_MAX: usize = 1_000_000;
 

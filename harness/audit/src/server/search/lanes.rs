@@ -17,7 +17,7 @@ const LEADS_US: [u64; 5] = [1_000, 1_000, 2_000, 8_000, 32_000];
 /// By how much a hold outlasts the fault that it waits for, so that it still does in a shrunk run.
 const SLACK_US: u64 = 2_000;
 
-/// How a lane chooses its calls.
+/// The rule by which a lane chooses its calls.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Aim {
     /// Each trap is drawn on its own. This share of them, per million, waits for a rare call.
@@ -48,7 +48,7 @@ pub(super) struct AimedLane {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Armed {
     pub(super) strike: &'static Strike,
-    /// How long after the call it begins, and how long it lasts.
+    /// Its delay after the call, and its duration.
     pub(super) lead_us: u64,
     pub(super) duration_us: u64,
 }

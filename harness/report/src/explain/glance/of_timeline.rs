@@ -16,7 +16,7 @@ use crate::timeline::{gist, place, turning_point, what};
 /// The length at which the text of an event is cut.
 const TEXT_MAX: usize = 110;
 
-/// How many lanes the faults may fill, if they overlap.
+/// The most lanes for overlapping faults.
 const FAULT_LANES_MAX: usize = 3;
 
 impl Glance {
