@@ -139,7 +139,7 @@ impl ShardSummary {
     }
 }
 
-/// Why a search with options cannot begin.
+/// An error that prevents a search with options from starting.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SearchError {

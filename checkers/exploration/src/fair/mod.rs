@@ -55,7 +55,7 @@ pub(super) struct FairCheck {
     pub(super) fairness: Fairness,
     /// The states that lead to no fair cycle, and how many more there were before the table was emptied.
     live: RwLock<(FxHashSet<u64>, usize)>,
-    /// Why some state could not be judged.
+    /// The reason for a state without a verdict.
     pub(super) undecided: OnceLock<String>,
 }
 

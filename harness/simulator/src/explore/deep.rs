@@ -82,7 +82,7 @@ impl DeepCoverage {
     }
 }
 
-/// Why the searches around deep states have ended early.
+/// The reason for an early end of the searches around deep states.
 #[derive(Debug)]
 pub enum DeepEnd {
     /// A guided run failed by itself.

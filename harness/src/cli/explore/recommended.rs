@@ -60,7 +60,7 @@ pub(super) struct Completed {
     pub(super) searched: FinishedSearch,
 }
 
-/// Why the rounds have ended early.
+/// The reason for an early end of the rounds.
 pub(super) enum End {
     /// A search from the initial state found a violation. The text says which one.
     Violated(Box<FinishedSearch>, String),
@@ -92,7 +92,7 @@ pub(super) struct Rounds<'a> {
     pub(super) walked: usize,
     pub(super) probes: SortedSet<&'static str>,
     pub(super) tested: SortedSet<&'static str>,
-    /// Why a preset proves less than it should.
+    /// The reason that a preset proves less than it should.
     pub(super) doubt: Option<String>,
     /// True once the first two rounds are over.
     pub(super) has_basics: bool,
@@ -303,7 +303,7 @@ impl<'a> Rounds<'a> {
         Ok(None)
     }
 
-    /// Adds the searches next to those that were completed. One that is wider than its preset goes on in its direction.
+    /// Adds wider versions of the completed searches. A search that was already widened grows in the same bound.
     fn widen(&mut self) -> Result<(), Failure> {
         let steps = runner(self.protocol).stepped().map_err(Failure::usage)?;
         for search in std::mem::take(&mut self.widenable)
