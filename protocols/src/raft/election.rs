@@ -171,9 +171,10 @@ impl Raft {
         self.votes.insert(from);
         if self.is_elected(cx) {
             if pre {
-                self.start_election(Campaign::Election, cx)
+                self.start_election(Campaign::Election, cx);
+                cx.note(probes::PRE_VOTE_WON);
             } else {
-                self.lead(cx)
+                self.lead(cx);
             }
         }
     }

@@ -14,6 +14,7 @@ probes! {
     READ_WAITED "a read waited for a new leader's first entry";
     ANSWERED_FROM_SESSION "a retried command was answered from its session";
     ELECTION_BEGAN "an election began";
+    PRE_VOTE_WON "a node won a pre-vote";
     LEADERSHIP_CHANGED "the leadership changed";
     LEADER_WITHOUT_QUORUM "a leader that no quorum answered stepped down";
     READ_BY_LEASE "a read was answered by lease";
@@ -24,6 +25,7 @@ probes! {
     JOINT_CONFIGURATION "two sets of voters decided together";
     LEADER_REMOVED "a leader removed itself";
     LEADER_HANDED_OVER "a leader handed over";
+    TOOK_OVER "a node began an election at its leader's request";
     TRANSFER_GIVEN_UP "a transfer of the lead was given up";
     LOG_COMPACTED "a log was compacted";
     SNAPSHOT_INSTALLED "a leader's snapshot was installed";

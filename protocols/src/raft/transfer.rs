@@ -75,6 +75,7 @@ impl Raft {
         if term == cx.durable().term && self.role == Role::Follower && self.may_lead(cx) {
             cx.set_timer(Timer::Election, cx.config().election_timeout());
             self.start_election(Campaign::Transfer, cx);
+            cx.note(probes::TOOK_OVER);
         }
     }
 
