@@ -488,6 +488,7 @@ impl Directed for Actor {
             "votes" => script.grant(node, words.take(), words.take()),
             "would-vote" => script.would_vote(node, words.take(), words.take()),
             "leads" => script.lead(node),
+            "hands-over" => script.send(node, words.take(), Claim::HandedOver),
             "replicates" => script.replicate(node, &words.list()),
             "counts" => script.count(node, words.take(), words.take()),
             "commits" => script.commit(node, words.take()),

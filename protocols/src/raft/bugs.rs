@@ -190,7 +190,7 @@ planted_bugs! {
         explore "--terms 1 --timeouts election=1 --grain exchanges --op 'write x 1' --op 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
     SnapshotTermTaken "SN2" "snapshot-term-taken"
         "A follower that installs a snapshot takes the term of its last entry for the current term."
-        breaks ["RI9"], minimum "3 nodes, 2 terms, a snapshot",
+        breaks ["RI9", "RI2"], minimum "3 nodes, 2 terms, a snapshot",
         source "WRaft#118.4", found by [Simulation, Exploration],
         hunt Hunt { set: SMALL, seeds: 20, ..Hunt::USUAL },
         explore "--terms 2 --timeouts election=2,heartbeat=2 --grain exchanges --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";

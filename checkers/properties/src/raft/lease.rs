@@ -1,6 +1,6 @@
 //! RI18: while a leader holds a lease there is no newer leader.
 
-use tribunal_histories::{ByNode, NodeId};
+use tribunal_histories::{ByNode, Claim, NodeId};
 
 use crate::{Property, PropertyInfo, StepContext, Violation};
 
@@ -33,6 +33,12 @@ impl Property for LeaseSafety {
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
         let (node, term) = (context.now.node, context.now.view.term);
         let held = context.group().is_some_and(|group| group.lease);
+        if held && context.claims(|claim| *claim == Claim::HandedOver) {
+            return Err(INFO.broken(format!(
+                "{node} asked another node to take over, but still holds a lease of term {term}"
+            )));
+        }
+
         let leads = context.leads().then_some((term, held));
         let before = std::mem::replace(context.own(&mut self.leads), leads);
         if leads.is_none() || leads == before {

@@ -61,6 +61,8 @@ impl Property for VoteOnce {
             votes.in_memory = None;
         }
 
+        check_remembered(context)?;
+
         let mut tested = false;
         if let Some(candidate) = view.voted_for {
             if votes.in_memory != Some((view.term, candidate)) {
@@ -79,5 +81,20 @@ impl Property for VoteOnce {
             tested = true;
         }
         Ok(tested)
+    }
+}
+
+/// Checks that a node does not drop its vote within a term. Only a crash may lose one, and only if it was never sent.
+fn check_remembered(context: &StepContext<'_>) -> Result<(), Violation> {
+    let (view, before) = (&context.now.view, context.before);
+    let is_same_term = context.now.cause != Cause::Crash && view.term == before.term;
+    match (before.voted_for, view.voted_for) {
+        (Some(candidate), None) if is_same_term && context.group().is_some() => {
+            Err(INFO.broken(format!(
+                "{} forgot its vote for {candidate} in term {}, so it can vote again",
+                context.now.node, view.term
+            )))
+        }
+        _ => Ok(()),
     }
 }
