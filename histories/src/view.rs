@@ -484,6 +484,15 @@ pub enum Claim {
         /// The number of nodes that have it.
         holders: usize,
     },
+    /// A node that may lose its disk reports disk numbers. A replacement has a higher number than the lost disk.
+    Disks {
+        /// The number of its own disk.
+        own: u32,
+        /// The number of the receiver's disk, if the message answers it. Otherwise 0.
+        receiver: u32,
+        /// The highest number that it knows for each node. Those with number 0 are left out.
+        known: Vec<(NodeId, u32)>,
+    },
 }
 
 /// A value in a slot under a ballot, which is what nodes vote for in Paxos (`Voting.tla`: `votes`).

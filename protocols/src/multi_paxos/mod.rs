@@ -215,7 +215,12 @@ impl Node for MultiPaxos {
                     first,
                     last: promise.last,
                 };
-                (ballot, vec![promised, covers])
+                let disks = Claim::Disks {
+                    own: promise.serial,
+                    receiver: promise.asked,
+                    known: promise.disks.clone().into_iter().collect(),
+                };
+                (ballot, vec![promised, covers, disks])
             }
             Message::Accept {
                 ballot, proposals, ..
@@ -229,10 +234,18 @@ impl Node for MultiPaxos {
                 let claim = |(slot, value): &_| Claim::Accepted(voted(*ballot, *slot, *value));
                 (*ballot, cast.map(claim).collect())
             }
-            Message::Prepare { ballot, .. }
-            | Message::Heartbeat { ballot, .. }
-            | Message::Alive { ballot, .. }
-            | Message::Chosen { ballot, .. } => (*ballot, Vec::new()),
+            Message::Prepare { ballot, serial, .. } => {
+                let disks = Claim::Disks {
+                    own: *serial,
+                    receiver: 0,
+                    known: Vec::new(),
+                };
+                (*ballot, vec![disks])
+            }
+            Message::Alive { ballot, round, .. } => (*ballot, vec![Claim::ConfirmsRound(*round)]),
+            Message::Heartbeat { ballot, .. } | Message::Chosen { ballot, .. } => {
+                (*ballot, Vec::new())
+            }
             Message::Learn {
                 ballot,
                 after,

@@ -3,7 +3,9 @@
 //! MP1 says that PX1 to PX8 hold in every slot, which those properties judge themselves. After L. Lamport, "Paxos Made
 //! Simple" (2001), §3, and T. Chandra, R. Griesemer and J. Redstone, "Paxos Made Live" (PODC 2007).
 
+pub mod disk_recovery;
 pub mod exactly_once;
+pub mod highest_ballot;
 pub mod leader_recovery;
 pub mod one_lease;
 pub mod prefix_apply;
@@ -29,6 +31,8 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &same_state::INFO,
     &exactly_once::INFO,
     &one_lease::INFO,
+    &highest_ballot::INFO,
+    &disk_recovery::INFO,
 ];
 
 #[cfg(test)]

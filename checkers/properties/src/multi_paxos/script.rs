@@ -1,12 +1,12 @@
 //! A cluster of Multi-Paxos that tests of its properties control step by step.
 
 use tribunal_histories::{
-    Cause, Claim, Digest, Execution, Facet, LogRecord, LogView, NodeId, ReplicaView, Role, Value,
-    View, Vote,
+    Cause, Claim, Digest, Execution, Facet, LogRecord, LogView, MessageView, NodeId, ReplicaView,
+    Role, Value, View, Vote,
 };
 
 use crate::script::{Acted, N3, Script};
-use crate::sequence::{Directed, Words};
+use crate::sequence::{Directed, Pair, Words};
 use crate::{Monitor, PropertyInfo};
 
 /// The state that a node shows.
@@ -124,6 +124,34 @@ impl PaxosLogScript {
         self.send(node, candidate, claim);
     }
 
+    /// Makes an acceptor promise: `to n2 own 0 receiver 1 known n2:1`.
+    fn lists_disks(&mut self, node: NodeId, words: &mut Words<'_>) {
+        let candidate = words.take();
+        let [own, receiver] = ["own", "receiver"].map(|label| {
+            assert_eq!(words.word(), label);
+            words.take()
+        });
+        assert_eq!(words.word(), "known");
+        let known = words
+            .list()
+            .into_iter()
+            .map(|Pair(node, disk)| (node, disk));
+
+        let claims = vec![
+            Claim::Covers {
+                ballot: 1,
+                first: 1,
+                last: None,
+            },
+            Claim::Disks {
+                own,
+                receiver,
+                known: known.collect(),
+            },
+        ];
+        self.observe(node, Cause::Step, &[MessageView::of(candidate, 1, claims)]);
+    }
+
     pub(super) fn proposes(&mut self, node: NodeId, ballot: u64, slot: u64) {
         let value = Value::Int(5);
         self.send(
@@ -157,6 +185,36 @@ impl Directed for ReplicaActor {
                 let (candidate, ballot) = (words.take(), words.take());
                 script.covers(node, candidate, ballot, (words.take(), words.option()));
             }
+            "joins" => {
+                let ballot = words.take();
+                script.step(node, |actor| actor.ballot = ballot);
+            }
+            "follows" => {
+                let ballot = words.take();
+                script.step(node, |actor| {
+                    (actor.role, actor.ballot) = (Role::Follower, ballot);
+                });
+            }
+            "accepts" => {
+                let (ballot, slot, value) = (words.take(), words.take(), Value::Int(5));
+                script.send(
+                    node,
+                    N3,
+                    Claim::Accepted(Vote {
+                        ballot,
+                        slot,
+                        value,
+                    }),
+                );
+            }
+            "loses-disk" => script.crash(node, |actor| {
+                *actor = Self {
+                    role: Role::Recovering,
+                    ..Self::default()
+                };
+            }),
+            "confirms" => script.send(node, N3, Claim::ConfirmsRound(words.take())),
+            "lists-disks" => script.lists_disks(node, words),
             "proposes" => script.proposes(node, words.take(), words.take()),
             _ => return None,
         }
