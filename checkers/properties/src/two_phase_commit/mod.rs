@@ -9,6 +9,7 @@
 //! if a transaction never ends.
 
 pub mod abort_valid;
+pub mod begun_once;
 pub mod blocking;
 pub mod commit_valid;
 pub mod consistent;
@@ -19,7 +20,7 @@ pub mod stable;
 
 use super::PropertyInfo;
 
-/// The properties of atomic commitment, TC1 to TC6 and TC8.
+/// The properties of atomic commitment, TC1 to TC6, TC8 and TC9.
 pub const PROPERTIES: &[&PropertyInfo] = &[
     &consistent::INFO,
     &commit_valid::INFO,
@@ -28,6 +29,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &prepared_durable::INFO,
     &decision_durable::INFO,
     &blocking::INFO,
+    &begun_once::INFO,
 ];
 
 #[cfg(test)]
