@@ -40,6 +40,7 @@ pub mod raft;
 mod script;
 #[cfg(test)]
 mod sequence;
+pub mod settled;
 pub mod states;
 #[cfg(feature = "protocols")]
 pub mod two_phase_commit;

@@ -221,6 +221,17 @@ impl Judged {
         self.violates_liveness(headline, because, NodeId::all(nodes).collect())
     }
 
+    /// Adds the verdict that an idle cluster did not settle within `liveness_us`.
+    #[doc(hidden)]
+    pub fn never_settled(&mut self, why: &str, liveness_us: u64, nodes: usize) -> Verdict {
+        let headline = format!("the cluster does not settle: {why}");
+        let because = format!(
+            "After the last operation, the nodes had {} ms without further faults.",
+            liveness_us / 1_000
+        );
+        self.violates_liveness(headline, because, NodeId::all(nodes).collect())
+    }
+
     /// Adds the verdict that a healed cluster did not respond, with a sentence of details.
     #[doc(hidden)]
     pub fn unanswered(&mut self, details: String) -> Verdict {

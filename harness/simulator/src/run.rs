@@ -1,6 +1,7 @@
 //! Runs one seed of a plan, from the first boot to the verdict.
 
 use tribunal_checkers::properties::Monitor;
+use tribunal_checkers::properties::settled::Settled;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::generator::{Generator, phases, sleep};
 use tribunal_engine::guide::Situations;
@@ -17,7 +18,7 @@ use crate::conditions::SUCCEEDED_EARLY;
 use crate::plan::Plan;
 use crate::replay;
 use crate::runtime::sim::{
-    self, End, RunObserver, Scheduler, Settings, Simulation, USUAL_US, Unanswered,
+    self, End, RunObserver, Scheduler, Settings, Settling, Simulation, USUAL_US, Unanswered,
 };
 
 /// Runs a seed of a plan. If it is guided, also returns the situations that nodes were in.
@@ -54,6 +55,9 @@ pub(crate) fn run(
         .is_guided
         .then(|| Situations::new(setup.config.trusts_clocks()));
     cluster.echoes = plan.echoes(seed);
+    if plan.is_guided && plan.properties && !plan.stay_down {
+        cluster.settling = Settled::of(protocol.name()).map(Settling::new);
+    }
     (cluster.calm_after, cluster.optional) = (calm_after, plan.workload.optional);
 
     let (mut cluster, end) = sim::run(cluster, plan.driver, stop);
@@ -106,8 +110,12 @@ fn judge(
     }
 
     let had_time = matches!(end, End::Complete | End::EventsMax);
-    let liveness = match &observer.watched.lacking {
-        Some(why) if had_time => judged.never_agreed(why, settings.liveness_us, plan.nodes),
+    let unsettled = cluster.settling.and_then(|settling| settling.lacking);
+    let liveness = match (&observer.watched.lacking, unsettled) {
+        (Some(why), _) if had_time => judged.never_agreed(why, settings.liveness_us, plan.nodes),
+        (_, Some(why)) if end == End::Complete => {
+            judged.never_settled(&why, settings.liveness_us, plan.nodes)
+        }
         _ => judge_liveness(
             plan,
             &settings,

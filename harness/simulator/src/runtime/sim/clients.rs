@@ -107,7 +107,7 @@ impl Simulation {
                 }
             }
             Ask::Later(None) => {}
-            Ask::Never => self.end = self.end.or(Some(self.normal_end())),
+            Ask::Never => self.finish_operations(),
         }
     }
 

@@ -34,6 +34,8 @@ pub(super) struct SimNode {
     pub(super) clock: NodeClock,
     /// How much longer than usual each sync takes, in microseconds.
     pub(super) slow_disk_us: u64,
+    /// The delay that is still to be added to the current sync, in microseconds.
+    pub(super) stall_us: u64,
     /// A crash in the middle of the next step: how many effects still take place, and what the disk loses.
     pub(super) pending_crash: Option<(u16, CrashLoss)>,
     pub(super) armed: Vec<ArmedTimer>,
@@ -101,6 +103,7 @@ impl Simulation {
         sim_node.syncs += 1;
         let sync = sim_node.syncs;
         sim_node.syncing = Some(sync);
+        sim_node.stall_us = 0;
 
         let (seed, index) = (self.settings.seed, node.index() as u64);
         let mut draw = Draw::keyed(seed, Domain::Disk, index, sync);

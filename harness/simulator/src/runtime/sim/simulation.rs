@@ -28,6 +28,7 @@ use super::network::SimNetwork;
 use super::pace::Pace;
 use super::run_observer::RunObserver;
 use super::settings::Settings;
+use super::settling::Settling;
 use super::sim_node::{ArmedTimer, SimNode};
 use super::standstill::Standstill;
 use crate::runtime::env::HostTurn;
@@ -86,6 +87,8 @@ pub(super) enum SimEvent {
     },
     /// It is time to ask the nemesis for faults.
     NextFault,
+    /// It is time to check whether the idle cluster has settled.
+    CheckSettled,
 }
 
 /// An event for a node. If the node is paused, the event waits.
@@ -146,6 +149,8 @@ pub struct Simulation {
     pub(crate) situations: Option<Situations>,
     /// The old messages of a guided run, until the faults end.
     pub(crate) echoes: Option<Echoes>,
+    /// Set if the cluster must settle after the last operation, until it has.
+    pub(crate) settling: Option<Settling>,
     /// After how many operations all faults end, if that is before the final ones.
     pub(crate) calm_after: Option<u64>,
     /// The operations that need not be answered even then.
@@ -199,6 +204,7 @@ impl Simulation {
             longest_timer_us: 0,
             situations: None,
             echoes: None,
+            settling: None,
             calm_after: None,
             optional: &[],
             next_fault_ns: None,
@@ -275,6 +281,7 @@ impl Simulation {
             SimEvent::Retry { token, attempt } => self.retry(token, attempt),
             SimEvent::GiveUp { token } => self.give_up(token),
             SimEvent::NextFault => self.inject_faults(),
+            SimEvent::CheckSettled => self.check_settled(),
         }
         None
     }
@@ -313,6 +320,12 @@ impl Simulation {
             }
 
             NodeEvent::Synced { sync, writes } => {
+                if sim_node.syncing == Some(sync) && sim_node.stall_us > 0 {
+                    let stall_ns = std::mem::take(&mut sim_node.stall_us) * 1_000;
+                    self.queue.push(stall_ns, SimEvent::Node(node, event));
+                    return None;
+                }
+
                 // The node crashed before the end of the sync, so these writes never reached the disk.
                 sim_node.syncing.take_if(|current| *current == sync)?;
                 self.record(Step::Sync {
