@@ -28,7 +28,18 @@ const DEPOSE_LEADER: Strike = (&["partition", "clock"], |at| {
     plan
 });
 
+/// Stalls a disk until several writes wait, and then loses any of them. A later write may survive without the one that
+/// it depends on.
+const LOSE_OUT_OF_ORDER: Strike = (&["disk"], |at| {
+    let (nodes, delay_us) = (BTreeSet::from([at.node]), at.duration_us);
+    let mut plan = at.lasting(Fault::DiskSlow { nodes, delay_us }, Fault::DiskFast);
+    let crash = at.crash([at.node], DiskLoss::Reorder, 1_000).into_iter();
+    plan.extend(crash.map(|(at_us, fault)| (delay_us + at_us, fault)));
+    plan
+});
+
 const STRIKES: &[Strike] = &[
+    LOSE_OUT_OF_ORDER,
     (&["kill"], |at| {
         at.crash([at.node], DiskLoss::Nothing, 1_000)
     }),

@@ -91,7 +91,11 @@ impl Orchestrated for Simulation {
             Fault::Late { copies_ppm } => self.network.copies_ppm = copies_ppm,
             Fault::LateOver => self.network.copies_ppm = 0,
             Fault::DiskSlow { nodes, delay_us } => {
-                self.change(&nodes, |node| node.slow_disk_us = delay_us);
+                // A strike comes after its step, whose sync has already begun.
+                let stall_us = self.situations.as_ref().map_or(0, |_| delay_us);
+                self.change(&nodes, |node| {
+                    (node.slow_disk_us, node.stall_us) = (delay_us, stall_us);
+                });
             }
             Fault::DiskFast => self.change(&all, |node| node.slow_disk_us = 0),
             // Simulated disks never fill up.
