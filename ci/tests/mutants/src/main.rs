@@ -43,6 +43,10 @@ const SKIPPED: [&str; 8] = [
     "tests.rs",
 ];
 
+/// The changes are divided into this many parts by a hash of their text. So a part that is kept back from tuning stays
+/// the same when other code changes.
+const PARTS: u32 = 8;
+
 /// Says which change is on. The sources get this function at their root.
 const SWITCH: &str = r#"
 /// Returns the number of the change that is on, or 0.
@@ -86,14 +90,16 @@ fn sources(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Puts all changes into a file, and prints a line for each: number, protocol, place, function, and what is changed.
+/// Puts all changes into a file, and prints a line for each: number, protocol, place, function, what is changed, and part.
 fn change(file: &Path, protocol: &str, next: &mut u32) -> anyhow::Result<()> {
     let source = fs::read_to_string(file)?;
     let changes = changes::of(&source, next)?;
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     for change in &changes {
         let (number, line, function) = (change.number, change.line, &change.function);
-        println!("{number}\t{protocol}\t{name}:{line}\t{function}\t{}", change.what);
+        let what = &change.what;
+        let part = crc32fast::hash(format!("{protocol}\t{name}\t{function}\t{what}").as_bytes()) % PARTS;
+        println!("{number}\t{protocol}\t{name}:{line}\t{function}\t{what}\t{part}");
     }
     fs::write(file, rewritten::with(&source, changes))?;
     Ok(())
