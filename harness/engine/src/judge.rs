@@ -226,7 +226,7 @@ impl Judged {
     pub fn never_settled(&mut self, why: &str, liveness_us: u64, nodes: usize) -> Verdict {
         let headline = format!("the cluster does not settle: {why}");
         let because = format!(
-            "After the last operation, the nodes had {} ms without further faults.",
+            "After the last operation, the nodes had at least {} ms without further faults.",
             liveness_us / 1_000
         );
         self.violates_liveness(headline, because, NodeId::all(nodes).collect())

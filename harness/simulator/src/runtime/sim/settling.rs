@@ -5,6 +5,7 @@
 //! Otherwise the checks continue until the limit for liveness.
 
 use tribunal_checkers::properties::settled::{Leadership, Settled};
+use tribunal_exploration::PATIENCES;
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{CrashLoss, Step};
@@ -58,7 +59,11 @@ impl Simulation {
     /// Ends the run after its last operation, or begins to wait for the cluster to settle.
     pub(super) fn finish_operations(&mut self) {
         let end = self.normal_end();
-        let limit_ns = self.long_timers_ns().max(self.settings.liveness_us * 1_000);
+        // A failure detector may probe less often than its timeout suggests.
+        let limit_us = self
+            .settings
+            .liveness_us
+            .max(PATIENCES.saturating_mul(self.longest_timer_us));
         let Some(settling) = self.settling.as_mut().filter(|_| end == End::Complete) else {
             self.end = self.end.or(Some(end));
             return;
@@ -67,7 +72,11 @@ impl Simulation {
             return;
         }
 
-        settling.deadline_ns = Some(self.queue.now_ns() + limit_ns);
+        settling.deadline_ns = Some(
+            self.queue
+                .now_ns()
+                .saturating_add(limit_us.saturating_mul(1_000)),
+        );
         if settling.condition == Settled::FailuresDetected {
             let mut draw = Draw::keyed(self.settings.seed, Domain::Nemesis, 2, 0);
             let node = NodeId::from_index(draw.index(self.sim_nodes.len()));
