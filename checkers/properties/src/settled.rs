@@ -29,6 +29,8 @@ impl Settled {
     /// Returns the condition of a built-in protocol, if it has one.
     pub fn of(protocol: &str) -> Option<Self> {
         match protocol {
+            // Without the built-in protocols, users' actors may have their names.
+            _ if !cfg!(feature = "protocols") => None,
             "raft" | "multi_paxos" | "zab" | "primary_backup" => Some(Self::Replicated),
             "two_phase_commit" => Some(Self::Decided),
             "membership" => Some(Self::FailuresDetected),
