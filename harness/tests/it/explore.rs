@@ -53,6 +53,16 @@ fn fair_cycles_are_found_and_replayed() {
 }
 
 #[test]
+fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
+    let search = "explore raft --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --op 'write x 1' --crashes 1 \
+                  --set pre_vote=false --set snapshot_after=1 --set entries_kept=0 --finally 'read x' --fairness single-leader";
+    Place::new().run_all(&format!(
+        "0 {search}
+         1 {search} --bugs SN8 => forever"
+    ));
+}
+
+#[test]
 fn a_checkpoint_is_resumed_only_by_its_own_search() {
     let search = "explore paxos --ballots 2 --op 'propose 1' --timeouts 0 --checkpoint night";
     Place::new().run_all(&format!(
