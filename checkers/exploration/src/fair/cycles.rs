@@ -89,6 +89,7 @@ fn path(
 ) -> Vec<Edge> {
     let mut reached_by: Vec<Option<(usize, &Edge)>> = vec![None; graph.len()];
     let mut queue = VecDeque::from([from]);
+
     while let Some(mut node) = queue.pop_front() {
         for edge in graph[node].edges.iter().filter(|edge| is_allowed(edge.to)) {
             if is_goal(edge) {
@@ -100,6 +101,7 @@ fn path(
                 path.reverse();
                 return path;
             }
+
             if edge.to != from && reached_by[edge.to].is_none() {
                 reached_by[edge.to] = Some((node, edge));
                 queue.push_back(edge.to);

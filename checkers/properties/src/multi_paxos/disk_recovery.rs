@@ -119,6 +119,7 @@ impl DiskRecovery {
             else {
                 continue;
             };
+
             let own = if self.recovered.contains(node) {
                 *own
             } else {
