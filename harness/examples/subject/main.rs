@@ -92,13 +92,7 @@ fn node(arguments: &[&str]) -> Result<u8, Failure> {
         ..Store::default()
     };
     if fault != Some("forgets") {
-        for line in fs::read_to_string(LOG).unwrap_or_default().lines() {
-            // A kill may have torn the last line. That write was never acknowledged.
-            if let Ok((key, value)) = serde_json::from_str(line) {
-                store.values.insert(key, value);
-            }
-        }
-        store.log = Some(File::options().create(true).append(true).open(LOG)?);
+        store.recover()?;
     }
 
     if fault == Some("never-serves") {
@@ -221,6 +215,30 @@ fn end_now() {
 }
 
 impl Store {
+    /// Replays the log, and opens it for appending.
+    fn recover(&mut self) -> Result<(), Failure> {
+        let log = File::options().create(true).append(true).open(LOG)?;
+        let mut length = 0;
+        for line in fs::read(LOG)?.split_inclusive(|&byte| byte == b'\n') {
+            let (Some(b'\n'), Ok((key, value))) = (line.last(), serde_json::from_slice(line))
+            else {
+                // A torn write was never acknowledged. It must go, or it would corrupt the next line.
+                log.set_len(length)?;
+                break;
+            };
+            self.values.insert(key, value);
+            length += line.len() as u64;
+        }
+
+        // The last process may have been killed before its sync, and reads will return what it wrote.
+        if self.syncs {
+            log.sync_all()?;
+            File::open(".")?.sync_all()?;
+        }
+        self.log = Some(log);
+        Ok(())
+    }
+
     fn carry_out(&mut self, request: &Value, key: String) -> Result<Value, Failure> {
         let known = self.values.get(&key).cloned().unwrap_or_default();
         let value = &request["value"];
