@@ -415,11 +415,13 @@ impl Cluster {
             }
             return;
         }
-        let mut next = Some(what);
+
+        let (mut next, mut events) = (Some(what), 0);
         while let Some(what) = next {
             let node_state = &mut self.node_states[node.index()];
             let transition = node_state.change().undergo(&what);
-            next = what.then(node_state, self.fixed.sync);
+            events += 1;
+            next = what.then(node_state, self.fixed.sync, events);
             self.make_known(node, &transition, observer);
         }
     }
@@ -435,7 +437,7 @@ impl Cluster {
             let mut undergo = |what: &NodeEvent| {
                 let transition = node_state.change().undergo(what);
                 transitions.push((node_state.clone(), transition));
-                what.then(&node_state, self.fixed.sync)
+                what.then(&node_state, self.fixed.sync, transitions.len())
             };
             let mut next = undergo(what);
             while let Some(what) = next {

@@ -44,6 +44,9 @@ pub(super) enum NodeEvent {
     Crash(CrashLoss),
 }
 
+/// The most syncs that may follow each other within one step.
+const CHAINED_SYNCS_MAX: usize = 10_000;
+
 impl NodeEvent {
     /// Returns the cause that properties see.
     fn cause(&self) -> Cause {
@@ -67,7 +70,16 @@ impl NodeEvent {
     }
 
     /// Returns the event that follows at once: the sync of new writes, if writes reach the disk immediately.
-    pub(super) fn then(&self, place: &NodeState, sync: SyncMode) -> Option<Self> {
+    /// `events` is the number of events in this chain so far.
+    ///
+    /// # Panics
+    /// If the node writes again after every sync, because the step would never end.
+    pub(super) fn then(&self, place: &NodeState, sync: SyncMode, events: usize) -> Option<Self> {
+        assert!(
+            events <= CHAINED_SYNCS_MAX,
+            "a node wrote to its disk again after each of {CHAINED_SYNCS_MAX} syncs in one step"
+        );
+
         let whole = match self {
             Self::Boot | Self::Sync(_) => true,
             Self::Deliver { cut, .. } | Self::Fire { cut, .. } => cut.is_none(),
