@@ -15,6 +15,7 @@ mod fields;
 pub mod format;
 mod function_names;
 pub mod history;
+mod input;
 mod invocations;
 #[doc(hidden)]
 pub mod json;
@@ -71,6 +72,8 @@ pub use format::{EventWriter, Format, LoadError, Loaded, ReadError, Truncation};
 #[doc(hidden)]
 pub use function_names::FunctionNames;
 pub use history::{History, Operation, Outcome};
+#[doc(hidden)]
+pub use input::{InputView, MessageKind};
 pub use node::NodeId;
 #[doc(inline)]
 pub use node_set::{NODES_MAX, NodeSet};

@@ -8,6 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
+use crate::input::InputView;
 use crate::node::NodeId;
 use crate::node_set::NodeSet;
 use crate::primaries::{HistoryClaim, PrimariesView, Zxid};
@@ -423,6 +424,9 @@ pub enum Claim {
         /// The answer includes all entries up to this index.
         index: u64,
     },
+    /// A node sends a client the value of an object. Like [`ReadServed`](Self::ReadServed), for a protocol whose answers
+    /// name no term or index.
+    ValueServed,
     /// A learner takes a value for chosen, and announces it.
     Learned(Learned),
     /// A coordinator asks a participant to prepare a transaction.
@@ -520,7 +524,7 @@ pub enum Cause {
 }
 
 /// The logs of the whole group, for properties that compare nodes. Also the states of the nodes, for properties that
-/// know their type.
+/// know their type, and their last inputs.
 pub trait Logs {
     /// Returns the number of nodes.
     fn nodes(&self) -> usize;
@@ -533,6 +537,12 @@ pub trait Logs {
 
     /// Returns the state of a running node, in its protocol's own type. Returns `None` if only the logs are known.
     fn state(&self, node: NodeId) -> Option<&dyn Any> {
+        let _ = node;
+        None
+    }
+
+    /// Returns the input of a node that has just taken a [step](Cause::Step), if its protocol shows inputs.
+    fn input(&self, node: NodeId) -> Option<InputView> {
         let _ = node;
         None
     }

@@ -23,7 +23,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tribunal_histories::{LogView, MessageView, NodeId, NodeSet, Value, View};
+use tribunal_histories::{InputView, LogView, MessageView, NodeId, NodeSet, Value, View};
 
 use crate::bugs::Bugs;
 use crate::disk::Disk;
@@ -88,6 +88,11 @@ pub trait Node: Clone + Debug + Eq + Hash + Send + Sync + Sized + 'static {
 
     /// Returns what properties see of a message.
     fn message_view(to: NodeId, message: &Self::Message) -> MessageView;
+
+    /// Returns what properties see of an input. By default nothing.
+    fn input_view(_config: &Self::Config, _input: &Input<Self>) -> Option<InputView> {
+        None
+    }
 
     /// Returns what properties see of an answer to a client, as a message of the node to itself. By default nothing.
     fn answer_view(

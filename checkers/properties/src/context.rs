@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use tribunal_histories::{
-    Cause, Claim, Digest, Facet, GroupView, LogRecord, LogView, NodeId, NodeSet, Observation,
-    PeerProgress, Renamings, Role, View, Voters,
+    Cause, Claim, Digest, Facet, GroupView, InputView, LogRecord, LogView, NodeId, NodeSet,
+    Observation, PeerProgress, Phase, Renamings, Role, View, Voters,
 };
 
 use super::committed::Committed;
@@ -34,6 +34,8 @@ pub struct PreviousView {
     pub state: Digest,
     /// What it believed about its peers.
     pub peers: Vec<PeerProgress>,
+    /// Its phase, in a broadcast with primaries.
+    pub phase: Phase,
     start: u64,
     base: LogRecord,
     records: Vec<LogRecord>,
@@ -73,6 +75,7 @@ impl PreviousView {
         // A node that is down shows no configuration. The one by which it last acted is the best guess.
         self.voters = group.map(|group| group.voters).or(self.voters);
         self.state = view.state;
+        self.phase = phase_of(view);
         self.peers.clear();
         self.peers.extend_from_slice(view.peers);
         self.remember_log(&view.log, kept);
@@ -91,6 +94,7 @@ impl PreviousView {
             && self.leader == group.and_then(|group| group.leader)
             && self.voters == group.map(|group| group.voters).or(self.voters)
             && self.state == view.state
+            && self.phase == phase_of(view)
             && *self.peers == *view.peers
             && (log.start, log.base) == (view.log.start, view.log.base)
             && (kept, kept) == (log.last_index(), view.log.last_index())
@@ -119,6 +123,13 @@ pub(super) fn group_of<'a>(view: &View<'a>) -> Option<GroupView<'a>> {
     match view.facet {
         Facet::Group(group) => Some(group),
         _ => None,
+    }
+}
+
+fn phase_of(view: &View<'_>) -> Phase {
+    match view.facet {
+        Facet::Primaries(primaries) => primaries.phase,
+        _ => Phase::default(),
     }
 }
 
@@ -159,6 +170,14 @@ impl<'a> StepContext<'a> {
     /// Returns the number of nodes.
     pub fn nodes(&self) -> usize {
         self.past.len()
+    }
+
+    /// Returns the input of the observed node, if it took a step and its protocol shows inputs.
+    pub fn input(&self) -> Option<InputView> {
+        let now = self.now;
+        now.logs
+            .input(now.node)
+            .filter(|_| now.cause == Cause::Step)
     }
 
     /// Returns what the observed node shows of its group.

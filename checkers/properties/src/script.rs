@@ -4,8 +4,8 @@ use std::fmt;
 use std::ops::Deref;
 
 use tribunal_histories::{
-    Cause, Claim, Digest, Facet, GroupView, LogRecord, LogView, Logs, MessageView, NodeId, NodeSet,
-    Observation, PeerProgress, PendingRead, Role, View, Voters, VotersRecord,
+    Cause, Claim, Digest, Facet, GroupView, InputView, LogRecord, LogView, Logs, MessageView,
+    NodeId, NodeSet, Observation, PeerProgress, PendingRead, Role, View, Voters, VotersRecord,
 };
 
 use super::sequence::{Directed, Words};
@@ -202,8 +202,9 @@ pub(super) trait Acted: Clone + fmt::Debug {
     }
 }
 
+/// The nodes, and the input of the next step.
 #[derive(Clone, Debug)]
-struct Actors<A>(Vec<A>);
+struct Actors<A>(Vec<A>, Option<InputView>);
 
 impl<A: Acted> Logs for Actors<A> {
     fn nodes(&self) -> usize {
@@ -216,6 +217,10 @@ impl<A: Acted> Logs for Actors<A> {
 
     fn durable_log(&self, node: NodeId) -> LogView<'_> {
         self.0[node.index()].durable_log()
+    }
+
+    fn input(&self, _node: NodeId) -> Option<InputView> {
+        self.1
     }
 }
 
@@ -237,7 +242,7 @@ impl<A> Deref for Script<A> {
 impl<A: Acted> Script<A> {
     /// Boots a cluster.
     pub(super) fn boot(monitor: Monitor, actors: Vec<A>) -> Self {
-        let actors = Actors(actors);
+        let actors = Actors(actors, None);
         let mut script = Self { actors, monitor };
         for node in script.nodes() {
             script.observe(node, Cause::Boot, &[]);
@@ -257,6 +262,12 @@ impl<A: Acted> Script<A> {
             sent,
             logs: &self.actors,
         });
+        self.actors.1 = None;
+    }
+
+    /// Sets the input of the next step.
+    pub(super) fn give(&mut self, input: InputView) {
+        self.actors.1 = Some(input);
     }
 
     pub(super) fn actor(&mut self, node: NodeId) -> &mut A {
@@ -488,7 +499,11 @@ impl Directed for Actor {
             "votes" => script.grant(node, words.take(), words.take()),
             "would-vote" => script.would_vote(node, words.take(), words.take()),
             "leads" => script.lead(node),
-            "hands-over" => script.send(node, words.take(), Claim::HandedOver),
+            "hands-over" => {
+                let term = script.actor(node).term;
+                let message = MessageView::of(words.take(), term, vec![Claim::HandedOver]);
+                script.observe(node, Cause::Step, &[message]);
+            }
             "replicates" => script.replicate(node, &words.list()),
             "counts" => script.count(node, words.take(), words.take()),
             "commits" => script.commit(node, words.take()),

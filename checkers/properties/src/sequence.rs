@@ -15,8 +15,9 @@
 //!
 //! The line below the title boots a cluster. Each further line names a node and what it does, in words that the
 //! protocol's script defines. If a node changes several things in one step, they follow a colon: `n2: follow term 2,
-//! append c`. `tested PX3` shows how often a property was tested. Lines that begin with `>` are the monitor's reports,
-//! and `UPDATE_GOLDEN=1 cargo test -p tribunal-properties` writes them.
+//! append c`. `given message from n1 in term 2` is the input of the next step. `tested PX3` shows how often a property
+//! was tested. Lines that begin with `>` are the monitor's reports, and `UPDATE_GOLDEN=1 cargo test -p
+//! tribunal-properties` writes them.
 //!
 //! # When a changed expectation may be committed
 //!
@@ -31,7 +32,7 @@ use std::path::Path;
 use std::str::{FromStr, SplitWhitespace};
 use std::{env, fs};
 
-use tribunal_histories::NodeId;
+use tribunal_histories::{InputView, MessageKind, NodeId};
 
 use crate::PropertyInfo;
 use crate::script::{Acted, Script};
@@ -211,6 +212,11 @@ fn tested<A: Acted>(script: &Script<A>, property: &str) -> String {
 
 /// Plays the step of a line. Returns `None` if the line is not understood.
 fn take<A: Directed>(script: &mut Script<A>, line: &str) -> Option<()> {
+    if let Some(words) = line.strip_prefix("given ") {
+        script.give(input(&mut Words::of(words))?);
+        return Some(());
+    }
+
     if let Some((node, changes)) = line.split_once(": ") {
         let node: NodeId = node.parse().ok()?;
         let mut is_known = true;
@@ -232,4 +238,30 @@ fn take<A: Directed>(script: &mut Script<A>, line: &str) -> Option<()> {
     let (verb, rest) = rest.split_once(' ').unwrap_or((rest, ""));
     let words = format!("{first} {rest}");
     A::act(script, verb, &mut Words::of(&words))
+}
+
+/// Parses an input: `timeout`, or `answer 3 from n2 in term 1`.
+fn input(words: &mut Words<'_>) -> Option<InputView> {
+    let kind = match words.word() {
+        "timeout" => return Some(InputView::Other),
+        "quorum-check" => return Some(InputView::QuorumCheck),
+        "read" => return Some(InputView::Read),
+        "message" => MessageKind::Other,
+        "pong" => MessageKind::Pong,
+        "support" => MessageKind::Supports(words.take()),
+        "answer" => MessageKind::Answer {
+            round: words.take(),
+        },
+        "pre-vote-request" => {
+            let Pair(index, term) = words.take();
+            MessageKind::PreVoteRequest {
+                last: (term, index),
+            }
+        }
+        _ => return None,
+    };
+
+    let from = words.take();
+    let term = words.next_word().map_or(0, |term| words.parsed(term));
+    Some(InputView::Message { from, term, kind })
 }

@@ -7,7 +7,7 @@ use std::ops::{Index, IndexMut, Range};
 use std::sync::Arc;
 
 use serde_json::Value;
-use tribunal_histories::{LogView, Logs, MessageView, NodeId, View};
+use tribunal_histories::{InputView, LogView, Logs, MessageView, NodeId, View};
 
 use super::AnyDatum;
 use crate::cluster::{Address, Body, Packet};
@@ -94,6 +94,11 @@ pub trait AnyNode: Any + fmt::Debug + Send + Sync {
     /// Returns the running node as its own type, for properties of its protocol.
     fn state(&self) -> Option<&dyn Any>;
 
+    /// Returns what properties see of the input of the node's last step.
+    fn input(&self) -> Option<InputView> {
+        None
+    }
+
     /// Returns what the node would show if it crashed now.
     fn durable_view(&self) -> View<'_>;
 
@@ -179,6 +184,8 @@ pub(super) struct Hosted<N: Explored> {
     host: Option<Host<N>>,
     disk: Disk<N>,
     effects: Vec<Effect<N>>,
+    /// The input of the last step. It is no part of the node's state.
+    input: Option<InputView>,
     /// The timers that it armed last. Nodes arm the same few timers again and again.
     timers: Vec<(N::Timer, AnyDatum)>,
 }
@@ -196,6 +203,7 @@ impl<N: Explored> Hosted<N> {
             host: None,
             disk: Disk::holding(disk),
             effects: Vec::new(),
+            input: None,
             timers: Vec::new(),
         }
     }
@@ -220,6 +228,7 @@ impl<N: Explored> Hosted<N> {
             host: self.host.clone(),
             disk: self.disk.clone(),
             effects: Vec::new(),
+            input: self.input,
             timers: Vec::new(),
         }
     }
@@ -243,6 +252,8 @@ impl<N: Explored> AnyNode for Hosted<N> {
         let (Some(host), Some(input)) = (&mut self.host, input_of::<N>(input)) else {
             return 0;
         };
+        self.input = N::input_view(&self.config, &input);
+
         let waited = self.disk.waiting_count();
         match cut {
             None => host.step(input, &mut self.disk, &mut self.effects),
@@ -300,6 +311,10 @@ impl<N: Explored> AnyNode for Hosted<N> {
 
     fn state(&self) -> Option<&dyn Any> {
         self.host.as_ref().map(|host| host.node().state())
+    }
+
+    fn input(&self) -> Option<InputView> {
+        self.input
     }
 
     fn durable_view(&self) -> View<'_> {
@@ -495,5 +510,9 @@ impl Logs for Nodes {
 
     fn state(&self, node: NodeId) -> Option<&dyn Any> {
         self[node].state()
+    }
+
+    fn input(&self, node: NodeId) -> Option<InputView> {
+        self[node].input()
     }
 }

@@ -487,4 +487,8 @@ impl tribunal_histories::Logs for Cluster {
     fn state(&self, node: NodeId) -> Option<&dyn Any> {
         self.node(node).state()
     }
+
+    fn input(&self, node: NodeId) -> Option<tribunal_histories::InputView> {
+        self.node(node).input()
+    }
 }

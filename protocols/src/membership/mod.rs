@@ -33,8 +33,8 @@ mod state;
 mod table;
 
 use tribunal_histories::{
-    Claim, Facet, MemberStatus, MembersView, MessageView, NodeId, Ownership, Retraction, Value,
-    View,
+    Claim, Facet, InputView, MemberStatus, MembersView, MessageKind, MessageView, NodeId,
+    Ownership, Retraction, Value, View,
 };
 
 pub use bugs::MembershipBug;
@@ -219,6 +219,21 @@ impl Node for Membership {
             _ => {}
         }
         MessageView::of(to, 0, claims)
+    }
+
+    fn input_view(_config: &Config, input: &Input<Self>) -> Option<InputView> {
+        let Input::Message { from, message } = input else {
+            return Some(InputView::Other);
+        };
+        let kind = match message {
+            Message::Pong { .. } => MessageKind::Pong,
+            _ => MessageKind::Other,
+        };
+        Some(InputView::Message {
+            from: *from,
+            term: 0,
+            kind,
+        })
     }
 
     fn reply(_request: &Request, response: &Response) -> Reply {

@@ -28,7 +28,7 @@ mod stable;
 mod state;
 
 use tribunal_histories::{
-    Claim, Facet, Learned, MessageView, NodeId, ReplicaView, Role, Value, View, Vote,
+    Claim, Facet, InputView, Learned, MessageView, NodeId, ReplicaView, Role, Value, View, Vote,
 };
 
 pub use bugs::MultiPaxosBug;
@@ -39,8 +39,8 @@ use stable::{Ballot, Proposal, Slot, Stable};
 pub use state::MultiPaxos;
 use state::{Cx, PrepareState, SlotLeadership};
 
-use crate::contract::{Input, Node, Reply};
-use crate::state_machine::{Command, Response, StateMachine};
+use crate::contract::{ClientId, Input, Node, Reply};
+use crate::state_machine::{Action, Command, Output, Response, StateMachine};
 
 impl MultiPaxos {
     /// Returns the objects that clients see, as far as this node has applied the log.
@@ -261,6 +261,33 @@ impl Node for MultiPaxos {
             Message::Forward { .. } => (0, Vec::new()),
         };
         MessageView::of(to, term, claims)
+    }
+
+    fn input_view(config: &Config, input: &Input<Self>) -> Option<InputView> {
+        Some(match (input, config.reads) {
+            (
+                Input::Request {
+                    request:
+                        Command {
+                            action: Action::Read,
+                            ..
+                        },
+                    ..
+                },
+                Reads::Quorum | Reads::Lease,
+            ) => InputView::Read,
+            _ => InputView::Other,
+        })
+    }
+
+    fn answer_view(
+        me: NodeId,
+        _client: ClientId,
+        _sequence: u32,
+        response: &Response,
+    ) -> Option<MessageView> {
+        let is_value = matches!(response, Response::Answer(Output::Value(_)));
+        is_value.then(|| MessageView::of(me, 0, vec![Claim::ValueServed]))
     }
 
     fn reply(command: &Command, response: &Response) -> Reply {

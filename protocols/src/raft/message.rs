@@ -6,7 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::NodeId;
+use tribunal_histories::{MessageKind, NodeId};
 
 use super::log::{Entry, Index, Snapshot, Term};
 use crate::listed::listed;
@@ -111,6 +111,28 @@ impl Message {
             | Self::Appended { term, .. }
             | Self::Refused(Refused { term, .. })
             | Self::TimeoutNow { term } => *term,
+        }
+    }
+
+    /// Returns what properties see of the message when it arrives.
+    pub(super) fn kind(&self) -> MessageKind {
+        match *self {
+            Self::RequestVote(RequestVote {
+                last_term,
+                last_index,
+                campaign: Campaign::PreVote,
+                ..
+            }) => MessageKind::PreVoteRequest {
+                last: (last_term, last_index),
+            },
+            // A rejection without a conflict answers a message of an earlier term.
+            Self::Appended { round, .. }
+            | Self::Refused(Refused {
+                conflict_index: 1..,
+                round,
+                ..
+            }) => MessageKind::Answer { round },
+            _ => MessageKind::Other,
         }
     }
 }

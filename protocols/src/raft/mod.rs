@@ -29,7 +29,7 @@ mod snapshot;
 mod state;
 
 use tribunal_histories::{
-    Claim, Facet, GroupView, MessageView, NodeId, NodeSet, Role, Value, View,
+    Claim, Facet, GroupView, InputView, MessageView, NodeId, NodeSet, Role, Value, View,
 };
 
 pub use bugs::RaftBug;
@@ -297,6 +297,21 @@ impl Node for Raft {
             grants_vote,
             claims,
         }
+    }
+
+    fn input_view(_config: &Config, input: &Input<Self>) -> Option<InputView> {
+        Some(match input {
+            Input::Message { from, message } => InputView::Message {
+                from: *from,
+                term: message.term(),
+                kind: message.kind(),
+            },
+            Input::Timer {
+                timer: Timer::CheckQuorum,
+                ..
+            } => InputView::QuorumCheck,
+            _ => InputView::Other,
+        })
     }
 
     fn answer_view(

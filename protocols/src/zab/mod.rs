@@ -29,8 +29,8 @@ mod probes;
 use std::sync::Arc;
 
 use tribunal_histories::{
-    Claim, Digest, Facet, HistoryClaim, MessageView, NodeId, Phase, PrimariesView, Role, SortedMap,
-    View, Zxid,
+    Claim, Digest, Facet, HistoryClaim, InputView, MessageKind, MessageView, NodeId, Phase,
+    PrimariesView, Role, SortedMap, View, Zxid,
 };
 
 pub use bugs::ZabBug;
@@ -313,6 +313,20 @@ impl Node for Zab {
             grants_vote,
             claims,
         }
+    }
+
+    fn input_view(_config: &Config, input: &Input<Self>) -> Option<InputView> {
+        Some(match input {
+            Input::Message {
+                from,
+                message: Message::Notification(notification),
+            } => InputView::Message {
+                from: *from,
+                term: 0,
+                kind: MessageKind::Supports(notification.vote.leader),
+            },
+            _ => InputView::Other,
+        })
     }
 
     fn reply(command: &Command, response: &Response) -> Reply {
