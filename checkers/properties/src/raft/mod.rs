@@ -9,6 +9,7 @@
 //! compares with the entry's term; [`leader_completeness`] compares with the term in which it was committed),
 //! `MoreUpToDateCorrectInv`, and `VotesGrantedInv`.
 
+pub mod candidacy;
 pub mod commit_durable;
 pub mod configuration;
 pub mod conflict;
@@ -22,10 +23,12 @@ pub mod log_matching;
 pub mod match_index_sound;
 pub mod monotonic;
 pub mod pre_vote;
+pub mod quorum_contact;
 pub mod quorum_log;
 pub mod read_index;
 pub mod same_state;
 pub mod snapshot;
+pub mod stale_term;
 pub mod state_machine_safety;
 pub mod term_bounds;
 pub mod vote_once;
@@ -54,6 +57,9 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &lease::INFO,
     &same_state::INFO,
     &conflict::INFO,
+    &stale_term::INFO,
+    &candidacy::INFO,
+    &quorum_contact::INFO,
 ];
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! RI15: a pre-vote changes no state and disturbs no leader, neither the question nor the answer.
 
-use tribunal_histories::{Cause, Claim, Role};
+use tribunal_histories::{Cause, Claim, InputView, MessageKind, Role};
 
 use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 
-/// Pre-votes are only questions. A node that leads, or that hears from a leader other than the asker, answers no.
+/// Pre-votes are only questions. A node that leads, or that hears from a leader other than the asker, answers no. So does
+/// one that would not give its vote, because it has a later term or a more up-to-date log.
 ///
 /// Judged only if question and answer are sent in the step that creates them, because a message that waited for the
 /// disk was created in an earlier state of the node.
@@ -37,6 +38,8 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
             continue;
         };
         tested = true;
+        check_request(context)?;
+
         let follows = match (before.role, before.leader) {
             (Role::Leader, _) => "it was the leader".to_owned(),
             (_, Some(leader)) if leader != sent.to => format!("it heard from {leader}"),
@@ -54,6 +57,35 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
         )));
     }
     Ok(tested)
+}
+
+/// Checks that a request for a pre-vote, which was just granted, could also get a vote.
+fn check_request(context: &StepContext<'_>) -> Result<(), Violation> {
+    let Some(InputView::Message {
+        from,
+        term,
+        kind: MessageKind::PreVoteRequest { last },
+    }) = context.input()
+    else {
+        return Ok(());
+    };
+
+    let view = &context.now.view;
+    let own = (view.log.last().term, view.log.last_index());
+    let reason = if term <= view.term {
+        format!("it is in term {}", view.term)
+    } else if last < own {
+        format!(
+            "its own log, which ends at entry {} of term {}, is more up to date",
+            own.1, own.0
+        )
+    } else {
+        return Ok(());
+    };
+    Err(INFO.broken(format!(
+        "{} granted {from} a pre-vote for term {term}, although {reason}",
+        context.now.node
+    )))
 }
 
 #[cfg(test)]
