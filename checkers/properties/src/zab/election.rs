@@ -26,7 +26,7 @@ type Rank = (bool, (u64, Zxid), NodeId);
 struct Election {
     /// For each node, the round and rank of its last vote since it started.
     last: SortedMap<NodeId, (u64, Rank)>,
-    /// By leader and voter, the highest round of a vote. A node's vote for itself is left out: it need not be sent.
+    /// By leader and voter, the highest round of a vote that was sent.
     votes: SortedMap<(NodeId, NodeId), u64>,
 }
 
@@ -59,7 +59,10 @@ impl Property for Election {
                     if is_looking {
                         self.vote(context, round, rank(context, leader, history))?;
                     }
-                    if leader != node {
+                    if is_looking && leader != node {
+                        self.is_candidate(context, leader, round)?;
+                    }
+                    if is_looking || leader != node {
                         let highest = self.votes.entry((leader, node)).or_default();
                         *highest = round.max(*highest);
                     }
@@ -98,6 +101,23 @@ impl Election {
                 describe(vote),
                 describe(before.1),
                 before.0
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that a node that gets a vote has voted for itself in that round. A vote does not carry over into a new
+    /// round, because its candidate may have crashed since.
+    fn is_candidate(
+        &self,
+        context: &StepContext<'_>,
+        leader: NodeId,
+        round: u64,
+    ) -> Result<(), Violation> {
+        match self.votes.get(&(leader, leader)) {
+            Some(last) if *last < round => Err(INFO.broken(format!(
+                "{} voted for {leader} in round {round}, but {leader} last voted for itself in round {last}",
+                context.now.node
             ))),
             _ => Ok(()),
         }

@@ -16,8 +16,10 @@ pub mod global_primary_order;
 pub mod history_consistency;
 pub mod initial_history;
 pub mod integrity;
+pub mod join;
 pub mod local_primary_order;
 pub mod message_sanity;
+pub mod phases;
 pub mod primary_integrity;
 pub mod primary_uniqueness;
 pub mod quorum_delivery;
@@ -27,7 +29,7 @@ pub mod total_order;
 
 use super::PropertyInfo;
 
-/// The properties of ZAB, ZI1 to ZI15. If a step breaks several of them, the first is reported. So a node that delivers
+/// The properties of ZAB, ZI1 to ZI17. If a step breaks several of them, the first is reported. So a node that delivers
 /// something uncommitted is blamed before any primary that is right to know nothing of it.
 pub const PROPERTIES: &[&PropertyInfo] = &[
     &primary_uniqueness::INFO,
@@ -45,6 +47,8 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &epoch_order::INFO,
     &discovery::INFO,
     &election::INFO,
+    &phases::INFO,
+    &join::INFO,
 ];
 
 #[cfg(test)]

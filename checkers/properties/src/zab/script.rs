@@ -253,6 +253,9 @@ impl Directed for ZabActor {
                     },
                 );
             }
+            "looks" => script.step(node, |actor| {
+                (actor.role, actor.phase) = (Role::PreCandidate, Phase::Election);
+            }),
             "wins" => script.step(node, |actor| actor.role = Role::Candidate),
             "reports" => script.send(node, words.take(), Claim::ReportsEpoch(words.take())),
             "joins" => {
@@ -297,6 +300,8 @@ impl Directed for ZabActor {
             "truncate" => self.truncate(words.take()),
             "follow" => self.follow(words.take()),
             "epochs" => (self.accepted, self.current) = (words.take(), words.take()),
+            "discovery" => (self.role, self.phase) = (Role::Follower, Phase::Discovery),
+            "synchronization" => self.phase = Phase::Synchronization,
             "current" => self.current = words.take(),
             "applied" => self.applied_index = words.take(),
             "deliver" => self.deliver(words.take()),
