@@ -45,13 +45,13 @@ planted_bugs! {
         explore "--terms 6 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'write x 2'";
     LeaderReadsAlone "MP9" "leader-reads-alone"
         "A leader serves reads from its local state, without a lease or a quorum."
-        breaks ["linearizability"], minimum "3 nodes, a partition",
+        breaks ["linearizability", "MP9"], minimum "3 nodes, a partition",
         source "Paxos Made Live §5.2; Burrows, Chubby (OSDI 2006)", found by [History, Exploration],
         hunt Hunt { nodes: 3, nemesis: "partition", set: &[("reads", "quorum")], seeds: 20, ..Hunt::USUAL },
         explore "--terms 5 --timeouts election=2 --grain exchanges --op 'write x 1' --op 'read x' --set reads=quorum";
     FollowerServesReads "MP10" "follower-serves-reads"
         "A follower serves reads from its local state, which may be stale."
-        breaks ["linearizability"], minimum "3 nodes, a delayed message",
+        breaks ["linearizability", "MP9"], minimum "3 nodes, a delayed message",
         source "Ceph's monitors: a peon served state before the leader had invalidated it (commit fa1d957)",
         found by [History, Exploration],
         hunt Hunt { seeds: 20, ..Hunt::USUAL },

@@ -9,6 +9,7 @@ pub mod highest_ballot;
 pub mod leader_recovery;
 pub mod one_lease;
 pub mod prefix_apply;
+pub mod read_quorum;
 pub mod same_state;
 
 #[cfg(test)]
@@ -33,6 +34,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &one_lease::INFO,
     &highest_ballot::INFO,
     &disk_recovery::INFO,
+    &read_quorum::INFO,
 ];
 
 #[cfg(test)]

@@ -214,6 +214,8 @@ impl Directed for ReplicaActor {
                 };
             }),
             "confirms" => script.send(node, N3, Claim::ConfirmsRound(words.take())),
+            "answers" => script.send(node, node, Claim::ValueServed),
+            "waits" => script.step(node, |_| ()),
             "lists-disks" => script.lists_disks(node, words),
             "proposes" => script.proposes(node, words.take(), words.take()),
             _ => return None,
