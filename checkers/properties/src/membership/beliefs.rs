@@ -1,6 +1,6 @@
 //! What nodes show of the membership, and what they believed before.
 
-use tribunal_histories::{Facet, MemberView, MembersView, NodeId, Observation};
+use tribunal_histories::{Facet, MemberStatus, MemberView, MembersView, NodeId, Observation};
 
 use crate::context::StepContext;
 
@@ -36,4 +36,9 @@ impl Beliefs {
 pub(super) fn find(members: &[MemberView], member: NodeId) -> Option<&MemberView> {
     let index = members.binary_search_by_key(&member, |known| known.member);
     index.ok().map(|index| &members[index])
+}
+
+/// Returns whether a node knows that it is no member any more.
+pub(super) fn is_removed(members: &[MemberView], node: NodeId) -> bool {
+    find(members, node).is_some_and(|own| own.status == MemberStatus::Removed)
 }

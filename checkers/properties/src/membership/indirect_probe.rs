@@ -2,11 +2,11 @@
 
 use tribunal_histories::{Claim, MemberStatus, MemberView, NodeId, Retraction, SortedSet};
 
-use super::beliefs::{Beliefs, find, members};
+use super::beliefs::{Beliefs, find, is_removed, members};
 use crate::{Property, PropertyInfo, StepContext, Violation};
 
 /// A node that suspects a member was told so by another node, or has asked another node to reach the member since it
-/// last suspected it. A node that knows no other node need not ask.
+/// last suspected it. A node that knows no other node need not ask. A removed node suspects nobody.
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GM-I6",
     name: "indirect-probe",
@@ -66,6 +66,12 @@ impl Property for IndirectProbe {
             if belief.status != MemberStatus::Suspect || find(before, member) == Some(belief) {
                 continue;
             }
+            if is_removed(view.members, node) {
+                return Err(INFO.broken(format!(
+                    "{node} began to suspect {member}, although it is no member itself"
+                )));
+            }
+
             let was_told = self
                 .announced
                 .contains(&(node, member, generation, incarnation));

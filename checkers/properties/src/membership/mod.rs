@@ -6,19 +6,21 @@
 pub mod accuracy;
 mod beliefs;
 pub mod epoch_unique;
+pub mod failure_states;
 pub mod indirect_probe;
 pub mod monotonic;
 pub mod own_incarnation;
 
 use super::PropertyInfo;
 
-/// The properties of membership, GM-I1 and GM-I3 to GM-I6.
+/// The properties of membership, GM-I1 and GM-I3 to GM-I7.
 pub const PROPERTIES: &[&PropertyInfo] = &[
     &accuracy::INFO,
     &monotonic::INFO,
     &own_incarnation::INFO,
     &epoch_unique::INFO,
     &indirect_probe::INFO,
+    &failure_states::INFO,
 ];
 
 #[cfg(test)]
