@@ -21,6 +21,8 @@ impl Explored for Gossip {
             "--nodes 2 --grain exchanges --asks own --op 'write x 1; write x 2' --op 'read x; write x 3' --timeouts 2 --finally 'final-read x'";
         "asked-again" "a client that retries"
             "--nodes 2 --grain exchanges --resends 1 --asks own --op 'add +x 1' --timeouts 2 --finally 'final-read +x'";
+        "reordered-disk" "a crash that loses the first of two additions"
+            "--nodes 1 --sync explicit --unordered-disks --crashes 1 --resends 1 --timeouts 0 --op 'add +x 1' --op 'add +x 2' --finally 'final-read +x'";
         "deletion" "a record that is deleted, up to 5 actions"
             "--grain exchanges --op 'write x 1; delete x' --timeouts 4 --depth 5";
         "walks" "random walks on 3 nodes, with all faults"
