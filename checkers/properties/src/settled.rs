@@ -7,6 +7,8 @@ use tribunal_histories::{
     Facet, MemberStatus, MemberView, MembersView, NodeId, Retraction, Role, View,
 };
 
+use crate::context::group_of;
+
 /// The view of each node, or `None` for a node that is down.
 pub type Views<'a> = [Option<View<'a>>];
 
@@ -17,7 +19,7 @@ pub type Leadership = Option<(NodeId, u64)>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Settled {
-    /// One node leads, and every member has applied its whole log.
+    /// One node leads, no change of the members is under way, and every member has applied the leader's whole log.
     Replicated,
     /// No transaction is open or in doubt.
     Decided,
@@ -61,16 +63,20 @@ fn check_replicated(views: &Views<'_>) -> Result<(NodeId, u64), String> {
     let (leader, leading) = leaders
         .max_by_key(|(_, view)| view.term)
         .ok_or("no node leads")?;
-    let is_member = |node: NodeId| match leading.facet {
-        Facet::Group(group) => group.voters.contains(node),
-        _ => true,
-    };
+    let voters = group_of(leading).map(|group| group.voters);
+    if let Some(voters) = voters.filter(|voters| voters.is_joint() || !voters.contains(leader)) {
+        return Err(format!(
+            "the leader {leader} does not complete the change to {voters}"
+        ));
+    }
+    let is_member = |node: NodeId| voters.is_none_or(|voters| voters.contains(node));
 
     for (node, view) in running(views).filter(|(node, _)| is_member(*node)) {
         if view.role == Role::Recovering {
             return Err(format!("{node} does not recover from the loss of its disk"));
         }
-        if node != leader && view.role != Role::Follower {
+        let knows_leader = group_of(view).is_none_or(|group| group.leader == Some(leader));
+        if !knows_leader || node != leader && view.role != Role::Follower {
             return Err(format!("{node} does not follow the leader {leader}"));
         }
         if view.applied_index < leading.log.last_index() {
@@ -134,7 +140,7 @@ fn present<'a>(table: &MembersView<'a>) -> impl Iterator<Item = &'a MemberView> 
 
 #[cfg(test)]
 mod tests {
-    use tribunal_histories::{CommitmentView, LogView, TransactionId};
+    use tribunal_histories::{CommitmentView, GroupView, LogView, NodeSet, TransactionId, Voters};
 
     use super::*;
 
@@ -165,6 +171,25 @@ mod tests {
         }
         let leaderless = Settled::Replicated.check(&[replica(Role::Follower, 5)]);
         assert_eq!(leaderless.unwrap_err(), "no node leads");
+    }
+
+    #[test]
+    fn a_change_of_the_voters_must_end() {
+        let (n1, n2) = (NodeSet::of(NodeId(0)), NodeSet::of(NodeId(1)));
+        let is_settled = |voters, leader| {
+            let facet = Facet::Group(GroupView {
+                voters,
+                leader,
+                ..GroupView::default()
+            });
+            let view = replica(Role::Leader, 5).map(|view| View { facet, ..view });
+            Settled::Replicated.check(&[view, None]).is_ok()
+        };
+
+        assert!(is_settled(Voters::of(n1), Some(NodeId(0))));
+        assert!(!is_settled(Voters::of(n1), None));
+        assert!(!is_settled(Voters::of(n2), Some(NodeId(0))));
+        assert!(!is_settled(Voters::joint(n1, n2), Some(NodeId(0))));
     }
 
     #[test]
