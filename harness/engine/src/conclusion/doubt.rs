@@ -7,8 +7,9 @@ use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, Run};
 use crate::totals::Totals;
 
-/// From this many runs on, a probe that was never hit is not just rare.
-const THOROUGH_RUNS: u64 = 5_000;
+/// From this many runs on, a probe that was never hit is not just rare. The rarest probe of the built-in protocols is
+/// hit in about one run of 200.
+const THOROUGH_RUNS: u64 = 3_000;
 
 /// A reason not to call a sweep valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
