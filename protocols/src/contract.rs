@@ -136,6 +136,11 @@ pub trait Configuration {
     }
     /// Returns the size of the cluster.
     fn nodes(&self) -> usize;
+    /// Returns how many nodes are members from the beginning. These are the first ones. Requests for
+    /// [local](Recorded::is_local) state go only to them.
+    fn initial_members(&self) -> usize {
+        self.nodes()
+    }
     /// Returns the planted bugs that are on.
     fn bugs(&self) -> Bugs;
     /// Lists fields with values that change what the cluster promises, or what it relies on: leases, for example. The

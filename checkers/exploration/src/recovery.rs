@@ -217,7 +217,9 @@ impl<'a> HealedCluster<'a> {
     /// that only a leader answers is made once.
     fn ask_every_node(mut self) -> Result<Vec<EventRecord>, Recovery> {
         let asked: Vec<_> = match self.cluster.protocol().is_local(self.request) {
-            true => self.cluster.nodes().map(Some).collect(),
+            true => NodeId::all(self.cluster.config().initial_members())
+                .map(Some)
+                .collect(),
             false => vec![None],
         };
         for node in asked {

@@ -159,6 +159,10 @@ impl Configuration for Config {
         &[("lease_reads", "true"), ("snapshot_isolation", "true")]
     }
 
+    fn initial_members(&self) -> usize {
+        self.members.min(self.nodes)
+    }
+
     fn has_snapshot_isolation(&self) -> bool {
         self.snapshot_isolation
     }

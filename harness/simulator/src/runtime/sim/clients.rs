@@ -212,7 +212,9 @@ impl Simulation {
 
         let to = match client.leader {
             // If nodes answer for themselves, each thread always asks the same node.
-            _ if self.protocol.is_local(&operation.request) => NodeId::from_index(thread % nodes),
+            _ if self.protocol.is_local(&operation.request) => {
+                NodeId::from_index(thread % self.initial_members)
+            }
             Some(leader) => leader,
             None => {
                 let seed = self.settings.seed;

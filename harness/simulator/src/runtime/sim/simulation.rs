@@ -120,6 +120,8 @@ pub struct Simulation {
     pub(crate) settings: Settings,
     pub(crate) orchestrator: Orchestrator,
     pub(super) protocol: &'static dyn Implementation,
+    /// The number of nodes that are members from the beginning.
+    pub(super) initial_members: usize,
     pub(super) queue: EventQueue<SimEvent>,
     pub(super) network: SimNetwork,
     pub(super) sim_nodes: Vec<SimNode>,
@@ -185,6 +187,7 @@ impl Simulation {
             digest: Digest::default(),
             lines: record.then(Vec::new),
             protocol: setup.protocol,
+            initial_members: setup.config.initial_members(),
             queue: EventQueue::new(settings.seed, settings.choice),
             network: SimNetwork::new(settings.seed, nodes, settings.latency_us),
             sim_nodes: (0..nodes).map(|_| SimNode::new()).collect(),
