@@ -86,16 +86,38 @@ pub fn ending(
     seen: &[EventRecord],
     model: &str,
 ) -> Result<Verdict, Recovery> {
+    try_ending(cluster, request, seen, model).map_err(|failure| match failure {
+        NoEnding::Unanswered(recovery) => recovery,
+        NoEnding::Unchecked(_) => Recovery::Endless,
+    })
+}
+
+/// Why the answers of a healed cluster have no verdict.
+pub(crate) enum NoEnding {
+    /// Some node does not answer.
+    Unanswered(Recovery),
+    /// The model cannot check the history, for this reason.
+    Unchecked(String),
+}
+
+/// Does what [`ending`] does, and reports a history that cannot be checked as such.
+pub(crate) fn try_ending(
+    cluster: &Cluster,
+    request: &AnyDatum,
+    seen: &[EventRecord],
+    model: &str,
+) -> Result<Verdict, NoEnding> {
     let check = CheckRequest::new(model);
     let judge = |schedule| {
         let settled_us = SETTLED * cluster.config().patience_us();
         let healed = HealedCluster::of(cluster, request, schedule, settled_us);
-        let answers = healed.ask_every_node()?;
+        let answers = healed.ask_every_node().map_err(NoEnding::Unanswered)?;
 
         let records = seen.iter().cloned().chain(answers);
         let history = History::from_records(records, BuildOptions::default());
-        let history = history.map_err(|_| Recovery::Endless)?;
-        check_history(&history, &check, &|| false).map_err(|_| Recovery::Endless)
+        let history = history.map_err(|error| NoEnding::Unchecked(error.to_string()))?;
+        check_history(&history, &check, &|| false)
+            .map_err(|error| NoEnding::Unchecked(error.to_string()))
     };
 
     let mut verdict = judge(0)?;

@@ -23,7 +23,7 @@ use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions};
 use super::cost::Cost;
 use super::coverage::Coverage;
 use super::fair::FairCheck;
-use super::recovery::{Recovery, ending, recovery};
+use super::recovery::{NoEnding, Recovery, recovery, try_ending};
 use super::runner::{ActionKind, ActionRunner, SearchAction};
 use super::seen::KnownHistories;
 use super::state::{BudgetUsed, CheckerState, SearchState};
@@ -410,15 +410,22 @@ impl Search {
             if let Some(fair) = &self.fair {
                 return fair.lasso(self, cluster, request).map(|_| NOT_LIVE);
             }
-            let ended = match is_local {
-                true => ending(cluster, request, &state.checkers.seen.events, &self.model),
-                false => Err(recovery(cluster, request)),
+
+            let ended = if is_local {
+                try_ending(cluster, request, &state.checkers.seen.events, &self.model)
+            } else {
+                Err(NoEnding::Unanswered(recovery(cluster, request)))
             };
             match ended {
                 Ok(verdict) => (verdict.answer() == Answer::Invalid).then_some(WRONG_HISTORY),
-                Err(Recovery::Answered { .. }) => None,
-                Err(Recovery::Silent { .. }) => Some(NOT_LIVE),
-                Err(Recovery::Endless) => {
+                Err(NoEnding::Unanswered(Recovery::Answered { .. })) => None,
+                Err(NoEnding::Unanswered(Recovery::Silent { .. })) => Some(NOT_LIVE),
+                // The search goes on, because a later state may have a node that does not answer.
+                Err(NoEnding::Unchecked(why)) => {
+                    self.misfit.get_or_init(|| why);
+                    None
+                }
+                Err(NoEnding::Unanswered(Recovery::Endless)) => {
                     self.endless.fetch_add(1, Ordering::Relaxed);
                     None
                 }
