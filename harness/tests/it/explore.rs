@@ -62,6 +62,34 @@ fn a_follower_that_rejects_every_snapshot_is_a_fair_cycle() {
     ));
 }
 
+/// n3 promises two epochs that nobody hears of. The others answer clients without it, so only a read of n3's own state
+/// shows that it never follows them.
+#[test]
+fn a_node_that_never_joins_is_a_fair_cycle() {
+    let search = "explore zab --begin 'cut n3 → n1 n2' --begin 'fire n3 decide' --begin 'fire n1 decide' --begin 'crash n3' \
+                  --begin 'restart n3' --begin 'fire n2 retry' --begin 'fire n3 decide' --begin 'fire n1 retry' --epochs 3 \
+                  --timeouts leader=1,decide=2,0 --grain exchanges --finally 'local-read x' --fairness single-leader";
+    Place::new().run_all(&format!(
+        "0 {search}
+         1 {search} --bugs ZB28 => forever"
+    ));
+}
+
+#[test]
+fn a_final_operation_that_the_model_lacks_is_named() {
+    Place::new().run_all(
+        "2 explore raft --nodes 1 --terms 1 --timeouts 1 --finally 'local-read x' => does not support",
+    );
+}
+
+#[test]
+fn local_reads_go_only_to_members() {
+    Place::new().run_all(
+        "0 simulate raft --workload broadcast --nodes 5 --set members=3 --seeds 0..5
+         0 explore raft --set members=2 --terms 1 --timeouts 0 --grain exchanges --finally 'local-read x' --fairness single-leader",
+    );
+}
+
 #[test]
 fn a_checkpoint_is_resumed_only_by_its_own_search() {
     let search = "explore paxos --ballots 2 --op 'propose 1' --timeouts 0 --checkpoint night";

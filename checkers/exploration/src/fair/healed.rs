@@ -19,8 +19,10 @@ pub(super) struct Rules<'a> {
     fairness: Fairness,
     runner: ActionRunner,
     in_order: bool,
-    /// The nodes that are asked and have timers.
+    /// The nodes that have timers.
     pub(super) actors: NodeSet,
+    /// The nodes that the client asks.
+    pub(super) asked: NodeSet,
     client: ClientId,
     request: &'a AnyDatum,
 }
@@ -47,6 +49,7 @@ impl<'a> Rules<'a> {
             },
             in_order,
             actors: NodeSet::all(search.actors()),
+            asked: NodeSet::all(search.actors()),
             client: search.requests.len() as ClientId,
             request,
         }
@@ -137,6 +140,7 @@ impl Healed {
         let mut counters = Counters::of(&self.cluster);
         self.in_flight.hash(&mut counters);
         counters.add_exactly(&(self.holding, self.must_ask, self.cluster.call(rules.client)));
+        counters.add_exactly(&rules.asked);
         for armed in &self.timers {
             counters.add_exactly(&armed.window_us);
         }
@@ -217,7 +221,7 @@ impl Healed {
             }
             Move::Ask => {
                 self.must_ask = false;
-                for to in rules.actors.without(self.holding).iter() {
+                for to in rules.asked.without(self.holding).iter() {
                     if self.cluster.is_up(to) && !self.is_sending(to) && !self.is_complete(rules) {
                         self.ask(to, rules, on_step);
                     }

@@ -95,22 +95,47 @@ impl FairCheck {
             .filter(|node| !cluster.is_up(*node))
             .collect();
         subsets(down).filter(may_stay_down).find_map(|stay_down| {
-            let mut steps = Vec::new();
-            let start = Healed::of(cluster, stay_down, &rules, &mut |step| {
-                steps.push(step.clone())
-            });
-            for gap in GAPS {
-                let lasso = self.search_graph(search, &start, &rules, gap)?;
-                if let Some(more) = repeat(&lasso, start.clone(), &rules, gap) {
-                    return Some([steps, more].concat());
-                }
+            if !search.setup.protocol.is_local(request) {
+                return self.lasso_under(search, cluster, stay_down, &rules);
             }
-            self.give_up(
-                search,
-                "liveness is undecided: a cycle ends when some counter is large enough".to_owned(),
-            );
-            None
+
+            // Every member must answer a request for what it knows itself.
+            let members = NodeSet::all(cluster.config().initial_members());
+            members
+                .and(rules.actors)
+                .without(stay_down)
+                .iter()
+                .find_map(|node| {
+                    let mut rules = Rules::of(search, self.fairness, request);
+                    rules.asked = NodeSet::of(node);
+                    self.lasso_under(search, cluster, stay_down, &rules)
+                })
         })
+    }
+
+    fn lasso_under(
+        &self,
+        search: &Search,
+        cluster: &Cluster,
+        stay_down: NodeSet,
+        rules: &Rules<'_>,
+    ) -> Option<Vec<Step>> {
+        let mut steps = Vec::new();
+        let start = Healed::of(cluster, stay_down, rules, &mut |step| {
+            steps.push(step.clone())
+        });
+        for gap in GAPS {
+            let lasso = self.search_graph(search, &start, rules, gap)?;
+            if let Some(more) = repeat(&lasso, start.clone(), rules, gap) {
+                return Some([steps, more].concat());
+            }
+        }
+
+        self.give_up(
+            search,
+            "liveness is undecided: a cycle ends when some counter is large enough".to_owned(),
+        );
+        None
     }
 
     fn give_up(&self, search: &Search, why: String) {
