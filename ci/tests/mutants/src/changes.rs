@@ -10,6 +10,13 @@
 //! | `None if known => …` | always, and never |
 //! | `self.votes.clear();` | nothing; likewise assignments and other calls |
 //!
+//! A second kind of changes replaces values, and leaves the control flow as it is:
+//!
+//! | in the source | changes |
+//! |---|---|
+//! | `0`, `true`, `Some(x)` | `1`, `false`, `None` |
+//! | `cx.durable()` | `cx.synced()`, and the other way round; likewise the other pairs in `TWINS` |
+//!
 //! What a planted bug does, behind `cx.has(…)`, stays as it is.
 
 use std::ops::Range;
@@ -18,6 +25,16 @@ use proc_macro2::Span;
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, ExprBinary, Stmt, UnOp};
+
+/// Methods that are easily confused, with their number of arguments.
+const TWINS: [(&str, &str, usize); 6] = [
+    ("durable", "synced", 0),
+    ("is_some", "is_none", 0),
+    ("min", "max", 0),
+    ("any", "all", 1),
+    ("and", "or", 1),
+    ("is_some_and", "is_none_or", 1),
+];
 
 /// A change of one place.
 pub(crate) struct Change {
@@ -30,6 +47,8 @@ pub(crate) struct Change {
     pub(crate) place: Range<usize>,
     /// The expression that takes their place, or none if a statement is left out.
     pub(crate) instead: Option<String>,
+    /// True if it is of the second kind.
+    pub(crate) is_of_value: bool,
 }
 
 /// Returns all changes of a source file, numbered from `next` on.
@@ -88,6 +107,18 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     fn visit_item_const(&mut self, _: &'ast syn::ItemConst) {}
 
     fn visit_item_static(&mut self, _: &'ast syn::ItemStatic) {}
+
+    fn visit_pat(&mut self, _: &'ast syn::Pat) {}
+
+    fn visit_type(&mut self, _: &'ast syn::Type) {}
+
+    fn visit_expr(&mut self, expression: &'ast Expr) {
+        if let Some(instead) = self.other_value(expression) {
+            self.replace(expression.span(), instead);
+            self.changes.last_mut().expect("just added").is_of_value = true;
+        }
+        visit::visit_expr(self, expression);
+    }
 
     fn visit_expr_if(&mut self, branch: &'ast syn::ExprIf) {
         self.condition(&branch.cond);
@@ -155,6 +186,25 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 impl Finder<'_> {
     fn text(&self, span: Span) -> &str {
         &self.source[span.byte_range()]
+    }
+
+    /// Returns a value of the same type that is easily confused with this one.
+    fn other_value(&self, expression: &Expr) -> Option<String> {
+        match expression {
+            Expr::Lit(literal) => match &literal.lit {
+                syn::Lit::Int(number) => Some(format!("{}{}", number.base10_parse::<u64>().ok()? + 1, number.suffix())),
+                syn::Lit::Bool(flag) => Some((!flag.value).to_string()),
+                _ => None,
+            },
+            Expr::Call(call) if self.text(call.func.span()) == "Some" => Some("None".to_owned()),
+            Expr::MethodCall(call) => {
+                let mut twins = TWINS.iter().flat_map(|&(one, other, count)| [(one, other, count), (other, one, count)]);
+                let (_, other, _) = twins.find(|(name, _, count)| call.method == name && call.args.len() == *count)?;
+                let (whole, name) = (call.span().byte_range(), call.method.span().byte_range());
+                Some([&self.source[whole.start..name.start], other, &self.source[name.end..whole.end]].concat())
+            }
+            _ => None,
+        }
     }
 
     /// Returns whether this holds only with a planted bug.
@@ -232,6 +282,7 @@ impl Finder<'_> {
             what: one_line(&what),
             place: place.byte_range(),
             instead,
+            is_of_value: false,
         });
         *self.next += 1;
     }

@@ -47,6 +47,9 @@ const SKIPPED: [&str; 8] = [
 /// the same when other code changes.
 const PARTS: u32 = 8;
 
+/// The changes of values have this many further parts.
+const VALUE_PARTS: u32 = 3;
+
 /// Says which change is on. The sources get this function at their root.
 const SWITCH: &str = r#"
 /// Returns the number of the change that is on, or 0.
@@ -98,7 +101,8 @@ fn change(file: &Path, protocol: &str, next: &mut u32) -> anyhow::Result<()> {
     for change in &changes {
         let (number, line, function) = (change.number, change.line, &change.function);
         let what = &change.what;
-        let part = crc32fast::hash(format!("{protocol}\t{name}\t{function}\t{what}").as_bytes()) % PARTS;
+        let hash = crc32fast::hash(format!("{protocol}\t{name}\t{function}\t{what}").as_bytes());
+        let part = if change.is_of_value { PARTS + hash % VALUE_PARTS } else { hash % PARTS };
         println!("{number}\t{protocol}\t{name}:{line}\t{function}\t{what}\t{part}");
     }
     fs::write(file, rewritten::with(&source, changes))?;
