@@ -38,8 +38,21 @@ const LOSE_OUT_OF_ORDER: Strike = (&["disk"], |at| {
     plan
 });
 
+/// Stalls a disk while two other nodes begin elections. The node must act by promises that are not on its disk yet.
+const STALL_ACROSS_ELECTIONS: Strike = (&["disk", "clock"], |at| {
+    let (nodes, delay_us) = (BTreeSet::from([at.node]), 2 * at.duration_us);
+    vec![
+        (0, Fault::DiskSlow { nodes, delay_us }),
+        (0, at.election()),
+        (at.duration_us / 2, at.election()),
+        (at.duration_us, at.election()),
+        (delay_us, Fault::DiskFast),
+    ]
+});
+
 const STRIKES: &[Strike] = &[
     LOSE_OUT_OF_ORDER,
+    STALL_ACROSS_ELECTIONS,
     (&["kill"], |at| {
         at.crash([at.node], DiskLoss::Nothing, 1_000)
     }),
