@@ -79,6 +79,11 @@ fn check_replicated(views: &Views<'_>) -> Result<(NodeId, u64), String> {
         if !knows_leader || node != leader && view.role != Role::Follower {
             return Err(format!("{node} does not follow the leader {leader}"));
         }
+        if matches!(leading.facet, Facet::Primary { members, .. } if !members.contains(node)) {
+            return Err(format!(
+                "{node} does not join the view of the primary {leader}"
+            ));
+        }
         if view.applied_index < leading.log.last_index() {
             return Err(format!(
                 "{node} has applied {} of the {} entries of the leader {leader}",
@@ -190,6 +195,21 @@ mod tests {
         assert!(!is_settled(Voters::of(n1), None));
         assert!(!is_settled(Voters::of(n2), Some(NodeId(0))));
         assert!(!is_settled(Voters::joint(n1, n2), Some(NodeId(0))));
+    }
+
+    #[test]
+    fn every_backup_must_join_the_view() {
+        let check = |members| {
+            let facet = Facet::Primary {
+                members: NodeSet::all(members),
+                served_round: 0,
+            };
+            let primary = replica(Role::Leader, 5).map(|view| View { facet, ..view });
+            Settled::Replicated.check(&[primary, replica(Role::Follower, 5)])
+        };
+
+        assert!(check(2).is_ok());
+        assert!(check(1).unwrap_err().starts_with("n2 does not join"));
     }
 
     #[test]
