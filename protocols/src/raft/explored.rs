@@ -34,6 +34,8 @@ impl Explored for Raft {
             "--terms 3 --timeouts election=3 --grain exchanges --op 'write x 1' --set pre_vote=false --set exact_back_up=false --set entries_per_message=1";
         "snapshots" "log compaction"
             "--terms 2 --timeouts election=2,heartbeat=2 --grain exchanges --op 'write x 1; write x 2' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
+        "no-snapshots" "a log that is never compacted"
+            "--nodes 1 --terms 1 --timeouts 1 --op 'write x 1; read x' --set snapshot_after=0 --set entries_kept=0";
         "snapshots-slow-disk" "a snapshot for a node that is behind, on its way to the disk"
             "--terms 1 --timeouts election=1,heartbeat=2 --actors 1 --contacts 1 --grain exchanges --sync explicit --op 'append x 1; append x 2; append x 3' --set pre_vote=false --set snapshot_after=1 --set entries_kept=0";
         "snapshot-restart" "a restart from a snapshot"

@@ -26,7 +26,7 @@ impl Explored for TwoPhaseCommit {
         "old-request" "a request that arrives once more after the next one was refused"
             "--nodes 1 --grain packets --op 'read; transfer a b 500' --resends 1 --timeouts 0";
         "bad-transfers" "transfers to the same account and to one that does not exist"
-            "--nodes 2 --grain exchanges --timeouts 0 --op 'transfer a a 5; transfer a i 5; transfer i a 5; read'";
+            "--nodes 2 --grain exchanges --timeouts 0 --op 'transfer a a 5; transfer a i 3; transfer i a 1; read'";
         "transactions" "two transactions that read and write lists"
             "--nodes 2 --grain packets --timeouts 0 --op 'txn r 1, r 2' --op 'txn append 1 1, append 2 2'";
         "backup-lost" "liveness after the question to the backup is lost"
