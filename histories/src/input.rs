@@ -4,6 +4,7 @@
 //! look like those of any timeout. Only the input shows that the node obeyed a deposed leader.
 
 use crate::node::NodeId;
+use crate::node_set::NodeSet;
 
 /// What a node has just processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,6 +23,15 @@ pub enum InputView {
     Read,
     /// The timer on which a leader checks whether a quorum has answered it.
     QuorumCheck,
+    /// The timer after which a node is no longer bound by the leases that it has granted.
+    GrantExpires,
+    /// A request to change the voters.
+    Change {
+        /// The nodes that are to be voters.
+        add: NodeSet,
+        /// The nodes that are not.
+        remove: NodeSet,
+    },
     /// Any other timer or request.
     Other,
 }
@@ -40,10 +50,21 @@ pub enum MessageKind {
         /// The round of the message that it answers.
         round: u64,
     },
+    /// A heartbeat that asks for a lease.
+    LeaseRequest,
+    /// A request for a promise that would endanger a lease.
+    Candidacy,
     /// A vote for a leader, or the name of the leader that the sender already has.
     Supports(NodeId),
-    /// The answer to a ping.
-    Pong,
+    /// A message from a node other than the leader that the receiver follows.
+    NotFromLeader,
+    /// Gossip about members.
+    Gossip {
+        /// True if it answers a ping.
+        is_pong: bool,
+        /// The members that the sender suspects or takes for failed.
+        suspects: NodeSet,
+    },
     /// Any other message.
     Other,
 }

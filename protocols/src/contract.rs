@@ -89,8 +89,8 @@ pub trait Node: Clone + Debug + Eq + Hash + Send + Sync + Sized + 'static {
     /// Returns what properties see of a message.
     fn message_view(to: NodeId, message: &Self::Message) -> MessageView;
 
-    /// Returns what properties see of an input. By default nothing.
-    fn input_view(_config: &Self::Config, _input: &Input<Self>) -> Option<InputView> {
+    /// Returns what properties see of an input, before the node processes it. By default nothing.
+    fn input_view(&self, _config: &Self::Config, _input: &Input<Self>) -> Option<InputView> {
         None
     }
 

@@ -180,6 +180,11 @@ impl<'a> StepContext<'a> {
             .filter(|_| now.cause == Cause::Step)
     }
 
+    /// Returns whether the observed node has ever shown an input.
+    pub(super) fn shows_inputs(&self) -> bool {
+        self.now.logs.input(self.now.node).is_some()
+    }
+
     /// Returns what the observed node shows of its group.
     pub fn group(&self) -> Option<GroupView<'a>> {
         group_of(&self.now.view)

@@ -32,7 +32,7 @@ use std::path::Path;
 use std::str::{FromStr, SplitWhitespace};
 use std::{env, fs};
 
-use tribunal_histories::{InputView, MessageKind, NodeId};
+use tribunal_histories::{InputView, MessageKind, NodeId, NodeSet};
 
 use crate::PropertyInfo;
 use crate::script::{Acted, Script};
@@ -246,8 +246,23 @@ fn input(words: &mut Words<'_>) -> Option<InputView> {
         "timeout" => return Some(InputView::Other),
         "quorum-check" => return Some(InputView::QuorumCheck),
         "read" => return Some(InputView::Read),
+        "grant-expiry" => return Some(InputView::GrantExpires),
+        "removal" => {
+            let (add, remove) = (NodeSet::EMPTY, NodeSet::of(words.take()));
+            return Some(InputView::Change { add, remove });
+        }
+        "heartbeat" => MessageKind::LeaseRequest,
+        "prepare" => MessageKind::Candidacy,
         "message" => MessageKind::Other,
-        "pong" => MessageKind::Pong,
+        "foreign-message" => MessageKind::NotFromLeader,
+        "pong" => MessageKind::Gossip {
+            is_pong: true,
+            suspects: NodeSet::EMPTY,
+        },
+        "suspicion" => MessageKind::Gossip {
+            is_pong: false,
+            suspects: NodeSet::of(words.take()),
+        },
         "support" => MessageKind::Supports(words.take()),
         "answer" => MessageKind::Answer {
             round: words.take(),

@@ -252,7 +252,7 @@ impl<N: Explored> AnyNode for Hosted<N> {
         let (Some(host), Some(input)) = (&mut self.host, input_of::<N>(input)) else {
             return 0;
         };
-        self.input = N::input_view(&self.config, &input);
+        self.input = host.node().input_view(&self.config, &input);
 
         let waited = self.disk.waiting_count();
         match cut {

@@ -33,8 +33,8 @@ mod state;
 mod table;
 
 use tribunal_histories::{
-    Claim, Facet, InputView, MemberStatus, MembersView, MessageKind, MessageView, NodeId,
-    Ownership, Retraction, Value, View,
+    Claim, Facet, InputView, MemberStatus, MemberView, MembersView, MessageKind, MessageView,
+    NodeId, Ownership, Retraction, Value, View,
 };
 
 pub use bugs::MembershipBug;
@@ -221,14 +221,20 @@ impl Node for Membership {
         MessageView::of(to, 0, claims)
     }
 
-    fn input_view(_config: &Config, input: &Input<Self>) -> Option<InputView> {
+    fn input_view(&self, _config: &Config, input: &Input<Self>) -> Option<InputView> {
         let Input::Message { from, message } = input else {
             return Some(InputView::Other);
         };
-        let kind = match message {
-            Message::Pong { .. } => MessageKind::Pong,
-            _ => MessageKind::Other,
-        };
+        let kind = message.news().map_or(MessageKind::Other, |news| {
+            let is_suspect = |other: &&MemberView| {
+                matches!(other.status, MemberStatus::Suspect | MemberStatus::Dead)
+            };
+            let suspects = news.others.iter().filter(is_suspect);
+            MessageKind::Gossip {
+                is_pong: matches!(message, Message::Pong { .. }),
+                suspects: suspects.map(|other| other.member).collect(),
+            }
+        });
         Some(InputView::Message {
             from: *from,
             term: 0,

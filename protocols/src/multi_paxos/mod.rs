@@ -28,7 +28,8 @@ mod stable;
 mod state;
 
 use tribunal_histories::{
-    Claim, Facet, InputView, Learned, MessageView, NodeId, ReplicaView, Role, Value, View, Vote,
+    Claim, Facet, InputView, Learned, MessageKind, MessageView, NodeId, ReplicaView, Role, Value,
+    View, Vote,
 };
 
 pub use bugs::MultiPaxosBug;
@@ -263,19 +264,39 @@ impl Node for MultiPaxos {
         MessageView::of(to, term, claims)
     }
 
-    fn input_view(config: &Config, input: &Input<Self>) -> Option<InputView> {
+    fn input_view(&self, config: &Config, input: &Input<Self>) -> Option<InputView> {
+        let message = |from, term, kind| InputView::Message { from, term, kind };
         Some(match (input, config.reads) {
+            (Input::Request { request, .. }, Reads::Quorum | Reads::Lease) => {
+                match request.action {
+                    Action::Read => InputView::Read,
+                    _ => InputView::Other,
+                }
+            }
             (
-                Input::Request {
-                    request:
-                        Command {
-                            action: Action::Read,
-                            ..
-                        },
+                Input::Timer {
+                    timer: Timer::Election,
                     ..
                 },
-                Reads::Quorum | Reads::Lease,
-            ) => InputView::Read,
+                Reads::Lease,
+            ) => InputView::GrantExpires,
+            (
+                Input::Message {
+                    from,
+                    message: body,
+                },
+                Reads::Lease,
+            ) => match *body {
+                Message::Heartbeat { ballot, .. } => {
+                    message(*from, ballot, MessageKind::LeaseRequest)
+                }
+                Message::Prepare {
+                    ballot,
+                    recovers: false,
+                    ..
+                } => message(*from, ballot, MessageKind::Candidacy),
+                _ => InputView::Other,
+            },
             _ => InputView::Other,
         })
     }

@@ -299,7 +299,7 @@ impl Node for Raft {
         }
     }
 
-    fn input_view(_config: &Config, input: &Input<Self>) -> Option<InputView> {
+    fn input_view(&self, config: &Config, input: &Input<Self>) -> Option<InputView> {
         Some(match input {
             Input::Message { from, message } => InputView::Message {
                 from: *from,
@@ -310,6 +310,20 @@ impl Node for Raft {
                 timer: Timer::CheckQuorum,
                 ..
             } => InputView::QuorumCheck,
+            Input::Request {
+                request: Request::Change(change),
+                ..
+            } => {
+                let (add, remove) = match *change {
+                    Change::Reconfigure(nodes) => {
+                        (nodes, NodeSet::all(config.nodes).without(nodes))
+                    }
+                    Change::Add(node) => (NodeSet::of(node), NodeSet::EMPTY),
+                    Change::Remove(node) => (NodeSet::EMPTY, NodeSet::of(node)),
+                    Change::Transfer(_) => (NodeSet::EMPTY, NodeSet::EMPTY),
+                };
+                InputView::Change { add, remove }
+            }
             _ => InputView::Other,
         })
     }

@@ -315,17 +315,23 @@ impl Node for Zab {
         }
     }
 
-    fn input_view(_config: &Config, input: &Input<Self>) -> Option<InputView> {
-        Some(match input {
-            Input::Message {
-                from,
-                message: Message::Notification(notification),
-            } => InputView::Message {
-                from: *from,
-                term: 0,
-                kind: MessageKind::Supports(notification.vote.leader),
-            },
-            _ => InputView::Other,
+    fn input_view(&self, _config: &Config, input: &Input<Self>) -> Option<InputView> {
+        let &Input::Message { from, ref message } = input else {
+            return Some(InputView::Other);
+        };
+        let kind = match (message, &self.stage) {
+            (Message::Notification(notification), _) => {
+                MessageKind::Supports(notification.vote.leader)
+            }
+            (_, ServerPhase::Following(following)) if following.leader != from => {
+                MessageKind::NotFromLeader
+            }
+            _ => MessageKind::Other,
+        };
+        Some(InputView::Message {
+            from,
+            term: 0,
+            kind,
         })
     }
 

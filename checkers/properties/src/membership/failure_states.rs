@@ -12,7 +12,7 @@
 //! GM-I1 judges the step to dead.
 
 use tribunal_histories::{
-    InputView, MemberStatus, MemberView, MembersView, MessageKind, NodeId, Retraction,
+    InputView, MemberStatus, MemberView, MembersView, MessageKind, NodeId, Report, Retraction,
 };
 
 use super::beliefs::{Beliefs, find, is_removed, members};
@@ -22,8 +22,8 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "GM-I7",
     name: "failure-states",
-    statement: "a member is suspected only after a timeout and cleared only by its answer, and reports about it end \
-                with its life",
+    statement: "a member is suspected only after a timeout and cleared only by its answer, and reports about it are \
+                received ones that end with its life",
     source: "Redis Cluster specification, Failure detection; cluster_legacy.c, clusterCron, clearNodeFailureIfNeeded, \
              clusterDelNode",
     gated_by: &[],
@@ -35,6 +35,8 @@ struct FailureStates {
     beliefs: Beliefs,
     /// By node and member.
     times: Vec<Vec<Times>>,
+    /// For each node, the reports that it showed last.
+    reports: Vec<Vec<Report>>,
 }
 
 /// What happened to a member when, in the ticks of the node that watches it.
@@ -61,6 +63,16 @@ impl Property for FailureStates {
         let input = context.input();
         if let Some(InputView::Message { from, .. }) = input {
             times[from.index()].heard_at = view.now;
+        }
+
+        let reports = context.own(&mut self.reports);
+        if reports != view.reports {
+            let mut new = view
+                .reports
+                .iter()
+                .filter(|report| !reports.contains(report));
+            new.try_for_each(|report| check_source(node, report, input))?;
+            view.reports.clone_into(reports);
         }
 
         let before = self.beliefs.before(context);
@@ -107,6 +119,22 @@ fn life(belief: &MemberView) -> (u64, bool) {
     (belief.generation, belief.status == MemberStatus::Removed)
 }
 
+/// Checks that a report that is new or was renewed has just arrived.
+fn check_source(node: NodeId, report: &Report, input: Option<InputView>) -> Result<(), Violation> {
+    match input {
+        None => Ok(()),
+        Some(InputView::Message {
+            from,
+            kind: MessageKind::Gossip { suspects, .. },
+            ..
+        }) if from == report.by && suspects.contains(report.about) => Ok(()),
+        Some(_) => Err(INFO.broken(format!(
+            "{node} recorded that {} suspects {}, but received no such report",
+            report.by, report.about
+        ))),
+    }
+}
+
 /// Checks that no earlier report concerns a member whose life has just begun or ended.
 fn check_reports(node: NodeId, view: &MembersView<'_>, member: NodeId) -> Result<(), Violation> {
     let mut reports = view.reports.iter();
@@ -128,8 +156,7 @@ fn check_change(
     times: Times,
 ) -> Result<(), Violation> {
     let member = belief.member;
-    let is_pong =
-        matches!(input, InputView::Message { from, kind: MessageKind::Pong, .. } if from == member);
+    let is_pong = matches!(input, InputView::Message { from, kind: MessageKind::Gossip { is_pong: true, .. }, .. } if from == member);
     let (silent_for, failed_for) = (view.now - times.heard_at, view.now - times.failed_at);
     let reason = match (was, belief.status) {
         _ if member == node => "although a node never suspects itself".to_owned(),

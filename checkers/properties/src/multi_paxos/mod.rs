@@ -7,6 +7,7 @@ pub mod disk_recovery;
 pub mod exactly_once;
 pub mod highest_ballot;
 pub mod leader_recovery;
+pub mod lease_grant;
 pub mod one_lease;
 pub mod prefix_apply;
 pub mod read_quorum;
@@ -35,6 +36,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &highest_ballot::INFO,
     &disk_recovery::INFO,
     &read_quorum::INFO,
+    &lease_grant::INFO,
 ];
 
 #[cfg(test)]

@@ -26,6 +26,7 @@ pub mod pre_vote;
 pub mod quorum_contact;
 pub mod quorum_log;
 pub mod read_index;
+pub mod requested_change;
 pub mod same_state;
 pub mod snapshot;
 pub mod stale_term;
@@ -60,6 +61,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &stale_term::INFO,
     &candidacy::INFO,
     &quorum_contact::INFO,
+    &requested_change::INFO,
 ];
 
 #[cfg(test)]
