@@ -28,9 +28,10 @@ if [ -z "${BUILT:-}" ]; then
 fi
 
 awk -F'\t' -v OFS='\t' -v part="$part" -v protocols=" $protocols " '
-  NR == FNR { if (!/^#/) reason[$2, $3, $4, $5] = $1; next }
+  NR == FNR { if (!/^#/) reason[$2, $3, $4, $5, $6] = $1; next }
   $6 == part && index(protocols, " " $2 " ") {
     split($3, at, ":"); key = $2 SUBSEP at[1] SUBSEP $4 SUBSEP $5
+    key = key SUBSEP ((key, "") in reason ? "" : ++seen[key])
     $6 = (key in reason ? reason[key] : "matters"); print
   }
 ' ci/tests/mutants/harmless.tsv "$place/all.tsv" >"$place/chosen.tsv"
