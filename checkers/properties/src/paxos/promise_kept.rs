@@ -15,7 +15,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "PX3",
     name: "promise-kept",
-    statement: "after it has promised a ballot, an acceptor casts no vote under a lower one",
+    statement: "after it has promised a ballot, an acceptor casts no vote under a lower one, and confirms no leader of one",
     source: "Lamport, Paxos Made Simple (2001) §2.2, P1a; Paxos.tla: MsgInv, 1b",
     gated_by: &["BP5", "BP7", "MP3", "MP15"],
     watch: || Box::new(PromiseKept::default()),
@@ -37,8 +37,18 @@ impl Property for PromiseKept {
         }
 
         let mut tested = false;
-        for claim in context.now.sent.iter().flat_map(|sent| &sent.claims) {
+        let sent = context.now.sent.iter();
+        for (sent, claim) in
+            sent.flat_map(|sent| sent.claims.iter().map(move |claim| (sent, claim)))
+        {
             match claim {
+                // A leader answers reads on the strength of this, as if it were a vote.
+                Claim::ConfirmsRound(1..) if sent.term < *promised => {
+                    return Err(INFO.broken(format!(
+                        "{node} confirmed the leader of ballot {} after it had promised ballot {promised}",
+                        sent.term
+                    )));
+                }
                 Claim::Promised {
                     ballot, accepted, ..
                 } => {
@@ -67,6 +77,11 @@ impl Property for PromiseKept {
 
     fn concerns(&self, context: &StepContext<'_>) -> bool {
         context.recovered()
-            || context.claims(|claim| matches!(claim, Claim::Accepted(_) | Claim::Promised { .. }))
+            || context.claims(|claim| {
+                matches!(
+                    claim,
+                    Claim::Accepted(_) | Claim::Promised { .. } | Claim::ConfirmsRound(1..)
+                )
+            })
     }
 }

@@ -1,7 +1,7 @@
 //! A cluster of Paxos that tests of its properties control step by step.
 
 use tribunal_histories::{
-    BallotView, Cause, Claim, Facet, Learned, NodeId, Quorum, Value, View, Vote,
+    BallotView, Cause, Claim, Facet, Learned, MessageView, NodeId, Quorum, Value, View, Vote,
 };
 
 use crate::Monitor;
@@ -183,6 +183,11 @@ impl Directed for PaxosActor {
             "chooses" => {
                 let (proposer, ballot, value) = (words.take(), words.take(), words.take());
                 script.chooses(proposer, ballot, value, &words.list());
+            }
+            "confirms" => {
+                let (node, leader, ballot) = (words.take(), words.take(), words.take());
+                let alive = MessageView::of(leader, ballot, vec![Claim::ConfirmsRound(1)]);
+                script.observe(node, Cause::Step, &[alive]);
             }
             "learns" => script.learns(words.take(), words.take()),
             "tells" => script.tells(words.take(), words.take(), words.take()),
