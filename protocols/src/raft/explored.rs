@@ -22,6 +22,8 @@ impl Explored for Raft {
             "--nodes 2 --terms 1 --timeouts election=1,heartbeat=1 --actors 1 --grain elections --duplicates 1 --op 'write x 1' --set pre_vote=false --set entries_per_message=1";
         "slow-disk" "writes that have yet to reach the disk"
             "--nodes 2 --terms 1 --timeouts 1 --grain exchanges --sync explicit --op 'write x 1' --set pre_vote=false";
+        "slow-voter" "a vote while an acknowledgement waits for the disk"
+            "--terms 2 --timeouts election=1,0 --begin 'fire n1 election' --grain exchanges --sync explicit --asks own --op 'write x 1' --set pre_vote=false";
         "leader-disk" "a leader alone whose disk is slow, and a crash"
             "--nodes 1 --terms 1 --timeouts 1 --crashes 1 --sync explicit --op 'write x 1; read x' --set pre_vote=false";
         "2-clients" "concurrent reads and writes, 3 leaders"
@@ -46,6 +48,8 @@ impl Explored for Raft {
             "--terms 2 --timeouts election=2 --grain exchanges --op 'reconfigure n1' --set pre_vote=false --set 'membership_change=\"joint\"'";
         "addition" "a node is added"
             "--nodes 4 --terms 2 --timeouts election=1 --grain exchanges --op 'add-node n4' --set pre_vote=false --set members=3";
+        "idle-addition" "liveness of an addition to a cluster without writes"
+            "--nodes 2 --terms 1 --timeouts election=1,0 --grain exchanges --set members=1 --finally 'add-node n2'";
         "transfer" "the leadership is handed over"
             "--terms 2 --timeouts election=1 --grain exchanges --op 'transfer-leadership n3' --op 'write x 1' --op 'read x' --set pre_vote=false";
         "answers" "liveness after any faults"
