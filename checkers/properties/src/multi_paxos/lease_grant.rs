@@ -8,7 +8,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 /// because leases are short.
 ///
 /// For example, n2 answers a heartbeat of n1 and restarts. It has forgotten that answer, so it must wait for one
-/// timeout before it promises a ballot to n3.
+/// timeout before it promises a ballot to n3. As in MP5, elections count as tests even if leases are off.
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "MP10",
     name: "lease-grant",
@@ -27,7 +27,7 @@ struct LeaseGrant {
 impl Property for LeaseGrant {
     fn concerns(&self, context: &StepContext<'_>) -> bool {
         let is_relevant = |input| !matches!(input, InputView::Read | InputView::Other);
-        context.restarted() || context.input().is_some_and(is_relevant)
+        context.restarted() || context.was_elected() || context.input().is_some_and(is_relevant)
     }
 
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
@@ -57,6 +57,6 @@ impl Property for LeaseGrant {
             _ if context.restarted() => self.released.remove(node),
             _ => {}
         }
-        Ok(false)
+        Ok(context.was_elected())
     }
 }

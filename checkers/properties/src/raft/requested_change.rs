@@ -6,7 +6,7 @@ use crate::{Property, PropertyInfo, StepContext, Violation};
 
 /// RI14 checks that each change is safe. This property checks that it is the requested one, which no history shows.
 ///
-/// For example, a client asks to add n4, and the leader also removes n2.
+/// For example, a client asks to add n4, and the leader also removes n2. Every entry that a leader appends is a test.
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "RI25",
     name: "requested-change",
@@ -26,7 +26,7 @@ impl Property for RequestedChange {
     fn concerns(&self, context: &StepContext<'_>) -> bool {
         let steps_down = context.before.role == Role::Leader && !context.leads_on();
         let is_asked = matches!(context.input(), Some(InputView::Change { .. }));
-        let has_changed = context.before.voters != Some(context.voters(context.now.node));
+        let has_changed = context.log_changed();
         context.restarted() || steps_down || context.leads_on() && (is_asked || has_changed)
     }
 
@@ -48,7 +48,7 @@ impl Property for RequestedChange {
         let added = new.without(old).without(requested.0);
         let unasked = added.or(old.without(new).without(requested.1));
         if unasked.is_empty() {
-            return Ok(old != new);
+            return Ok(context.log_changed());
         }
         Err(INFO.broken(format!(
             "{node} changed the voters from {old} to {new}, but no request concerned {unasked}"
