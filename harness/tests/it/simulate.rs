@@ -133,7 +133,8 @@ fn an_interrupt_and_a_request_to_terminate_keep_what_was_found() {
 /// The other nodes answer every client, so only the idle cluster shows the follower that rejects its snapshot.
 #[test]
 fn a_follower_that_never_catches_up_violates_liveness() {
-    let run = "simulate raft --workload register --nodes 5 --guided-seed 84907176649464121 --shrink off";
+    let run =
+        "simulate raft --workload register --nodes 5 --guided-seed 84907176649464121 --shrink off";
     Place::new().run_all(&format!(
         "0 {run}
          1 {run} --bugs SN8 => does not settle: n2 has applied"
