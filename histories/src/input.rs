@@ -6,7 +6,7 @@
 use crate::node::NodeId;
 use crate::node_set::NodeSet;
 
-/// What a node has just processed.
+/// The message, timer or request that a node has just processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InputView {
@@ -16,7 +16,7 @@ pub enum InputView {
         from: NodeId,
         /// The term in the message, or 0 if it has none.
         term: u64,
-        /// What it says.
+        /// Its content.
         kind: MessageKind,
     },
     /// A linearizable read that does not go through the log.
@@ -36,7 +36,7 @@ pub enum InputView {
     Other,
 }
 
-/// What a received message says, as far as properties need it.
+/// The content of a received message, as far as properties need it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum MessageKind {

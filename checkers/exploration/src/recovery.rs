@@ -92,7 +92,7 @@ pub fn ending(
     })
 }
 
-/// Why the answers of a healed cluster have no verdict.
+/// The reason that the answers of a healed cluster have no verdict.
 pub(crate) enum NoEnding {
     /// Some node does not answer.
     Unanswered(Recovery),
@@ -238,12 +238,13 @@ impl<'a> HealedCluster<'a> {
     /// Asks one node after another, each by a client of its own, and returns what the clients saw. A request
     /// that only a leader answers is made once.
     fn ask_every_node(mut self) -> Result<Vec<EventRecord>, Recovery> {
-        let asked: Vec<_> = match self.cluster.protocol().is_local(self.request) {
-            true => NodeId::all(self.cluster.config().initial_members())
-                .map(Some)
-                .collect(),
-            false => vec![None],
+        let asked: Vec<_> = if self.cluster.protocol().is_local(self.request) {
+            let members = self.cluster.config().initial_members();
+            NodeId::all(members).map(Some).collect()
+        } else {
+            vec![None]
         };
+
         for node in asked {
             self.asked = node;
             let recovery = self.run();

@@ -208,6 +208,7 @@ impl Healed {
                 for Armed { window_us, .. } in &mut self.timers {
                     *window_us = (window_us.0.saturating_sub(passed), window_us.1 - passed);
                 }
+
                 self.must_ask = true;
                 self.take(
                     Step::Fire {
@@ -228,6 +229,7 @@ impl Healed {
                 }
             }
         }
+
         self.refresh(rules);
     }
 

@@ -39,7 +39,7 @@ struct FailureStates {
     reports: Vec<Vec<Report>>,
 }
 
-/// What happened to a member when, in the ticks of the node that watches it.
+/// The ticks at which a node last heard from a member and marked it as failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Times {
     heard_at: u64,
@@ -158,6 +158,7 @@ fn check_change(
     let member = belief.member;
     let is_pong = matches!(input, InputView::Message { from, kind: MessageKind::Gossip { is_pong: true, .. }, .. } if from == member);
     let (silent_for, failed_for) = (view.now - times.heard_at, view.now - times.failed_at);
+
     let reason = match (was, belief.status) {
         _ if member == node => "although a node never suspects itself".to_owned(),
         (MemberStatus::Dead, MemberStatus::Suspect) => "although FAIL overrides PFAIL".to_owned(),
@@ -173,6 +174,7 @@ fn check_change(
         }
         _ => return Ok(()),
     };
+
     Err(INFO.broken(format!(
         "{node} changed {member} from {} to {} {reason}",
         was.name(),

@@ -57,6 +57,7 @@ impl Property for LeaseGrant {
             _ if context.restarted() => self.released.remove(node),
             _ => {}
         }
+
         Ok(context.was_elected())
     }
 }
