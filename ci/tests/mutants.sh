@@ -3,8 +3,8 @@
 # of them, and lets `simulate` and `explore` look for each, alone and without a hint. Prints the score, and the
 # changes that were missed. Such a change is a missing property, workload or search, or ci/tests/mutants/harmless.tsv says why not.
 # usage: [JOBS=N] [BUILT=1] ci/tests/mutants.sh [PART [SECONDS [PROTOCOL...]]]
-#        PART     0 to 7 (default) change conditions and statements, 8 to 10 change values; each has 200 to 300 changes,
-#                 of which the harmless ones are not run
+#        PART     0 to 7 (default) change conditions and statements, 8 to 10 values, and 11 to 15 relations, predicates and
+#                 operands; each has 200 to 300 changes, of which the harmless ones are not run
 #        SECONDS  the time for each search (default 30); `simulate` runs only if `explore` finds nothing
 #        BUILT    uses the last build
 set -euo pipefail
@@ -21,7 +21,7 @@ if [ -z "${BUILT:-}" ]; then
   rm -rf "$place/source"
   mkdir "$place/source"
   git ls-files -z | xargs -0 cp --no-dereference --parents --preserve=timestamps -t "$place/source"
-  cargo run --quiet --jobs "$jobs" --manifest-path ci/tests/mutants/Cargo.toml --target-dir "$place/tool" -- \
+  CARGO_TARGET_DIR=$place/tool cargo run --quiet --jobs "$jobs" --manifest-path ci/tests/mutants/Cargo.toml -- \
     "$place/source/protocols/src" >"$place/all.tsv"
   (cd "$place/source" && RUSTFLAGS="--cfg madsim --cap-lints allow" \
     cargo build --quiet --jobs "$jobs" --release --package tribunal --target-dir "$place/target")

@@ -17,6 +17,15 @@
 //! | `0`, `true`, `Some(x)` | `1`, `false`, `None` |
 //! | `cx.durable()` | `cx.synced()`, and the other way round; likewise the other pairs in `TWINS` |
 //!
+//! A third kind replaces a relation, a predicate or an operand. Some of these changes do not compile.
+//!
+//! | in the source | changes |
+//! |---|---|
+//! | `a == b`, `a != b` | `a <= b` and `a >= b`; `a < b` and `a > b` |
+//! | `a < b`, `a <= b` | `a != b`; `a == b`; likewise `>` and `>=` |
+//! | `.filter(\|node\| …)` | always, and never; likewise the other methods in `PREDICATES` |
+//! | `self.commit`, `previous` | another field or variable of the same type |
+//!
 //! What a planted bug does, behind `cx.has(…)`, stays as it is.
 
 use std::ops::Range;
@@ -25,6 +34,8 @@ use proc_macro2::Span;
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, ExprBinary, Stmt, UnOp};
+
+use crate::variables::{Fields, Variables};
 
 /// Methods that are easily confused, with their number of arguments.
 const TWINS: [(&str, &str, usize); 6] = [
@@ -36,7 +47,20 @@ const TWINS: [(&str, &str, usize); 6] = [
     ("is_some_and", "is_none_or", 1),
 ];
 
+/// Methods that take a predicate.
+const PREDICATES: [&str; 10] = [
+    "all", "any", "filter", "find", "is_none_or", "is_some_and", "position", "retain", "skip_while", "take_while",
+];
+
+#[derive(Clone, Copy)]
+pub(crate) enum Kind {
+    ControlFlow,
+    Value,
+    Operand,
+}
+
 /// A change of one place.
+#[derive(Clone)]
 pub(crate) struct Change {
     pub(crate) number: u32,
     pub(crate) line: usize,
@@ -47,17 +71,18 @@ pub(crate) struct Change {
     pub(crate) place: Range<usize>,
     /// The expression that takes their place, or none if a statement is left out.
     pub(crate) instead: Option<String>,
-    /// True if it is of the second kind.
-    pub(crate) is_of_value: bool,
+    pub(crate) kind: Kind,
 }
 
 /// Returns all changes of a source file, numbered from `next` on.
-pub(crate) fn of(source: &str, next: &mut u32) -> syn::Result<Vec<Change>> {
+pub(crate) fn of(source: &str, fields: &Fields, next: &mut u32) -> syn::Result<Vec<Change>> {
     let file = syn::parse_file(source)?;
     let mut finder = Finder {
         source,
+        fields,
         next,
         function: String::new(),
+        variables: Variables::default(),
         changes: Vec::new(),
     };
     finder.visit_file(&file);
@@ -66,25 +91,21 @@ pub(crate) fn of(source: &str, next: &mut u32) -> syn::Result<Vec<Change>> {
 
 struct Finder<'a> {
     source: &'a str,
+    fields: &'a Fields,
     next: &'a mut u32,
     /// The function around the current place.
     function: String,
+    variables: Variables,
     changes: Vec<Change>,
 }
 
 impl<'ast> Visit<'ast> for Finder<'_> {
     fn visit_item_fn(&mut self, item: &'ast syn::ItemFn) {
-        if item.sig.constness.is_none() {
-            self.function = item.sig.ident.to_string();
-            visit::visit_block(self, &item.block);
-        }
+        self.enter(&item.sig, &item.block);
     }
 
     fn visit_impl_item_fn(&mut self, item: &'ast syn::ImplItemFn) {
-        if item.sig.constness.is_none() {
-            self.function = item.sig.ident.to_string();
-            visit::visit_block(self, &item.block);
-        }
+        self.enter(&item.sig, &item.block);
     }
 
     /// Skips texts: what nodes do does not depend on them.
@@ -114,9 +135,16 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 
     fn visit_expr(&mut self, expression: &'ast Expr) {
         if let Some(instead) = self.other_value(expression) {
-            self.replace(expression.span(), instead);
-            self.changes.last_mut().expect("just added").is_of_value = true;
+            self.replace_as(Kind::Value, expression.span(), instead);
         }
+        for operand in operands_of(expression) {
+            if let Some(instead) = self.other_operand(operand) {
+                self.replace_as(Kind::Operand, operand.span(), instead);
+            }
+        }
+        self.relation(expression);
+        self.predicate(expression);
+
         visit::visit_expr(self, expression);
     }
 
@@ -186,6 +214,56 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 impl Finder<'_> {
     fn text(&self, span: Span) -> &str {
         &self.source[span.byte_range()]
+    }
+
+    fn enter(&mut self, signature: &syn::Signature, body: &syn::Block) {
+        if signature.constness.is_none() {
+            self.function = signature.ident.to_string();
+            self.variables = Variables::of(signature, body, self.fields);
+            visit::visit_block(self, body);
+        }
+    }
+
+    /// Returns another variable or field of the same type.
+    fn other_operand(&self, operand: &Expr) -> Option<String> {
+        match operand {
+            Expr::Path(_) => self.variables.sibling(self.text(operand.span())).map(str::to_owned),
+            Expr::Field(field) => {
+                let sibling = self.fields.sibling(self.text(field.member.span()))?;
+                Some(format!("{}.{sibling}", self.text(field.base.span())))
+            }
+            _ => None,
+        }
+    }
+
+    /// Replaces a comparison by those that differ from it in only one of the cases less, equal and greater.
+    fn relation(&mut self, expression: &Expr) {
+        let Expr::Binary(binary) = expression else { return };
+        let others: &[&str] = match binary.op {
+            BinOp::Eq(_) => &["<=", ">="],
+            BinOp::Ne(_) => &["<", ">"],
+            BinOp::Lt(_) | BinOp::Gt(_) => &["!="],
+            BinOp::Le(_) | BinOp::Ge(_) => &["=="],
+            _ => return,
+        };
+
+        for other in others {
+            let instead = format!("{} {other} {}", self.text(binary.left.span()), self.text(binary.right.span()));
+            self.replace_as(Kind::Operand, binary.span(), instead);
+        }
+    }
+
+    /// Makes the predicate of a call constant. The operands of `&&` and `||` have changes of their own.
+    fn predicate(&mut self, expression: &Expr) {
+        if let Expr::MethodCall(call) = expression
+            && PREDICATES.iter().any(|name| call.method == name)
+            && let Some(Expr::Closure(closure)) = call.args.first()
+            && !matches!(*closure.body, Expr::Binary(ExprBinary { op: BinOp::And(_) | BinOp::Or(_), .. }))
+        {
+            for constant in ["true", "false"] {
+                self.replace_as(Kind::Operand, closure.body.span(), constant.to_owned());
+            }
+        }
     }
 
     /// Returns a value of the same type that is easily confused with this one.
@@ -266,6 +344,11 @@ impl Finder<'_> {
         self.add(place, what, Some(instead));
     }
 
+    fn replace_as(&mut self, kind: Kind, place: Span, instead: String) {
+        self.replace(place, instead);
+        self.changes.last_mut().expect("just added").kind = kind;
+    }
+
     fn leave_out(&mut self, statement: Span) {
         let text = one_line(self.text(statement));
         // A probe only counts.
@@ -282,9 +365,24 @@ impl Finder<'_> {
             what: one_line(&what),
             place: place.byte_range(),
             instead,
-            is_of_value: false,
+            kind: Kind::ControlFlow,
         });
         *self.next += 1;
+    }
+}
+
+/// Returns the parts of an expression that are only read.
+fn operands_of(expression: &Expr) -> Vec<&Expr> {
+    match expression {
+        Expr::Binary(binary) => vec![&binary.left, &binary.right],
+        Expr::Assign(assignment) => vec![&assignment.right],
+        Expr::Call(call) => call.args.iter().collect(),
+        Expr::MethodCall(call) => call.args.iter().collect(),
+        Expr::Struct(literal) => {
+            let written_out = literal.fields.iter().filter(|field| field.colon_token.is_some());
+            written_out.map(|field| &field.expr).collect()
+        }
+        _ => Vec::new(),
     }
 }
 

@@ -13,12 +13,18 @@
 //! usage: tribunal-mutants FOLDER      (the sources of `protocols`, in a copy; prints a line for each change)
 
 mod changes;
+mod compiler;
 mod rewritten;
+mod variables;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use syn::visit::Visit;
+
+use crate::changes::{Change, Kind};
+use crate::variables::Fields;
 
 /// The protocols that come with Tribunal, and what is no part of how they work: bugs that are planted already, searches,
 /// settings, and texts.
@@ -50,6 +56,9 @@ const PARTS: u32 = 8;
 /// The changes of values have this many further parts.
 const VALUE_PARTS: u32 = 3;
 
+/// The changes of relations, predicates and operands have this many further parts.
+const OPERAND_PARTS: u32 = 5;
+
 /// Says which change is on. The sources get this function at their root.
 const SWITCH: &str = r#"
 /// Returns the number of the change that is on, or 0.
@@ -62,49 +71,78 @@ pub(crate) fn mutant() -> u32 {
 }
 "#;
 
+/// A file of a protocol, as it was before the changes.
+struct Source {
+    protocol: &'static str,
+    path: PathBuf,
+    text: String,
+    changes: Vec<Change>,
+}
+
 fn main() -> anyhow::Result<()> {
     let folder = std::env::args_os().nth(1);
     let folder = PathBuf::from(folder.context("name the folder of the protocols' sources")?);
+
     let mut next = 1;
+    let mut sources = Vec::new();
     for protocol in PROTOCOLS {
-        for file in sources(&folder.join(protocol))? {
-            change(&file, protocol, &mut next).with_context(|| file.display().to_string())?;
-        }
+        sources.extend(read_protocol(&folder, protocol, &mut next).context(protocol)?);
     }
 
     let root = folder.join("lib.rs");
     let text = fs::read_to_string(&root)?;
     fs::write(root, text + SWITCH)?;
-    Ok(())
-}
 
-/// Returns the files that say how a protocol works.
-fn sources(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
-    let entries = fs::read_dir(folder).with_context(|| folder.display().to_string())?;
-    let mut files = Vec::new();
-    for entry in entries {
-        let path = entry?.path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        if name.ends_with(".rs") && !SKIPPED.contains(&&*name) {
-            files.push(path);
+    loop {
+        for source in &sources {
+            fs::write(&source.path, rewritten::with(&source.text, &source.changes))?;
+        }
+
+        let rejected = compiler::rejected_changes(&folder)?;
+        if rejected.is_empty() {
+            break;
+        }
+        for source in &mut sources {
+            source.changes.retain(|change| !rejected.contains(&change.number));
         }
     }
-    files.sort();
-    Ok(files)
+
+    sources.iter().for_each(print_changes);
+    Ok(())
 }
 
-/// Puts all changes into a file, and prints a line for each: number, protocol, place, function, what is changed, and part.
-fn change(file: &Path, protocol: &str, next: &mut u32) -> anyhow::Result<()> {
-    let source = fs::read_to_string(file)?;
-    let changes = changes::of(&source, next)?;
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    for change in &changes {
-        let (number, line, function) = (change.number, change.line, &change.function);
-        let what = &change.what;
+/// Returns the files that say how a protocol works, with their changes.
+fn read_protocol(folder: &Path, protocol: &'static str, next: &mut u32) -> anyhow::Result<Vec<Source>> {
+    let entries = fs::read_dir(folder.join(protocol))?;
+    let mut paths: Vec<PathBuf> = entries.map(|entry| Ok(entry?.path())).collect::<anyhow::Result<_>>()?;
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
+    paths.sort();
+
+    let mut fields = Fields::default();
+    for path in &paths {
+        fields.visit_file(&syn::parse_file(&fs::read_to_string(path)?)?);
+    }
+
+    paths.retain(|path| !SKIPPED.iter().any(|name| path.ends_with(name)));
+    let sources = paths.into_iter().map(|path| {
+        let text = fs::read_to_string(&path)?;
+        let changes = changes::of(&text, &fields, next)?;
+        Ok(Source { protocol, path, text, changes })
+    });
+    sources.collect()
+}
+
+/// Prints a line for each change: number, protocol, place, function, what is changed, and part.
+fn print_changes(source: &Source) {
+    let protocol = source.protocol;
+    let name = source.path.file_name().unwrap_or_default().to_string_lossy();
+    for Change { number, line, function, what, kind, .. } in &source.changes {
         let hash = crc32fast::hash(format!("{protocol}\t{name}\t{function}\t{what}").as_bytes());
-        let part = if change.is_of_value { PARTS + hash % VALUE_PARTS } else { hash % PARTS };
+        let part = match kind {
+            Kind::ControlFlow => hash % PARTS,
+            Kind::Value => PARTS + hash % VALUE_PARTS,
+            Kind::Operand => PARTS + VALUE_PARTS + hash % OPERAND_PARTS,
+        };
         println!("{number}\t{protocol}\t{name}:{line}\t{function}\t{what}\t{part}");
     }
-    fs::write(file, rewritten::with(&source, changes))?;
-    Ok(())
 }

@@ -4,8 +4,17 @@ use std::ops::Range;
 
 use crate::changes::Change;
 
+/// Ends the line of a changed expression, followed by the number of the change.
+const MARKER: &str = "// change ";
+
+/// Returns the number of the change on a line of a rewritten source.
+pub(crate) fn change_on(line: &str) -> Option<u32> {
+    line.rsplit_once(MARKER)?.1.parse().ok()
+}
+
 /// Returns the source with all changes in it.
-pub(crate) fn with(source: &str, mut changes: Vec<Change>) -> String {
+pub(crate) fn with(source: &str, changes: &[Change]) -> String {
+    let mut changes = changes.to_vec();
     // What is around others comes first.
     changes.sort_by_key(|change| {
         let Range { start, end } = change.place;
@@ -42,7 +51,7 @@ fn switched(changes: &[Change], unchanged: &str) -> String {
     }
     let arms = changes.iter().filter_map(|change| {
         let instead = change.instead.as_ref()?;
-        Some(format!("{} => {instead}, ", change.number))
+        Some(format!("\n{0} => {instead}, {MARKER}{0}\n", change.number))
     });
     let arms: String = arms.collect();
     format!("(match crate::mutant() {{ {arms}_ => {unchanged} }})")
