@@ -49,7 +49,16 @@ const TWINS: [(&str, &str, usize); 6] = [
 
 /// Methods that take a predicate.
 const PREDICATES: [&str; 10] = [
-    "all", "any", "filter", "find", "is_none_or", "is_some_and", "position", "retain", "skip_while", "take_while",
+    "all",
+    "any",
+    "filter",
+    "find",
+    "is_none_or",
+    "is_some_and",
+    "position",
+    "retain",
+    "skip_while",
+    "take_while",
 ];
 
 #[derive(Clone, Copy)]
@@ -110,7 +119,10 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 
     /// Skips texts: what nodes do does not depend on them.
     fn visit_item_impl(&mut self, item: &'ast syn::ItemImpl) {
-        let of = item.trait_.as_ref().and_then(|(_, path, _)| path.segments.last());
+        let of = item
+            .trait_
+            .as_ref()
+            .and_then(|(_, path, _)| path.segments.last());
         let is_text = of.is_some_and(|of| {
             ["Display", "Debug", "FromStr", "Serialize", "Hash"].contains(&&*of.ident.to_string())
         });
@@ -182,7 +194,10 @@ impl<'ast> Visit<'ast> for Finder<'_> {
             BinOp::Sub(_) if is_one(&binary.right) => "- 0 *",
             _ => return visit::visit_expr_binary(self, binary),
         };
-        let (left, right) = (self.text(binary.left.span()), self.text(binary.right.span()));
+        let (left, right) = (
+            self.text(binary.left.span()),
+            self.text(binary.right.span()),
+        );
         self.replace(binary.span(), format!("{left} {other} {right}"));
         visit::visit_expr_binary(self, binary);
     }
@@ -227,7 +242,10 @@ impl Finder<'_> {
     /// Returns another variable or field of the same type.
     fn other_operand(&self, operand: &Expr) -> Option<String> {
         match operand {
-            Expr::Path(_) => self.variables.sibling(self.text(operand.span())).map(str::to_owned),
+            Expr::Path(_) => self
+                .variables
+                .sibling(self.text(operand.span()))
+                .map(str::to_owned),
             Expr::Field(field) => {
                 let sibling = self.fields.sibling(self.text(field.member.span()))?;
                 Some(format!("{}.{sibling}", self.text(field.base.span())))
@@ -238,7 +256,9 @@ impl Finder<'_> {
 
     /// Replaces a comparison by those that differ from it in only one of the cases less, equal and greater.
     fn relation(&mut self, expression: &Expr) {
-        let Expr::Binary(binary) = expression else { return };
+        let Expr::Binary(binary) = expression else {
+            return;
+        };
         let others: &[&str] = match binary.op {
             BinOp::Eq(_) => &["<=", ">="],
             BinOp::Ne(_) => &["<", ">"],
@@ -248,7 +268,11 @@ impl Finder<'_> {
         };
 
         for other in others {
-            let instead = format!("{} {other} {}", self.text(binary.left.span()), self.text(binary.right.span()));
+            let instead = format!(
+                "{} {other} {}",
+                self.text(binary.left.span()),
+                self.text(binary.right.span())
+            );
             self.replace_as(Kind::Operand, binary.span(), instead);
         }
     }
@@ -258,7 +282,13 @@ impl Finder<'_> {
         if let Expr::MethodCall(call) = expression
             && PREDICATES.iter().any(|name| call.method == name)
             && let Some(Expr::Closure(closure)) = call.args.first()
-            && !matches!(*closure.body, Expr::Binary(ExprBinary { op: BinOp::And(_) | BinOp::Or(_), .. }))
+            && !matches!(
+                *closure.body,
+                Expr::Binary(ExprBinary {
+                    op: BinOp::And(_) | BinOp::Or(_),
+                    ..
+                })
+            )
         {
             for constant in ["true", "false"] {
                 self.replace_as(Kind::Operand, closure.body.span(), constant.to_owned());
@@ -270,16 +300,30 @@ impl Finder<'_> {
     fn other_value(&self, expression: &Expr) -> Option<String> {
         match expression {
             Expr::Lit(literal) => match &literal.lit {
-                syn::Lit::Int(number) => Some(format!("{}{}", number.base10_parse::<u64>().ok()? + 1, number.suffix())),
+                syn::Lit::Int(number) => Some(format!(
+                    "{}{}",
+                    number.base10_parse::<u64>().ok()? + 1,
+                    number.suffix()
+                )),
                 syn::Lit::Bool(flag) => Some((!flag.value).to_string()),
                 _ => None,
             },
             Expr::Call(call) if self.text(call.func.span()) == "Some" => Some("None".to_owned()),
             Expr::MethodCall(call) => {
-                let mut twins = TWINS.iter().flat_map(|&(one, other, count)| [(one, other, count), (other, one, count)]);
-                let (_, other, _) = twins.find(|(name, _, count)| call.method == name && call.args.len() == *count)?;
+                let mut twins = TWINS
+                    .iter()
+                    .flat_map(|&(one, other, count)| [(one, other, count), (other, one, count)]);
+                let (_, other, _) = twins
+                    .find(|(name, _, count)| call.method == name && call.args.len() == *count)?;
                 let (whole, name) = (call.span().byte_range(), call.method.span().byte_range());
-                Some([&self.source[whole.start..name.start], other, &self.source[name.end..whole.end]].concat())
+                Some(
+                    [
+                        &self.source[whole.start..name.start],
+                        other,
+                        &self.source[name.end..whole.end],
+                    ]
+                    .concat(),
+                )
             }
             _ => None,
         }
@@ -288,10 +332,15 @@ impl Finder<'_> {
     /// Returns whether this holds only with a planted bug.
     fn plants(&self, condition: &Expr) -> bool {
         match condition {
-            Expr::MethodCall(call) => call.method == "has" && self.text(call.args.span()).contains("Bug::"),
-            Expr::Binary(ExprBinary { left, op: BinOp::And(_), right, .. }) => {
-                self.plants(left) || self.plants(right)
+            Expr::MethodCall(call) => {
+                call.method == "has" && self.text(call.args.span()).contains("Bug::")
             }
+            Expr::Binary(ExprBinary {
+                left,
+                op: BinOp::And(_),
+                right,
+                ..
+            }) => self.plants(left) || self.plants(right),
             Expr::Paren(inner) => self.plants(&inner.expr),
             _ => false,
         }
@@ -308,7 +357,13 @@ impl Finder<'_> {
     /// Changes what an `if` or a guard asks for.
     fn condition(&mut self, condition: &Expr) {
         let is_one = !matches!(condition, Expr::Let(_))
-            && !matches!(condition, Expr::Binary(ExprBinary { op: BinOp::And(_) | BinOp::Or(_), .. }));
+            && !matches!(
+                condition,
+                Expr::Binary(ExprBinary {
+                    op: BinOp::And(_) | BinOp::Or(_),
+                    ..
+                })
+            );
         if is_one && !self.asks_for_bug(condition) {
             self.replace(condition.span(), "true".to_owned());
             self.replace(condition.span(), "false".to_owned());
@@ -379,7 +434,10 @@ fn operands_of(expression: &Expr) -> Vec<&Expr> {
         Expr::Call(call) => call.args.iter().collect(),
         Expr::MethodCall(call) => call.args.iter().collect(),
         Expr::Struct(literal) => {
-            let written_out = literal.fields.iter().filter(|field| field.colon_token.is_some());
+            let written_out = literal
+                .fields
+                .iter()
+                .filter(|field| field.colon_token.is_some());
             written_out.map(|field| &field.expr).collect()
         }
         _ => Vec::new(),

@@ -26,9 +26,14 @@ pub(crate) fn rejected_changes(folder: &Path) -> anyhow::Result<BTreeSet<u32>> {
 
         let spans = message["spans"].as_array().into_iter().flatten();
         let lines = spans.filter(|span| span["line_start"] == span["line_end"]);
-        rejected.extend(lines.filter_map(|span| rewritten::change_on(span["text"][0]["text"].as_str()?)));
+        rejected.extend(
+            lines.filter_map(|span| rewritten::change_on(span["text"][0]["text"].as_str()?)),
+        );
     }
 
-    ensure!(output.status.success() || !rejected.is_empty(), "the changed sources do not compile:\n{errors}");
+    ensure!(
+        output.status.success() || !rejected.is_empty(),
+        "the changed sources do not compile:\n{errors}"
+    );
     Ok(rejected)
 }

@@ -103,7 +103,9 @@ fn main() -> anyhow::Result<()> {
             break;
         }
         for source in &mut sources {
-            source.changes.retain(|change| !rejected.contains(&change.number));
+            source
+                .changes
+                .retain(|change| !rejected.contains(&change.number));
         }
     }
 
@@ -112,9 +114,15 @@ fn main() -> anyhow::Result<()> {
 }
 
 /// Returns the files that say how a protocol works, with their changes.
-fn read_protocol(folder: &Path, protocol: &'static str, next: &mut u32) -> anyhow::Result<Vec<Source>> {
+fn read_protocol(
+    folder: &Path,
+    protocol: &'static str,
+    next: &mut u32,
+) -> anyhow::Result<Vec<Source>> {
     let entries = fs::read_dir(folder.join(protocol))?;
-    let mut paths: Vec<PathBuf> = entries.map(|entry| Ok(entry?.path())).collect::<anyhow::Result<_>>()?;
+    let mut paths: Vec<PathBuf> = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<anyhow::Result<_>>()?;
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
     paths.sort();
 
@@ -127,7 +135,12 @@ fn read_protocol(folder: &Path, protocol: &'static str, next: &mut u32) -> anyho
     let sources = paths.into_iter().map(|path| {
         let text = fs::read_to_string(&path)?;
         let changes = changes::of(&text, &fields, next)?;
-        Ok(Source { protocol, path, text, changes })
+        Ok(Source {
+            protocol,
+            path,
+            text,
+            changes,
+        })
     });
     sources.collect()
 }
@@ -135,8 +148,20 @@ fn read_protocol(folder: &Path, protocol: &'static str, next: &mut u32) -> anyho
 /// Prints a line for each change: number, protocol, place, function, what is changed, and part.
 fn print_changes(source: &Source) {
     let protocol = source.protocol;
-    let name = source.path.file_name().unwrap_or_default().to_string_lossy();
-    for Change { number, line, function, what, kind, .. } in &source.changes {
+    let name = source
+        .path
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy();
+    for Change {
+        number,
+        line,
+        function,
+        what,
+        kind,
+        ..
+    } in &source.changes
+    {
         let hash = crc32fast::hash(format!("{protocol}\t{name}\t{function}\t{what}").as_bytes());
         let part = match kind {
             Kind::ControlFlow => hash % PARTS,

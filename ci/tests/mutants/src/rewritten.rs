@@ -18,7 +18,12 @@ pub(crate) fn with(source: &str, changes: &[Change]) -> String {
     // What is around others comes first.
     changes.sort_by_key(|change| {
         let Range { start, end } = change.place;
-        (start, std::cmp::Reverse(end), change.instead.is_some(), change.number)
+        (
+            start,
+            std::cmp::Reverse(end),
+            change.instead.is_some(),
+            change.number,
+        )
     });
     part(source, 0..source.len(), &changes)
 }
@@ -29,9 +34,14 @@ fn part(source: &str, whole: Range<usize>, mut changes: &[Change]) -> String {
     let mut written = whole.start;
     while let Some(Change { place, .. }) = changes.first() {
         // All changes of this place, and then those of places in it.
-        let here = |change: &Change| change.place == *place && change.instead.is_some() == changes[0].instead.is_some();
+        let here = |change: &Change| {
+            change.place == *place && change.instead.is_some() == changes[0].instead.is_some()
+        };
         let same = changes.iter().take_while(|change| here(change)).count();
-        let inside = changes[same..].iter().take_while(|change| change.place.start < place.end).count();
+        let inside = changes[same..]
+            .iter()
+            .take_while(|change| change.place.start < place.end)
+            .count();
         let (now, rest) = changes.split_at(same);
         let (inner, rest) = rest.split_at(inside);
 

@@ -10,8 +10,27 @@ use syn::visit::{self, Visit};
 
 /// The `Copy` types whose values are replaced.
 const SCALARS: [&str; 21] = [
-    "bool", "i64", "u16", "u32", "u64", "usize", "Account", "Ballot", "ClientId", "Epoch", "Index", "Key", "NodeId",
-    "NodeSet", "Place", "Slot", "Stamp", "Term", "TransactionId", "ViewNumber", "Zxid",
+    "bool",
+    "i64",
+    "u16",
+    "u32",
+    "u64",
+    "usize",
+    "Account",
+    "Ballot",
+    "ClientId",
+    "Epoch",
+    "Index",
+    "Key",
+    "NodeId",
+    "NodeSet",
+    "Place",
+    "Slot",
+    "Stamp",
+    "Term",
+    "TransactionId",
+    "ViewNumber",
+    "Zxid",
 ];
 
 /// A name and its type.
@@ -42,7 +61,9 @@ impl<'ast> Visit<'ast> for Fields {
         for (name, ty) in &declared {
             self.types.entry(name.clone()).or_insert(ty);
             if let Some(sibling) = next_of_same_type(&declared, name) {
-                self.siblings.entry(name.clone()).or_insert_with(|| sibling.to_owned());
+                self.siblings
+                    .entry(name.clone())
+                    .or_insert_with(|| sibling.to_owned());
             }
         }
     }
@@ -54,7 +75,10 @@ pub(crate) struct Variables(Vec<Declaration>);
 
 impl Variables {
     pub(crate) fn of(signature: &syn::Signature, body: &syn::Block, fields: &Fields) -> Self {
-        let mut collector = Collector { fields, declared: Vec::new() };
+        let mut collector = Collector {
+            fields,
+            declared: Vec::new(),
+        };
         collector.visit_signature(signature);
         collector.visit_block(body);
         Self(collector.declared)
@@ -105,5 +129,7 @@ fn scalar(ty: &syn::Type) -> Option<&'static str> {
 fn next_of_same_type<'a>(declared: &'a [Declaration], name: &str) -> Option<&'a str> {
     let position = declared.iter().position(|(known, _)| known == name)?;
     let mut others = declared[position + 1..].iter().chain(&declared[..position]);
-    others.find(|(_, ty)| *ty == declared[position].1).map(|(other, _)| other.as_str())
+    others
+        .find(|(_, ty)| *ty == declared[position].1)
+        .map(|(other, _)| other.as_str())
 }
