@@ -315,6 +315,7 @@ impl Finder<'_> {
                     .flat_map(|&(one, other, count)| [(one, other, count), (other, one, count)]);
                 let (_, other, _) = twins
                     .find(|(name, _, count)| call.method == name && call.args.len() == *count)?;
+
                 let (whole, name) = (call.span().byte_range(), call.method.span().byte_range());
                 Some(
                     [

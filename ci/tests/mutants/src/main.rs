@@ -153,6 +153,7 @@ fn print_changes(source: &Source) {
         .file_name()
         .unwrap_or_default()
         .to_string_lossy();
+
     for Change {
         number,
         line,
@@ -168,6 +169,7 @@ fn print_changes(source: &Source) {
             Kind::Value => PARTS + hash % VALUE_PARTS,
             Kind::Operand => PARTS + VALUE_PARTS + hash % OPERAND_PARTS,
         };
+
         println!("{number}\t{protocol}\t{name}:{line}\t{function}\t{what}\t{part}");
     }
 }
