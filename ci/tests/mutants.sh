@@ -65,6 +65,7 @@ look() {
     timeout -k 1 $((seconds + 8)) "$tribunal" simulate "$protocol" --seeds 0.. --budget "${seconds}s" --jobs 1 \
       --runtime plain --check-determinism 0 --shrink off --expect invalid --out-dir "$runs" >"$answer.txt" 2>&1 || true
     simulated=$(grep -m1 -oE 'INVALID|UNKNOWN|VALID|panicked' "$answer.txt" | head -1) || true
+    if grep -q 'UNKNOWN  *interrupted' "$answer.txt"; then simulated=late; fi
   fi
   rm -rf "$runs" "$runs".*
   printf '%s\t%s\t%s\t%s\t%s\n' "$number" "${simulated:-late}" "$explored" "${used##*$'\n'}" "${method:--}"
@@ -73,10 +74,10 @@ export -f look
 cut -f1,2,6 "$place/chosen.tsv" |
   xargs -P "$jobs" -L 1 bash -c 'look "$@"' - "$place" "$seconds" >"$place/found.tsv"
 
-# `simulate` notices a change by any verdict but VALID, for example because a probe is never hit.
+# `simulate` notices a change by any verdict but VALID, for example because a probe is never hit. A timeout does not count.
 join -t $'\t' <(sort "$place/chosen.tsv") <(sort "$place/found.tsv") | sort -n | awk -F'\t' '
   function count(p) { all[p]++; matter[p] += m; explored[p] += e; either[p] += (s || e) }
-  { m = ($6 == "matters"); s = ($7 != "VALID" && $7 != "skipped"); e = ($8 == "INVALID" || $8 == "panicked"); count($2); count("all") }
+  { m = ($6 == "matters"); s = ($7 ~ /INVALID|UNKNOWN|panicked/); e = ($8 == "INVALID" || $8 == "panicked"); count($2); count("all") }
   m && !s && !e { print "missed\t" $1 "\t" $2 "\t" $3 "\t" $4 "\t" $5 }
   END {
     printf "\n%-18s %8s %8s %14s %14s\n", "protocol", "changes", "matter", "explore", "either"
