@@ -12,6 +12,8 @@ impl Explored for Membership {
             "--actors 2 --grain exchanges --timeouts tick=6 --set timeout_ticks=1 --set ping_ticks=1 --finally read";
         "slots" "2 masters take slots over"
             "--nodes 2 --grain exchanges --op 'take s0' --op 'take s1' --op 'take s0' --timeouts 2";
+        "bad-requests" "slots and nodes that do not exist"
+            "--nodes 2 --grain exchanges --op 'take s2; take s3; join n3; take s0' --timeouts 0";
         "removal" "a member is removed"
             "--grain exchanges --op 'remove n3' --timeouts tick=2 --set timeout_ticks=8 --set ping_ticks=1";
         "swim-suspicions" "suspicions, in the style of SWIM"

@@ -48,6 +48,8 @@ impl Explored for Raft {
             "--terms 2 --timeouts election=2 --grain exchanges --op 'reconfigure n1' --set pre_vote=false --set 'membership_change=\"joint\"'";
         "addition" "a node is added"
             "--nodes 4 --terms 2 --timeouts election=1 --grain exchanges --op 'add-node n4' --set pre_vote=false --set members=3";
+        "bad-changes" "changes that name an unknown node or leave no voter"
+            "--nodes 2 --terms 1 --timeouts election=1 --grain exchanges --op 'add-node n3; transfer-leadership n3; remove-node n2; remove-node n1' --set pre_vote=false";
         "idle-addition" "liveness of an addition to a cluster without writes"
             "--nodes 2 --terms 1 --timeouts election=1,0 --grain exchanges --set members=1 --finally 'add-node n2'";
         "transfer" "the leadership is handed over"

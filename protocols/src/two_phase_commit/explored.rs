@@ -25,8 +25,8 @@ impl Explored for TwoPhaseCommit {
             "--grain packets --op 'transfer b c 5' --timeouts 2 --set scheme=presumed-abort";
         "old-request" "a request that arrives once more after the next one was refused"
             "--nodes 1 --grain packets --op 'read; transfer a b 500' --resends 1 --timeouts 0";
-        "bad-transfers" "transfers to the same account and to one that does not exist"
-            "--nodes 2 --grain exchanges --timeouts 0 --op 'transfer a a 5; transfer a i 3; transfer i a 1; read'";
+        "bad-transfers" "transfers of nothing, to the same account and to accounts that do not exist"
+            "--nodes 2 --grain exchanges --timeouts 0 --op 'transfer a a 5; transfer a i 3; transfer i a 1; transfer a j 1; transfer a b 0; read'";
         "transactions" "two transactions that read and write lists"
             "--nodes 2 --grain packets --timeouts 0 --op 'txn r 1, r 2' --op 'txn append 1 1, append 2 2'";
         "backup-lost" "liveness after the question to the backup is lost"
