@@ -56,8 +56,6 @@ pub enum MessageKind {
     Candidacy,
     /// A vote for a leader, or the name of the leader that the sender already has.
     Supports(NodeId),
-    /// A message from a node other than the leader that the receiver follows.
-    NotFromLeader,
     /// Gossip about members.
     Gossip {
         /// True if it answers a ping.
@@ -67,4 +65,13 @@ pub enum MessageKind {
     },
     /// Any other message.
     Other,
+}
+
+/// The result of the rules that a protocol states for a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RuleCheck {
+    /// The step kept all of them.
+    Kept,
+    /// It broke the rule with this statement.
+    Broken(&'static str),
 }

@@ -73,7 +73,7 @@ pub use format::{EventWriter, Format, LoadError, Loaded, ReadError, Truncation};
 pub use function_names::FunctionNames;
 pub use history::{History, Operation, Outcome};
 #[doc(hidden)]
-pub use input::{InputView, MessageKind};
+pub use input::{InputView, MessageKind, RuleCheck};
 pub use node::NodeId;
 #[doc(inline)]
 pub use node_set::{NODES_MAX, NodeSet};

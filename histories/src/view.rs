@@ -8,7 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
-use crate::input::InputView;
+use crate::input::{InputView, RuleCheck};
 use crate::node::NodeId;
 use crate::node_set::NodeSet;
 use crate::primaries::{HistoryClaim, PrimariesView, Zxid};
@@ -543,6 +543,12 @@ pub trait Logs {
 
     /// Returns the input of a node that has just taken a [step](Cause::Step), if its protocol shows inputs.
     fn input(&self, node: NodeId) -> Option<InputView> {
+        let _ = node;
+        None
+    }
+
+    /// Returns the result of the rules for a node's last start, step or sync, if it had any.
+    fn rule_check(&self, node: NodeId) -> Option<RuleCheck> {
         let _ = node;
         None
     }

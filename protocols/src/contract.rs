@@ -29,6 +29,7 @@ use crate::bugs::Bugs;
 use crate::disk::Disk;
 use crate::host::Surroundings;
 use crate::json;
+use crate::rules::Rules;
 
 /// The bounds of messages, timers, requests, responses and disks: they are compared, hashed, and stored as JSON.
 pub trait Datum:
@@ -77,6 +78,12 @@ pub trait Node: Clone + Debug + Eq + Hash + Send + Sync + Sized + 'static {
 
     /// Processes one input.
     fn step(&mut self, input: Input<Self>, context: &mut Context<'_, Self>);
+
+    /// Lists the [rules](crate::rules) for the step that the node is about to take. By default there are none.
+    fn rules(&self, _input: &Input<Self>, _context: &Context<'_, Self>, _rules: &mut Rules<Self>) {}
+
+    /// Lists the rules for the start of a node. By default there are none.
+    fn boot_rules(_rules: &mut Rules<Self>) {}
 
     /// Returns what the node shows to properties.
     fn view<'a>(&'a self, durable: &'a Self::Durable) -> View<'a>;

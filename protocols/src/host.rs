@@ -5,10 +5,12 @@
 
 use std::sync::Arc;
 
-use tribunal_histories::{NodeId, View};
+use tribunal_histories::{NodeId, RuleCheck, View};
 
-use crate::contract::{Context, Effect, Input, Node};
+use crate::bugs::Bugs;
+use crate::contract::{Configuration, Context, Effect, Input, Node};
 use crate::disk::Disk;
+use crate::rules::{Outcome, Rules};
 
 /// What a node can have besides its disk: a clock, and random numbers. Only an [`Actor`](crate::actor::Actor) uses them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -50,6 +52,8 @@ pub struct Host<N: Node> {
     config: Arc<N::Config>,
     pub(crate) surroundings: Surroundings,
     node: N,
+    /// The result of the rules for the last step.
+    pub(crate) rule_check: Option<RuleCheck>,
 }
 
 impl<N: Node> Host<N> {
@@ -71,36 +75,31 @@ impl<N: Node> Host<N> {
         disk: &mut Disk<N>,
         effects: &mut Vec<Effect<N>>,
     ) -> Self {
-        let node = N::boot(&mut Context::new(
-            me,
-            &*config,
-            &mut surroundings,
-            disk,
-            effects,
-        ));
-        disk.accept(effects);
+        let mut context = Context::new(me, &*config, &mut surroundings, disk, effects);
+        let node = N::boot(&mut context);
         surroundings.is_old = true;
-        Self {
+        let mut host = Self {
             me,
             config,
             surroundings,
             node,
+            rule_check: None,
+        };
+
+        let mut rules = Rules::default();
+        if host.has_rules() {
+            N::boot_rules(&mut rules);
         }
+        host.check(rules, disk, effects);
+
+        disk.accept(effects);
+        host
     }
 
     /// Gives the node an input. `effects` must be empty; it gets the effects that may take place now. Writes, and what
     /// waits for them, are in the disk's queue.
     pub fn step(&mut self, input: Input<N>, disk: &mut Disk<N>, effects: &mut Vec<Effect<N>>) {
-        self.node.step(
-            input,
-            &mut Context::new(
-                self.me,
-                &*self.config,
-                &mut self.surroundings,
-                disk,
-                effects,
-            ),
-        );
+        self.run(input, disk, effects);
         self.surroundings.is_old = true;
         disk.accept(effects);
     }
@@ -114,16 +113,7 @@ impl<N: Node> Host<N> {
         disk: &mut Disk<N>,
         effects: &mut Vec<Effect<N>>,
     ) {
-        self.node.step(
-            input,
-            &mut Context::new(
-                self.me,
-                &*self.config,
-                &mut self.surroundings,
-                disk,
-                effects,
-            ),
-        );
+        self.run(input, disk, effects);
         self.surroundings.is_old = true;
         effects.truncate(kept);
         disk.accept(effects);
@@ -133,19 +123,44 @@ impl<N: Node> Host<N> {
     pub fn synced(&mut self, writes: usize, disk: &mut Disk<N>, effects: &mut Vec<Effect<N>>) {
         disk.sync(writes, effects);
         let released = effects.len();
-        self.node.step(
-            Input::Synced,
-            &mut Context::new(
-                self.me,
-                &*self.config,
-                &mut self.surroundings,
-                disk,
-                effects,
-            ),
-        );
+        self.run(Input::Synced, disk, effects);
         let mut answer = effects.split_off(released);
         disk.accept(&mut answer);
         effects.append(&mut answer);
+    }
+
+    /// Runs the node's step, and checks its rules.
+    fn run(&mut self, input: Input<N>, disk: &mut Disk<N>, effects: &mut Vec<Effect<N>>) {
+        let (has_rules, earlier) = (self.has_rules(), effects.len());
+        let mut context = Context::new(
+            self.me,
+            &*self.config,
+            &mut self.surroundings,
+            disk,
+            effects,
+        );
+        let mut rules = Rules::default();
+        if has_rules {
+            self.node.rules(&input, &context, &mut rules);
+        }
+
+        self.node.step(input, &mut context);
+        self.check(rules, disk, &effects[earlier..]);
+    }
+
+    fn has_rules(&self) -> bool {
+        self.config.bugs() == Bugs::NONE
+    }
+
+    fn check(&mut self, rules: Rules<N>, disk: &Disk<N>, effects: &[Effect<N>]) {
+        self.rule_check = rules.check(&Outcome {
+            me: self.me,
+            config: &self.config,
+            node: &self.node,
+            durable: disk.written(),
+            synced: disk.synced(),
+            effects,
+        });
     }
 
     /// Replaces the node by another one that behaves the same.

@@ -71,6 +71,7 @@ pub mod quorum;
 #[doc(hidden)]
 pub mod raft;
 pub mod registry;
+pub mod rules;
 #[doc(hidden)]
 pub mod scenario;
 pub mod state_machine;

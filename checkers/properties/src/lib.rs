@@ -43,6 +43,8 @@ mod sequence;
 pub mod settled;
 pub mod states;
 #[cfg(feature = "protocols")]
+pub mod step_rules;
+#[cfg(feature = "protocols")]
 pub mod two_phase_commit;
 #[cfg(feature = "protocols")]
 pub mod zab;

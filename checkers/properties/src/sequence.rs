@@ -146,10 +146,15 @@ pub(crate) fn play<A: Directed>(protocol: &str, properties: &[&PropertyInfo]) {
         }
     }
 
-    for property in properties {
+    for property in properties.iter().filter(|info| is_scripted(info.id)) {
         let id = property.id;
         assert!(broken.contains(id), "no sequence breaks {id}");
     }
+}
+
+/// Returns whether a sequence can test a property. Scripted nodes have no step rules.
+fn is_scripted(property: &str) -> bool {
+    property != crate::step_rules::INFO.id
 }
 
 /// Plays a sequence. Returns its text with the actual results, and adds the properties that it breaks to `broken`.
@@ -202,7 +207,7 @@ fn tested<A: Acted>(script: &Script<A>, property: &str) -> String {
     let never = script
         .monitor
         .exercised()
-        .filter(|exercise| exercise.count == 0);
+        .filter(|exercise| exercise.count == 0 && is_scripted(exercise.property));
     let never: Vec<_> = never.map(|exercise| exercise.property).collect();
     match &never[..] {
         [] => "every property was".to_owned(),
@@ -254,7 +259,6 @@ fn input(words: &mut Words<'_>) -> Option<InputView> {
         "heartbeat" => MessageKind::LeaseRequest,
         "prepare" => MessageKind::Candidacy,
         "message" => MessageKind::Other,
-        "foreign-message" => MessageKind::NotFromLeader,
         "pong" => MessageKind::Gossip {
             is_pong: true,
             suspects: NodeSet::EMPTY,

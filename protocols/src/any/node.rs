@@ -7,7 +7,7 @@ use std::ops::{Index, IndexMut, Range};
 use std::sync::Arc;
 
 use serde_json::Value;
-use tribunal_histories::{InputView, LogView, Logs, MessageView, NodeId, View};
+use tribunal_histories::{InputView, LogView, Logs, MessageView, NodeId, RuleCheck, View};
 
 use super::AnyDatum;
 use crate::cluster::{Address, Body, Packet};
@@ -96,6 +96,11 @@ pub trait AnyNode: Any + fmt::Debug + Send + Sync {
 
     /// Returns what properties see of the input of the node's last step.
     fn input(&self) -> Option<InputView> {
+        None
+    }
+
+    /// Returns the result of the rules for the node's last start, step or sync.
+    fn rule_check(&self) -> Option<RuleCheck> {
         None
     }
 
@@ -317,6 +322,10 @@ impl<N: Explored> AnyNode for Hosted<N> {
         self.input
     }
 
+    fn rule_check(&self) -> Option<RuleCheck> {
+        self.host.as_ref()?.rule_check
+    }
+
     fn durable_view(&self) -> View<'_> {
         self.disk.synced().view()
     }
@@ -514,5 +523,9 @@ impl Logs for Nodes {
 
     fn input(&self, node: NodeId) -> Option<InputView> {
         self[node].input()
+    }
+
+    fn rule_check(&self, node: NodeId) -> Option<RuleCheck> {
+        self[node].rule_check()
     }
 }

@@ -491,4 +491,8 @@ impl tribunal_histories::Logs for Cluster {
     fn input(&self, node: NodeId) -> Option<tribunal_histories::InputView> {
         self.node(node).input()
     }
+
+    fn rule_check(&self, node: NodeId) -> Option<tribunal_histories::RuleCheck> {
+        self.node(node).rule_check()
+    }
 }

@@ -17,6 +17,7 @@ mod clients;
 mod exchange;
 mod explored;
 mod peers;
+mod rules;
 mod rumours;
 mod staged;
 mod tombstones;
@@ -42,6 +43,7 @@ use request::Request;
 use table::Cell;
 
 use crate::contract::{Context, Input, Node, Reply};
+use crate::rules::Rules;
 use crate::state_machine::Output;
 use rumours::Rumour;
 use tombstones::Holders;
@@ -121,6 +123,14 @@ impl Node for Gossip {
             } => self.serve(client, sequence, request, cx),
             Input::Synced => {}
         }
+    }
+
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
+    }
+
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
     }
 
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {

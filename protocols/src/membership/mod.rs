@@ -21,6 +21,7 @@ mod explored;
 mod gossip;
 mod majority;
 mod probing;
+mod rules;
 mod staged;
 #[cfg(test)]
 mod tests;
@@ -46,6 +47,7 @@ pub use state::Membership;
 use table::{Roster, Table};
 
 use crate::contract::{Input, Node, Reply};
+use crate::rules::Rules;
 
 impl Membership {
     /// Returns what this node believes about members.
@@ -181,6 +183,14 @@ impl Node for Membership {
             } => self.serve(client, sequence, request, cx),
             Input::Synced => {}
         }
+    }
+
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
+    }
+
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
     }
 
     fn view<'a>(&'a self, _durable: &'a Roster) -> View<'a> {

@@ -18,6 +18,7 @@ mod learning;
 mod proposing;
 mod reads;
 mod recovery;
+mod rules;
 mod staged;
 
 pub mod bugs;
@@ -41,6 +42,7 @@ pub use state::MultiPaxos;
 use state::{Cx, PrepareState, SlotLeadership};
 
 use crate::contract::{ClientId, Input, Node, Reply};
+use crate::rules::Rules;
 use crate::state_machine::{Action, Command, Output, Response, StateMachine};
 
 impl MultiPaxos {
@@ -175,6 +177,10 @@ impl Node for MultiPaxos {
             } => self.serve(client, sequence, request, cx),
             Input::Synced => {}
         }
+    }
+
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
     }
 
     fn view<'a>(&'a self, durable: &'a Stable) -> View<'a> {

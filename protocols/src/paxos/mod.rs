@@ -19,6 +19,7 @@ mod explored;
 mod learner;
 mod patience;
 mod proposer;
+mod rules;
 mod staged;
 
 pub(crate) mod ballot;
@@ -44,6 +45,7 @@ pub use state::Paxos;
 use state::{Cx, Learner, Proposer, ProposerPhase};
 
 use crate::contract::{Input, Node, Reply};
+use crate::rules::Rules;
 use config::Quorums;
 
 impl Paxos {
@@ -114,6 +116,10 @@ impl Node for Paxos {
     }
 
     /// Shows the node to properties. A proposer counts as a candidate in phase 1, and as a leader in phase 2.
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
+    }
+
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {
         View {
             role: match self.proposer.phase {

@@ -25,6 +25,7 @@
 mod clients;
 mod explored;
 mod replication;
+mod rules;
 mod staged;
 mod views;
 
@@ -46,6 +47,7 @@ pub use probes::PROBES;
 
 use crate::contract::{Context, Input, Node, Reply};
 use crate::quorum::NodeSet;
+use crate::rules::Rules;
 use crate::state_machine::{Command, StateMachine};
 use clients::WaitingRead;
 
@@ -185,6 +187,10 @@ impl Node for PrimaryBackup {
                 }
             }
         }
+    }
+
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
     }
 
     fn view<'a>(&'a self, store: &'a Store) -> View<'a> {

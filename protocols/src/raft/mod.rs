@@ -16,6 +16,7 @@ mod lease;
 mod membership;
 mod reads;
 mod replication;
+mod rules;
 mod staged;
 mod transfer;
 
@@ -42,6 +43,7 @@ pub use state::Raft;
 use state::{Cx, Leadership};
 
 use crate::contract::{ClientId, Input, Node, Reply};
+use crate::rules::Rules;
 use crate::state_machine::StateMachine;
 use message::Campaign;
 
@@ -242,6 +244,14 @@ impl Node for Raft {
             }
         }
         self.in_force = self.configuration(cx);
+    }
+
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
+    }
+
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
     }
 
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {

@@ -17,6 +17,7 @@ mod backup;
 mod coordinator;
 mod explored;
 mod participant;
+mod rules;
 mod staged;
 
 pub mod bugs;
@@ -39,6 +40,7 @@ pub use probes::PROBES;
 use request::{Account, Request};
 
 use crate::contract::{Context, Input, Node, Reply};
+use crate::rules::Rules;
 use coordinator::Undecided;
 
 /// The volatile state of a node of the bank.
@@ -146,6 +148,10 @@ impl Node for TwoPhaseCommit {
     }
 
     /// Shows the node to properties. It counts as a leader while it coordinates a transaction.
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
+    }
+
     fn view<'a>(&'a self, ledger: &'a Ledger) -> View<'a> {
         let leads = !self.open.is_empty();
         View {

@@ -17,6 +17,7 @@ mod clients;
 mod discovery;
 mod election;
 mod explored;
+mod rules;
 mod staged;
 mod synchronization;
 
@@ -41,6 +42,7 @@ pub use probes::PROBES;
 
 use crate::contract::{Context, Input, Node, Reply};
 use crate::quorum::{NodeSet, Quorum};
+use crate::rules::Rules;
 use crate::state_machine::{Command, Response, StateMachine};
 use election::Election;
 use message::{Place, Vote};
@@ -245,6 +247,14 @@ impl Node for Zab {
         }
     }
 
+    fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
+        rules::list(self, input, cx, rules);
+    }
+
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
+    }
+
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {
         let (role, epoch) = match &self.stage {
             ServerPhase::Looking(_) => (Role::PreCandidate, 0),
@@ -319,13 +329,8 @@ impl Node for Zab {
         let &Input::Message { from, ref message } = input else {
             return Some(InputView::Other);
         };
-        let kind = match (message, &self.stage) {
-            (Message::Notification(notification), _) => {
-                MessageKind::Supports(notification.vote.leader)
-            }
-            (_, ServerPhase::Following(following)) if following.leader != from => {
-                MessageKind::NotFromLeader
-            }
+        let kind = match message {
+            Message::Notification(notification) => MessageKind::Supports(notification.vote.leader),
             _ => MessageKind::Other,
         };
         Some(InputView::Message {

@@ -13,7 +13,7 @@ mod script;
 mod tables;
 pub mod validity;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of gossip.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -22,6 +22,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &one_value_a_stamp::INFO,
     &no_resurrection::INFO,
     &collected::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

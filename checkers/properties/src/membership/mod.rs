@@ -11,7 +11,7 @@ pub mod indirect_probe;
 pub mod monotonic;
 pub mod own_incarnation;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of membership, GM-I1 and GM-I3 to GM-I7.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -21,6 +21,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &epoch_unique::INFO,
     &indirect_probe::INFO,
     &failure_states::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

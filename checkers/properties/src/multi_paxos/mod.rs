@@ -16,7 +16,7 @@ pub mod same_state;
 #[cfg(test)]
 mod script;
 
-use super::{PropertyInfo, paxos};
+use super::{PropertyInfo, paxos, step_rules};
 
 /// The properties of Multi-Paxos: those of Paxos for every slot, and its own.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -37,6 +37,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &disk_recovery::INFO,
     &read_quorum::INFO,
     &lease_grant::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ mod ledger;
 #[cfg(test)]
 mod script;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of Paxos: PX1 to PX8, and FPX.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -35,6 +35,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &learn_only_chosen::INFO,
     &ballot_unique::INFO,
     &quorums_meet::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

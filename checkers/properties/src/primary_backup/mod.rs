@@ -15,7 +15,7 @@ pub mod read_quorum;
 pub mod same_operations;
 pub mod view_bounds;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of primary-backup, PB-I1 to PB-I5 and PB-I7 to PB-I9.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -27,6 +27,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &kept_on_rejoin::INFO,
     &read_quorum::INFO,
     &view_bounds::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

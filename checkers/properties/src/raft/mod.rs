@@ -34,7 +34,7 @@ pub mod state_machine_safety;
 pub mod term_bounds;
 pub mod vote_once;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of Raft.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -62,6 +62,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &candidacy::INFO,
     &quorum_contact::INFO,
     &requested_change::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ mod journals;
 pub mod prepared_durable;
 pub mod stable;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of atomic commitment, TC1 to TC6, TC8 and TC9.
 pub const PROPERTIES: &[&PropertyInfo] = &[
@@ -30,6 +30,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &decision_durable::INFO,
     &blocking::INFO,
     &begun_once::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

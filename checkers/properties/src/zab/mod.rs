@@ -27,7 +27,7 @@ pub mod quorum_delivery;
 mod script;
 pub mod total_order;
 
-use super::PropertyInfo;
+use super::{PropertyInfo, step_rules};
 
 /// The properties of ZAB, ZI1 to ZI17. If a step breaks several of them, the first is reported. So a node that delivers
 /// something uncommitted is blamed before any primary that is right to know nothing of it.
@@ -49,6 +49,7 @@ pub const PROPERTIES: &[&PropertyInfo] = &[
     &election::INFO,
     &phases::INFO,
     &join::INFO,
+    &step_rules::INFO,
 ];
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! ZI16: a node goes through the phases in order, and does in each only what that phase allows.
 
-use tribunal_histories::{InputView, MessageKind, Phase};
+use tribunal_histories::Phase;
 
 use super::delivery::primaries;
 use crate::{Memoryless, PropertyInfo, StepContext, Violation};
@@ -12,8 +12,8 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "ZI16",
     name: "phases",
-    statement: "phases follow in order, a follower obeys only its leader, a history is cut off only during \
-                synchronization, and transactions are delivered only during broadcast",
+    statement: "phases follow in order, a history is cut off only during synchronization, and transactions are \
+                delivered only during broadcast",
     source: "Zab §5, steps f.2.1, f.2.2 and f.3.2",
     gated_by: &[],
     watch: || Box::new(Memoryless(observe)),
@@ -27,18 +27,7 @@ fn observe(context: &StepContext<'_>) -> Result<bool, Violation> {
     let (before, phase) = (context.before, primaries(context).phase);
     let applied = context.now.view.applied_index;
     let delivers = applied > before.applied_index && !context.loaded_snapshot();
-    let is_foreign = matches!(
-        context.input(),
-        Some(InputView::Message {
-            kind: MessageKind::NotFromLeader,
-            ..
-        })
-    );
-    let has_changed = phase != before.phase || delivers || context.log_changed();
-
-    let action = if is_foreign && has_changed {
-        "obeyed a node other than its leader during".to_owned()
-    } else if phase < before.phase && phase != Phase::Election {
+    let action = if phase < before.phase && phase != Phase::Election {
         format!("went back from {} to", name(before.phase))
     } else if context.dropped_entries() && phase != Phase::Synchronization {
         "cut off its history during".to_owned()

@@ -27,7 +27,7 @@ use crate::changes::{Change, Kind};
 use crate::variables::Fields;
 
 /// The protocols that come with Tribunal, and what is no part of how they work: bugs that are planted already, searches,
-/// settings, and texts.
+/// step rules, settings, and texts.
 const PROTOCOLS: [&str; 8] = [
     "gossip",
     "membership",
@@ -38,13 +38,14 @@ const PROTOCOLS: [&str; 8] = [
     "two_phase_commit",
     "zab",
 ];
-const SKIPPED: [&str; 8] = [
+const SKIPPED: [&str; 9] = [
     "bugs.rs",
     "churn.rs",
     "config.rs",
     "explored.rs",
     "message.rs",
     "probes.rs",
+    "rules.rs",
     "staged.rs",
     "tests.rs",
 ];

@@ -1,0 +1,263 @@
+//! Step rules: what a node must and must not do with one input.
+//!
+//! A rule is the precondition or postcondition of an action in a protocol's specification. It is checked at the step
+//! where it applies, so a mistake shows long before it loses data. For example, a follower of epoch 3 gets a commit of
+//! epoch 2:
+//!
+//! 1. Before the step, [`Node::rules`] sees the old epoch and calls [`Rules::ignore`].
+//! 2. The node takes the step.
+//! 3. The rule holds if the node's state is unchanged, and it has neither written nor touched a timer.
+//!
+//! Unlike a property, a rule sees the node's private state and the messages that still wait for the disk, but remembers
+//! nothing of earlier steps. The property `step-rules` reports the results. Rules are off while a planted bug is on, so
+//! that its stored traces keep the violation that they name.
+
+use std::fmt;
+
+use tribunal_histories::{NodeId, RuleCheck};
+
+use crate::contract::{ClientId, Durable, Effect, Node, TimerRange};
+
+type Condition<N> = Box<dyn FnOnce(&Outcome<'_, N>) -> bool>;
+type Write<N> = <<N as Node>::Durable as Durable>::Write;
+
+/// The rules that apply to one step, each with its statement.
+pub struct Rules<N: Node>(Vec<(&'static str, Condition<N>)>);
+
+impl<N: Node> Default for Rules<N> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<N: Node> fmt::Debug for Rules<N> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let statements = self.0.iter().map(|(statement, _)| statement);
+        f.debug_list().entries(statements).finish()
+    }
+}
+
+impl<N: Node> Rules<N> {
+    /// Requires a condition to hold after the step.
+    pub fn require(
+        &mut self,
+        statement: &'static str,
+        condition: impl FnOnce(&Outcome<'_, N>) -> bool + 'static,
+    ) {
+        self.0.push((statement, Box::new(condition)));
+    }
+
+    /// Requires the step to leave the node, its disk and its timers as they are. It may still send a rejection.
+    pub fn ignore(&mut self, node: &N, statement: &'static str) {
+        let before = node.clone();
+        self.require(statement, move |after| {
+            let is_harmless = |effect: &Effect<N>| {
+                matches!(
+                    effect,
+                    Effect::Send { .. } | Effect::Reply { .. } | Effect::Note(_)
+                )
+            };
+            *after.node == before && after.effects.iter().all(is_harmless)
+        });
+    }
+
+    /// Requires the last write of the step to have no effect on the synced disk, if it builds on an unsynced write. A
+    /// crash may lose that one and keep this one.
+    pub fn skip_dependent_write(
+        &mut self,
+        is_dependent: impl Fn(&Write<N>, &Outcome<'_, N>) -> bool + 'static,
+    ) {
+        self.require(
+            "a write has no effect if a crash loses the write that it builds on",
+            move |after| {
+                let last = after.writes().last();
+                let dependent = last.filter(|write| is_dependent(write, after));
+                dependent.is_none_or(|write| after.synced_with(write) == *after.synced)
+            },
+        );
+    }
+
+    /// Checks the rules. Returns `None` if there are none.
+    pub(crate) fn check(self, outcome: &Outcome<'_, N>) -> Option<RuleCheck> {
+        if self.0.is_empty() {
+            return None;
+        }
+
+        let mut rules = self.0.into_iter();
+        let broken = rules.find_map(|(statement, holds)| (!holds(outcome)).then_some(statement));
+        Some(broken.map_or(RuleCheck::Kept, RuleCheck::Broken))
+    }
+}
+
+/// A node after a step, and everything that it asked for in that step.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Outcome<'a, N: Node> {
+    /// The name of the node.
+    pub me: NodeId,
+    /// The configuration of the cluster.
+    pub config: &'a N::Config,
+    /// The node.
+    pub node: &'a N,
+    /// Its durable state with all writes so far.
+    pub durable: &'a N::Durable,
+    /// The durable state that survives any crash.
+    pub synced: &'a N::Durable,
+    /// The effects of the step, including those that wait for the disk.
+    pub effects: &'a [Effect<N>],
+}
+
+impl<N: Node> Outcome<'_, N> {
+    /// Returns the writes of the step.
+    pub fn writes(&self) -> impl Iterator<Item = &Write<N>> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Write(write) => Some(write),
+            _ => None,
+        })
+    }
+
+    /// Returns the messages of the step, with their receivers.
+    pub fn sent(&self) -> impl Iterator<Item = (NodeId, &N::Message)> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Send { to, message } => Some((*to, message)),
+            _ => None,
+        })
+    }
+
+    /// Returns the responses of the step, each with its client and sequence number.
+    pub fn replies(&self) -> impl Iterator<Item = ((ClientId, u32), &N::Response)> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Reply {
+                client,
+                sequence,
+                response,
+            } => Some(((*client, *sequence), response)),
+            _ => None,
+        })
+    }
+
+    /// Returns the timers that the step has armed.
+    pub fn timers(&self) -> impl Iterator<Item = (N::Timer, TimerRange)> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::SetTimer { timer, after, .. } => Some((*timer, *after)),
+            _ => None,
+        })
+    }
+
+    /// Returns the disk after a crash that keeps only this one of the unsynced writes.
+    pub fn synced_with(&self, write: &Write<N>) -> N::Durable {
+        let mut disk = self.synced.clone();
+        disk.apply(write);
+        disk
+    }
+}
+
+#[cfg(all(test, feature = "protocols"))]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::bugs::Bugs;
+    use crate::contract::{Configuration, Context, Input};
+    use crate::disk::Disk;
+    use crate::host::{Host, Surroundings};
+    use crate::paxos::{Config, Message, Paxos, PaxosBug, Request, Timer};
+
+    const N1: NodeId = NodeId(0);
+
+    /// Returns the inputs with which n1 begins ballots 1 and 4, and then gets a promise for ballot 1.
+    fn stale_promise() -> [Input<Paxos>; 3] {
+        let (client, sequence, request) = (0, 1, Request::Propose(7));
+        let (timer, choice) = (Timer::Round, 0);
+        let (ballot, accepted) = (1, None);
+        [
+            Input::Request {
+                client,
+                sequence,
+                request,
+            },
+            Input::Timer { timer, choice },
+            Input::Message {
+                from: NodeId(1),
+                message: Message::Promise { ballot, accepted },
+            },
+        ]
+    }
+
+    fn counting_stale_promises() -> Config {
+        Config::of(3).with_bugs(Bugs::NONE.with(PaxosBug::StalePromiseCounted.into()))
+    }
+
+    /// Checks each step of [`stale_promise`] by the rules that `list` gives, even with a planted bug.
+    fn checks(
+        config: &Config,
+        list: impl Fn(&Paxos, &Input<Paxos>, &Context<'_, Paxos>, &mut Rules<Paxos>),
+    ) -> [Option<RuleCheck>; 3] {
+        let (mut surroundings, mut disk) = (Surroundings::default(), Disk::default());
+        let mut node = Paxos::boot(&mut Context::new(
+            N1,
+            config,
+            &mut surroundings,
+            &mut disk,
+            &mut Vec::new(),
+        ));
+
+        stale_promise().map(|input| {
+            let (mut rules, mut effects) = (Rules::default(), Vec::new());
+            let mut context = Context::new(N1, config, &mut surroundings, &mut disk, &mut effects);
+            list(&node, &input, &context, &mut rules);
+            node.step(input, &mut context);
+
+            rules.check(&Outcome {
+                me: N1,
+                config,
+                node: &node,
+                durable: disk.written(),
+                synced: disk.synced(),
+                effects: &effects,
+            })
+        })
+    }
+
+    #[test]
+    fn a_stale_promise_that_counts_breaks_a_rule_before_it_completes_a_quorum() {
+        let kept = Some(RuleCheck::Kept);
+        let broken = Some(RuleCheck::Broken(
+            "a promise counts only for the ballot that asked for it",
+        ));
+
+        assert_eq!(checks(&Config::of(3), Paxos::rules), [kept; 3]);
+        assert_eq!(
+            checks(&counting_stale_promises(), Paxos::rules),
+            [kept, kept, broken]
+        );
+    }
+
+    #[test]
+    fn a_dependent_write_must_not_change_the_synced_disk() {
+        // The disk of Paxos applies every write, so it breaks the rule for the second ballot.
+        let checks = checks(&Config::of(3), |_, _, _, rules| {
+            rules.skip_dependent_write(|_, after| after.durable.ballot > 1);
+        });
+
+        assert!(matches!(
+            checks.map(Option::unwrap),
+            [RuleCheck::Kept, RuleCheck::Broken(_), RuleCheck::Kept]
+        ));
+    }
+
+    #[test]
+    fn a_host_checks_rules_only_without_planted_bugs() {
+        let last_check = |config| {
+            let mut disk = Disk::default();
+            let mut host = Host::<Paxos>::boot(N1, Arc::new(config), &mut disk, &mut Vec::new());
+            for input in stale_promise() {
+                host.step(input, &mut disk, &mut Vec::new());
+            }
+            host.rule_check
+        };
+
+        assert_eq!(last_check(Config::of(3)), Some(RuleCheck::Kept));
+        assert_eq!(last_check(counting_stale_promises()), None);
+    }
+}
