@@ -11,6 +11,8 @@
 //! Unlike a property, a rule sees the node's private state and the messages that still wait for the disk, but remembers
 //! nothing of earlier steps. The property `step-rules` reports the results. Rules are off while a planted bug is on, so
 //! that its stored traces keep the violation that they name.
+//!
+//! A protocol in another crate must list `step_rules::INFO` among its properties, or its rules have no effect.
 
 use std::fmt;
 

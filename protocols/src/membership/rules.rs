@@ -49,7 +49,7 @@ pub(super) fn list(
             .timers()
             .all(|(timer, range)| range == duration(timer, after.config))
     });
-    rules.require("invitations and farewells list all members", |after| {
+    rules.require("Meet and Leave messages list all members", |after| {
         after.sent().all(|(_, message)| match message {
             Message::Meet { news, .. } | Message::Leave { news } => {
                 let mut members = after.node.table.members().iter();

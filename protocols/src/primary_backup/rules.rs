@@ -44,6 +44,7 @@ fn why_ignored(
     cx: &Cx<'_>,
 ) -> Option<&'static str> {
     let store = cx.durable();
+
     match *message {
         _ if message.view() < store.view => Some("a message of an earlier view changes nothing"),
         _ if message.view() > store.view => None,

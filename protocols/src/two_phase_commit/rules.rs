@@ -34,7 +34,7 @@ pub(super) fn list(
     }
 
     let decided = node.decisions.len();
-    rules.require("a client is told the decision", move |after| {
+    rules.require("the reply to a client matches the decision", move |after| {
         after.node.decisions[decided..].iter().all(|decision| {
             let is_told = |(_, response): (_, &Response)| {
                 (*response == Response::Answer(Answer::Aborted)) != decision.commit
