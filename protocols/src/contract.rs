@@ -374,6 +374,9 @@ pub enum Effect<N: Node> {
     Note(&'static str),
 }
 
+/// The most effects that one step may have. A node that asks for more is taken to loop forever.
+const EFFECTS_MAX: usize = 1_000_000;
+
 /// What a node can use while it processes an input: its configuration, its disk, and the list of effects.
 #[derive(Debug)]
 pub struct Context<'a, N: Node> {
@@ -445,7 +448,7 @@ impl<'a, N: Node> Context<'a, N> {
     /// Changes the durable state. Messages and replies after this call wait until the change is on the disk.
     pub fn write(&mut self, write: <N::Durable as Durable>::Write) {
         self.disk.write_to_cache(&write);
-        self.effects.push(Effect::Write(write));
+        self.ask_for(Effect::Write(write));
     }
 
     /// Changes the durable state in memory but not on the disk, for planted bugs that forget to persist.
@@ -464,12 +467,12 @@ impl<'a, N: Node> Context<'a, N> {
 
     /// Sends a message to a node, which may be this one.
     pub fn send(&mut self, to: NodeId, message: N::Message) {
-        self.effects.push(Effect::Send { to, message });
+        self.ask_for(Effect::Send { to, message });
     }
 
     /// Answers a client.
     pub fn reply(&mut self, client: ClientId, sequence: u32, response: N::Response) {
-        self.effects.push(Effect::Reply {
+        self.ask_for(Effect::Reply {
             client,
             sequence,
             response,
@@ -485,7 +488,7 @@ impl<'a, N: Node> Context<'a, N> {
     /// peer, because it has no randomness of its own.
     pub fn set_timer_to_choose(&mut self, timer: N::Timer, after: TimerRange, choices: u64) {
         let choices = choices.max(1);
-        self.effects.push(Effect::SetTimer {
+        self.ask_for(Effect::SetTimer {
             timer,
             after,
             choices,
@@ -494,11 +497,44 @@ impl<'a, N: Node> Context<'a, N> {
 
     /// Disarms a timer.
     pub fn cancel_timer(&mut self, timer: N::Timer) {
-        self.effects.push(Effect::CancelTimer(timer));
+        self.ask_for(Effect::CancelTimer(timer));
     }
 
     /// Counts a probe.
     pub fn note(&mut self, probe: &'static str) {
-        self.effects.push(Effect::Note(probe));
+        self.ask_for(Effect::Note(probe));
+    }
+
+    fn ask_for(&mut self, effect: Effect<N>) {
+        assert!(
+            self.effects.len() < EFFECTS_MAX,
+            "{} does not finish its step: it has had {EFFECTS_MAX} effects",
+            self.me
+        );
+        self.effects.push(effect);
+    }
+}
+
+#[cfg(all(test, feature = "protocols"))]
+mod tests {
+    use super::*;
+    use crate::paxos::{Config, Paxos};
+
+    #[test]
+    #[should_panic(expected = "n1 does not finish its step")]
+    fn a_step_that_loops_panics_before_it_fills_the_memory() {
+        let (config, mut surroundings) = (Config::of(1), Surroundings::default());
+        let (mut disk, mut effects) = (Disk::<Paxos>::default(), Vec::new());
+        let mut cx = Context::new(
+            NodeId(0),
+            &config,
+            &mut surroundings,
+            &mut disk,
+            &mut effects,
+        );
+
+        for _ in 0..=EFFECTS_MAX {
+            cx.note("again");
+        }
     }
 }
