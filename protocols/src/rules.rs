@@ -16,7 +16,7 @@
 
 use std::fmt;
 
-use tribunal_histories::{NodeId, RuleCheck};
+use tribunal_histories::{NodeId, NodeSet, RuleCheck};
 
 use crate::contract::{ClientId, Durable, Effect, Node, TimerRange};
 
@@ -124,6 +124,30 @@ impl<N: Node> Outcome<'_, N> {
             Effect::Send { to, message } => Some((*to, message)),
             _ => None,
         })
+    }
+
+    /// Returns whether the step has sent this message.
+    pub fn has_sent(&self, to: NodeId, message: &N::Message) -> bool {
+        self.sent().any(|sent| sent == (to, message))
+    }
+
+    /// Returns the receivers of the messages that match.
+    ///
+    /// # Panics
+    /// If a receiver does not fit into a [`NodeSet`].
+    pub fn receivers(&self, matches: impl Fn(&N::Message) -> bool) -> NodeSet {
+        let sent = self.sent().filter(|(_, message)| matches(message));
+        sent.map(|(to, _)| to).collect()
+    }
+
+    /// Returns whether the step has given this response to any client.
+    pub fn has_replied(&self, response: &N::Response) -> bool {
+        self.replies().any(|(_, other)| other == response)
+    }
+
+    /// Returns whether the step has armed this timer.
+    pub fn has_armed(&self, timer: N::Timer) -> bool {
+        self.timers().any(|(other, _)| other == timer)
     }
 
     /// Returns the responses of the step, each with its client and sequence number.
