@@ -1,0 +1,149 @@
+//! Rules for membership changes and transfers of the leadership.
+
+use tribunal_histories::{NodeSet, Role, Voters};
+
+use super::{Operation, voters};
+use crate::raft::config::MembershipChange;
+use crate::raft::message::{Message, Response, Timer};
+use crate::raft::request::Change;
+use crate::raft::state::{Cx, Raft};
+use crate::rules::{Outcome, Rules};
+
+pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
+    if node.role != Role::Leader {
+        return;
+    }
+
+    if let Some(change) = node.leadership.change {
+        answers_when_committed((change.client, change.sequence), change.target, rules);
+    }
+
+    let was_busy = (
+        node.leadership.change.is_some(),
+        node.leadership.transfer.is_some(),
+    );
+    rules.require(
+        "a change and a transfer each have a time limit (§3.10, §4.2.1)",
+        move |after| {
+            let leadership = &after.node.leadership;
+            (was_busy.0 || leadership.change.is_none() || after.has_armed(Timer::CatchUp))
+                && (was_busy.1 || leadership.transfer.is_none() || after.has_armed(Timer::Transfer))
+        },
+    );
+
+    let old = node.in_force;
+    rules.require(
+        "the next configuration waits for the last one, an entry of the leader's term, and new voters (§4.1, §4.2.1)",
+        move |after| {
+            let node = after.node;
+            node.role != Role::Leader
+                || node.in_force == old
+                || node.commit >= old.index.max(node.leadership.first_index) && is_next(old.voters, after)
+        },
+    );
+
+    let was_asked = node
+        .leadership
+        .transfer
+        .is_some_and(|transfer| transfer.asked);
+    rules.require(
+        "a leader hands over once, as soon as the target has its whole log (§3.10)",
+        move |after| {
+            let told = after.receivers(|message| matches!(message, Message::TimeoutNow { .. }));
+            let leadership = &after.node.leadership;
+            let due = leadership.transfer.filter(|transfer| {
+                !was_asked
+                    && leadership.peers[transfer.to.index()].match_index
+                        == after.durable.log.last_index()
+            });
+            told == due.iter().map(|transfer| transfer.to).collect()
+                && (due.is_none() || leadership.handed_over)
+        },
+    );
+}
+
+/// Returns whether the voters after a step may follow these.
+fn is_next(old: Voters, after: &Outcome<'_, Raft>) -> bool {
+    let (new, leadership) = (voters(after), &after.node.leadership);
+    if old.is_joint() {
+        return new == Voters::of(old.incoming);
+    }
+
+    let (added, removed) = (
+        new.incoming.without(old.incoming),
+        old.incoming.without(new.incoming),
+    );
+    let is_step = |target: NodeSet| match after.config.membership_change {
+        MembershipChange::Joint => new == Voters::joint(old.incoming, target),
+        MembershipChange::Single => {
+            added.or(removed).len() == 1 && added.without(target).or(removed.and(target)).is_empty()
+        }
+    };
+    leadership
+        .change
+        .is_some_and(|change| is_step(change.target))
+        && added
+            .iter()
+            .all(|node| leadership.peers[node.index()].match_index >= after.node.commit)
+}
+
+pub(super) fn on_change(
+    node: &Raft,
+    operation: Operation,
+    change: Change,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Raft>,
+) {
+    let voters = node.in_force.voters;
+    let target = match change {
+        Change::Transfer(to) => return on_transfer(to == cx.me(), voters.contains(to), rules),
+        Change::Reconfigure(nodes) => nodes,
+        Change::Add(added) => voters.incoming.or(NodeSet::of(added)),
+        Change::Remove(removed) => voters.incoming.without(NodeSet::of(removed)),
+    };
+
+    let unknown = target.without(NodeSet::all(cx.config().nodes));
+    let is_possible = !target.is_empty() && unknown.is_empty();
+    rules.require(
+        "a change is impossible only if it leaves no voter or names an unknown node",
+        move |after| is_possible != after.has_replied(&Response::Impossible),
+    );
+
+    match node.leadership.change {
+        None => answers_when_committed(operation, target, rules),
+        Some(pending) => {
+            rules.require("a leader makes one change at a time (§4.1)", move |after| {
+                let is_another = is_possible && (pending.client, pending.sequence) != operation;
+                after.node.leadership.change == Some(pending)
+                    && after.has_replied(&Response::NotNow) == is_another
+            })
+        }
+    }
+}
+
+fn on_transfer(is_to_self: bool, is_to_voter: bool, rules: &mut Rules<Raft>) {
+    rules.require(
+        "a transfer of the leadership to another voter is attempted (§3.10)",
+        move |after| {
+            if is_to_self {
+                after.has_replied(&Response::Changed)
+            } else if is_to_voter {
+                after.node.leadership.transfer.is_some()
+            } else {
+                after.has_replied(&Response::Impossible)
+            }
+        },
+    );
+}
+
+fn answers_when_committed(operation: Operation, target: NodeSet, rules: &mut Rules<Raft>) {
+    rules.require(
+        "a change succeeds only when its final configuration is committed (§4.1)",
+        move |after| {
+            let mut replies = after.replies();
+            let has_succeeded = replies.any(|reply| reply == (operation, &Response::Changed));
+            let is_committed = after.node.in_force.index <= after.node.commit;
+            !has_succeeded || is_committed && voters(after) == Voters::of(target)
+        },
+    );
+}
