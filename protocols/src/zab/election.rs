@@ -18,11 +18,11 @@ use crate::quorum::NodeSet;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Election {
     /// The votes of the nodes that look for a leader in this round.
-    votes: SortedMap<NodeId, Vote>,
+    pub(super) votes: SortedMap<NodeId, Vote>,
     /// For each node that has a leader: that leader. A node that is its own leader leads.
-    settled: SortedMap<NodeId, NodeId>,
+    pub(super) settled: SortedMap<NodeId, NodeId>,
     /// True if a quorum agrees with this node, which then waits for better votes.
-    agreed: bool,
+    pub(super) agreed: bool,
 }
 
 /// Returns the key by which histories are compared: first the epoch of the leader from which the history was taken,

@@ -1,47 +1,38 @@
 //! The [step rules](crate::rules) of ZAB. Steps are those of §5 of the paper.
 
+mod broadcast;
+mod election;
+mod recovery;
+
 use tribunal_histories::{NodeId, NodeSet, Phase};
 
 use super::history::Write;
 use super::message::{Message, ServerState, Timer};
 use super::{Cx, Following, Leading, ServerPhase, Zab};
-use crate::contract::Input;
+use crate::contract::{Input, TimerRange};
 use crate::rules::{Outcome, Rules};
-use crate::state_machine::{Action, Response};
 
 pub(super) fn list(node: &Zab, input: &Input<Zab>, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
-    match (input, &node.stage) {
-        (Input::Message { from, message }, _) => {
-            if let Some(statement) = why_ignored(node, *from, message, cx) {
-                rules.ignore(node, statement);
-            }
+    match *input {
+        Input::Message { from, ref message } => on_message(node, from, message, cx, rules),
+        Input::Request {
+            client,
+            sequence,
+            request,
+        } => {
+            broadcast::on_request(node, (client, sequence), request.action, cx, rules);
         }
-        (Input::Request { request, .. }, _) if request.action == Action::LocalRead => {
-            on_local_read(node, rules);
-        }
-        (
-            Input::Timer {
-                timer: Timer::Quorum,
-                ..
-            },
-            ServerPhase::Leading(leading),
-        ) => on_quorum_check(leading, cx, rules),
-        _ => {}
+        Input::Timer { timer, .. } => on_timer(node, timer, cx, rules),
+        Input::Synced => {}
     }
 
-    if node.applied < node.recalled {
-        let old_end = node.recalled;
-        rules.require(
-            "a restarted node waits for all of its old history that was not cut off",
-            move |after| after.node.recalled >= old_end.min(after.durable.history.last_index()),
-        );
-    }
-    rules.require(
-        "a node reports its promise and its history as they are (f.1.1, f.1.2)",
-        reports_truly,
-    );
-    rules.require("the counter of a zxid does not overflow", |after| {
-        after.durable.history.last_zxid().counter <= after.config.counter_max
+    election::always(node, rules);
+    recovery::always(node, rules);
+    broadcast::always(node, cx, rules);
+    rules.require("timers last as long as configured", |after| {
+        after
+            .timers()
+            .all(|(timer, range)| range == duration(timer, after))
     });
 
     // Transactions that are simply missing are left out, because ordinary crashes test that often.
@@ -74,17 +65,80 @@ pub(super) fn on_boot(rules: &mut Rules<Zab>) {
     );
 }
 
-fn reports_truly(after: &Outcome<'_, Zab>) -> bool {
-    let disk = after.durable;
-    after.sent().all(|(to, message)| match *message {
-        Message::FollowerInfo { accepted } => accepted == disk.accepted_epoch,
-        Message::AckEpoch(report) => {
-            (report.current, report.last) == (disk.current_epoch, disk.history.last_zxid())
-                && report.epoch == disk.accepted_epoch
-                && report.promises == (after.node.promised == Some(to))
+fn duration(timer: Timer, after: &Outcome<'_, Zab>) -> TimerRange {
+    let config = after.config;
+    match timer {
+        Timer::Retry => TimerRange::exactly(config.retry_us),
+        Timer::Decide => TimerRange::exactly(config.decide_us),
+        Timer::Ping => TimerRange::exactly(config.ping_us),
+        Timer::Leader | Timer::Quorum if after.node.phase() == Phase::Broadcast => {
+            config.sync_limit()
         }
-        _ => true,
-    })
+        Timer::Leader | Timer::Quorum => config.init_limit(),
+    }
+}
+
+fn on_message(node: &Zab, from: NodeId, message: &Message, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
+    if let Some(statement) = why_ignored(node, from, message, cx) {
+        rules.ignore(node, statement);
+        return answers_late_node(node, from, message, cx, rules);
+    }
+
+    match (&node.stage, message) {
+        (ServerPhase::Looking(votes), Message::Notification(theirs)) => {
+            election::on_notification(node, votes, from, *theirs, cx, rules);
+        }
+        (ServerPhase::Looking(_), _) => {}
+        (ServerPhase::Following(_), _) => {
+            recovery::as_follower(node, from, message, cx, rules);
+            broadcast::as_follower(node, from, message, cx, rules);
+        }
+        (ServerPhase::Leading(leading), _) => {
+            recovery::as_leader(leading, from, message, cx, rules);
+            broadcast::as_leader(leading, from, message, cx, rules);
+        }
+    }
+}
+
+fn answers_late_node(
+    node: &Zab,
+    from: NodeId,
+    message: &Message,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Zab>,
+) {
+    match (message, &node.stage) {
+        (Message::Notification(theirs), _) => {
+            let is_looking = theirs.standing == ServerState::Looking;
+            rules.require(
+                "a node that is behind in the election is told the current vote",
+                move |after| after.receivers(|_| true).contains(from) == is_looking,
+            );
+        }
+        (Message::FollowerInfo { .. }, &ServerPhase::Leading(Leading { epoch, .. }))
+            if from != cx.me() =>
+        {
+            rules.require(
+                "a late follower is told the new epoch (l.3.3)",
+                move |after| after.has_sent(from, &Message::NewEpoch { epoch }),
+            );
+        }
+        _ => {}
+    }
+}
+
+fn on_timer(node: &Zab, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
+    match (timer, &node.stage) {
+        (Timer::Decide, ServerPhase::Looking(_)) => election::on_decision(node.vote.leader, rules),
+        (Timer::Leader, ServerPhase::Following(_)) => {
+            rules.require("a follower leaves a leader that is silent", is_looking);
+        }
+        (Timer::Ping, ServerPhase::Leading(_)) => broadcast::on_ping(rules),
+        (Timer::Quorum, ServerPhase::Leading(leading)) => {
+            broadcast::on_quorum_check(leading, cx, rules)
+        }
+        _ => {}
+    }
 }
 
 fn why_ignored(node: &Zab, from: NodeId, message: &Message, cx: &Cx<'_>) -> Option<&'static str> {
@@ -154,22 +208,25 @@ fn is_counted(leading: &Leading, from: NodeId, message: &Message, cx: &Cx<'_>) -
     epoch == leading.epoch && is_due
 }
 
-fn on_local_read(node: &Zab, rules: &mut Rules<Zab>) {
-    let serves = node.phase() == Phase::Broadcast && node.applied >= node.recalled;
-    rules.require(
-        "a node serves local reads during broadcast, once it has delivered its old history",
-        move |after| {
-            let mut replies = after.replies();
-            replies.all(|(_, response)| matches!(response, Response::Answer(_)) == serves)
-        },
-    );
+fn is_looking(after: &Outcome<'_, Zab>) -> bool {
+    matches!(after.node.stage, ServerPhase::Looking(_))
 }
 
-fn on_quorum_check(leading: &Leading, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
-    let heard = leading.heard.or(NodeSet::of(cx.me()));
-    let stays = leading.phase == Phase::Broadcast && cx.config().is_quorum(heard);
-    rules.require(
-        "a leader stays only if it is established and has heard from a quorum",
-        move |after| matches!(after.node.stage, ServerPhase::Leading(_)) == stays,
-    );
+fn leading<'a>(after: &Outcome<'a, Zab>) -> Option<&'a Leading> {
+    match &after.node.stage {
+        ServerPhase::Leading(leading) => Some(leading),
+        _ => None,
+    }
+}
+
+fn following<'a>(after: &Outcome<'a, Zab>) -> Option<&'a Following> {
+    match &after.node.stage {
+        ServerPhase::Following(following) => Some(following),
+        _ => None,
+    }
+}
+
+/// Returns these nodes without the one that took the step.
+fn others(nodes: impl IntoIterator<Item = NodeId>, after: &Outcome<'_, Zab>) -> NodeSet {
+    nodes.into_iter().filter(|node| *node != after.me).collect()
 }
