@@ -1,0 +1,216 @@
+//! Rules for candidates and leaders.
+
+use tribunal_histories::{NodeId, NodeSet, Role};
+
+use super::peers;
+use crate::contract::ClientId;
+use crate::multi_paxos::message::{Message, Promise};
+use crate::multi_paxos::stable::{Ballot, Proposal, Slot, Vote};
+use crate::multi_paxos::state::{Cx, MultiPaxos, Promised};
+use crate::rules::{Outcome, Rules};
+use crate::state_machine::Response;
+
+pub(super) fn on_promise(
+    node: &MultiPaxos,
+    from: NodeId,
+    promise: &Promise,
+    cx: &Cx<'_>,
+    rules: &mut Rules<MultiPaxos>,
+) {
+    let mut promises = node.candidacy.promises.clone();
+    let new = Promised {
+        serial: promise.serial,
+        disks: promise.disks.clone(),
+        votes: promise.votes.clone(),
+    };
+    let is_outdated = promises
+        .insert(from, new)
+        .is_some_and(|old| old.serial > promise.serial);
+
+    let disks: Vec<_> = promises
+        .values()
+        .flat_map(|promised| promised.disks.clone())
+        .collect();
+    promises.retain(|acceptor, promised| {
+        disks
+            .iter()
+            .all(|(node, serial)| node != acceptor || *serial <= promised.serial)
+    });
+    let (all, standing) = (
+        NodeSet::all(cx.config().nodes),
+        promises.keys().copied().collect(),
+    );
+    let votes: Vec<_> = promises
+        .values()
+        .flat_map(|promised| promised.votes.clone())
+        .collect();
+
+    if node.role == Role::Recovering {
+        let (is_done, ballot) = (
+            !is_outdated && !all.has_majority_in(all.without(standing)),
+            promise.ballot,
+        );
+        rules.require(
+            "a recovery takes over the votes and disks of nodes that meet every majority",
+            move |after| {
+                let disk = after.durable;
+                let has_vote = |(slot, vote): &(Slot, Vote)| {
+                    disk.votes
+                        .get(slot)
+                        .is_some_and(|own| own.ballot >= vote.ballot)
+                };
+                let has_disk =
+                    |(node, serial): &(NodeId, u32)| disk.disks.get(node) >= Some(serial);
+                disk.amnesic != is_done
+                    && (!is_done
+                        || disk.promised >= ballot
+                            && votes.iter().all(has_vote)
+                            && disks.iter().all(has_disk))
+            },
+        );
+    } else {
+        let wins = !is_outdated && all.has_majority_in(standing);
+        rules.require(
+            "a candidate leads with the promises of a majority on their current disks, and adopts their highest votes",
+            move |after| (after.node.role == Role::Leader) == wins && (!wins || adopts(&votes, after)),
+        );
+    }
+}
+
+/// Returns whether a new leader has proposed a value for each open slot up to the last vote.
+fn adopts(votes: &[(Slot, Vote)], after: &Outcome<'_, MultiPaxos>) -> bool {
+    let (leadership, end) = (&after.node.leadership, after.durable.ledger.end());
+    let is_proposed = |slot: Slot| {
+        let reported = votes.iter().filter(|(other, _)| *other == slot);
+        let highest = reported
+            .map(|(_, vote)| vote)
+            .max_by_key(|vote| vote.ballot);
+        let learned = after.node.learned.get(&slot).copied();
+        let value = learned
+            .or(highest.map(|vote| vote.value))
+            .unwrap_or(Proposal::Noop);
+        leadership
+            .proposed
+            .get(&slot)
+            .is_some_and(|(own, _)| *own == value)
+    };
+
+    let last = votes.iter().map(|(slot, _)| *slot).fold(end, Slot::max);
+    leadership.inherited >= last
+        && leadership.next_slot == leadership.inherited + 1
+        && (end + 1..=leadership.inherited).all(is_proposed)
+}
+
+pub(super) fn on_rejection(node: &MultiPaxos, promised: Ballot, rules: &mut Rules<MultiPaxos>) {
+    let is_beaten = promised > node.leadership.ballot.max(node.candidacy.ballot)
+        && node.role != Role::Recovering;
+    let role = if is_beaten { Role::Follower } else { node.role };
+    rules.require(
+        "a leader or candidate steps down only for a higher ballot",
+        move |after| after.node.role == role && after.node.refused_for >= promised,
+    );
+}
+
+pub(super) fn on_command(
+    node: &MultiPaxos,
+    (client, sequence): (ClientId, u32),
+    rules: &mut Rules<MultiPaxos>,
+) {
+    let taken =
+        |node: &MultiPaxos| node.leadership.next_slot + node.leadership.waiting.len() as Slot;
+    let (before, output) = (taken(node), node.machine.answered(client, sequence));
+    rules.require(
+        "a leader takes a command, unless its session has the answer",
+        move |after| {
+            taken(after.node) == before + Slot::from(output.is_none())
+                && output.is_none_or(|output| after.has_replied(&Response::Answer(output)))
+        },
+    );
+}
+
+pub(super) fn fills_pipeline(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) {
+    let next = node.leadership.next_slot;
+    rules.require(
+        "a leader proposes waiting commands to all nodes while its pipeline has room",
+        move |after| {
+            let leadership = &after.node.leadership;
+            let limit = after.durable.ledger.end() + after.config.pipeline as Slot + 1;
+            let asked = after.receivers(|message| matches!(message, Message::Accept { .. }));
+
+            (leadership.waiting.is_empty() || leadership.next_slot >= limit)
+                && (leadership.next_slot <= next
+                    || leadership.next_slot <= limit && asked.len() == after.config.nodes)
+        },
+    );
+}
+
+pub(super) fn answers_clients(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) {
+    let (executed, waiting) = (
+        node.executed.len(),
+        node.leadership.waiting.len() + node.leadership.reads.len(),
+    );
+    rules.require("a leader answers the commands that it executes, and all waiting clients when it steps down", move |after| {
+        let due = if after.node.role == Role::Leader { after.node.executed.len() - executed } else { waiting };
+        after.replies().count() >= due
+    });
+}
+
+pub(super) fn on_votes(
+    node: &MultiPaxos,
+    from: NodeId,
+    votes: &[(Slot, Proposal)],
+    cx: &Cx<'_>,
+    rules: &mut Rules<MultiPaxos>,
+) {
+    let all = NodeSet::all(cx.config().nodes);
+    let counted = votes.iter().filter_map(|(slot, _)| {
+        let voters = node.leadership.proposed.get(slot)?.1.or(NodeSet::of(from));
+        Some((
+            *slot,
+            Some(voters).filter(|voters| !all.has_majority_in(*voters)),
+        ))
+    });
+
+    let counted: Vec<_> = counted.collect();
+    rules.require(
+        "a value is chosen with the votes of a majority",
+        move |after| {
+            counted.into_iter().all(|(slot, pending)| {
+                let is_learned =
+                    slot <= after.durable.ledger.end() || after.node.learned.contains_key(&slot);
+                let voters = after
+                    .node
+                    .leadership
+                    .proposed
+                    .get(&slot)
+                    .map(|(_, voters)| *voters);
+                voters == pending && (pending.is_some() || is_learned)
+            })
+        },
+    );
+}
+
+pub(super) fn on_heartbeat(rules: &mut Rules<MultiPaxos>) {
+    rules.require(
+        "a leader sends heartbeats, and repeats the proposals that lack votes",
+        |after| {
+            let proposed = after.node.leadership.proposed.values();
+            let lacking = proposed.flat_map(|(_, voters)| peers(after).without(*voters).iter());
+            after.receivers(|message| matches!(message, Message::Heartbeat { .. })) == peers(after)
+                && after.receivers(|message| matches!(message, Message::Accept { .. }))
+                    == lacking.collect()
+        },
+    );
+}
+
+pub(super) fn on_progress(from: NodeId, chosen: Slot, rules: &mut Rules<MultiPaxos>) {
+    rules.require(
+        "a leader sends a node the chosen values that it lacks",
+        move |after| {
+            let taught = after.receivers(
+                |message| matches!(message, Message::Learn { after, .. } if *after == chosen),
+            );
+            taught.contains(from) == (chosen < after.durable.ledger.end())
+        },
+    );
+}
