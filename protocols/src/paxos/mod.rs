@@ -120,6 +120,10 @@ impl Node for Paxos {
         rules::list(self, input, cx, rules);
     }
 
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
+    }
+
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {
         View {
             role: match self.proposer.phase {

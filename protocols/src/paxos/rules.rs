@@ -1,36 +1,52 @@
 //! The [step rules](crate::rules) of Paxos.
 
-use super::message::{Message, Response};
-use super::state::{Cx, Paxos, ProposerPhase};
-use crate::contract::Input;
-use crate::rules::Rules;
+use tribunal_histories::{NodeId, NodeSet};
+
+use super::ballot::Ballot;
+use super::disk::Proposal;
+use super::message::{Message, Request, Response, Timer};
+use super::state::{Cx, Paxos, ProposerPhase, WaitingClient};
+use crate::contract::{ClientId, Input};
+use crate::rules::{Outcome, Rules};
 
 pub(super) fn list(node: &Paxos, input: &Input<Paxos>, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {
-    match input {
-        Input::Message { message, .. } => on_message(node, message, cx, rules),
-        Input::Request { .. } => {
-            let (waiting, used) = (node.waiting.clone(), cx.durable().ballot);
-            rules.require(
-                "a request waits for a ballot that begins after it",
-                move |after| {
-                    let mut now = after.node.waiting.iter();
-                    now.all(|client| client.since >= used || waiting.contains(client))
-                },
-            );
-        }
-        Input::Timer { .. } | Input::Synced => {}
+    match *input {
+        Input::Message { from, ref message } => on_message(node, from, message, cx, rules),
+        Input::Request {
+            client, sequence, ..
+        } => on_request(node, (client, sequence), cx, rules),
+        Input::Timer {
+            timer: Timer::Round,
+            ..
+        } => rules.require("a proposer tries again while clients wait", |after| {
+            matches!(after.node.proposer.phase, ProposerPhase::Preparing { .. })
+                != after.node.waiting.is_empty()
+        }),
+        Input::Timer {
+            timer: Timer::Learn,
+            ..
+        } => rules.require(
+            "a learner asks all others until it knows the value",
+            |after| {
+                after.receivers(|message| *message == Message::Ask) == peers(after)
+                    && waits_to_learn(after)
+            },
+        ),
+        Input::Synced => return,
     }
 
     let (used, promised) = (cx.durable().ballot, cx.durable().promised());
     rules.require("a promise is never lowered", move |after| {
         after.durable.promised() >= promised
     });
+
+    let heard_of = node.proposer.heard_of;
     rules.require(
         "a proposer records a new ballot of its own before it uses it",
         move |after| {
             after.sent().all(|(_, message)| match *message {
                 Message::Prepare { ballot } => {
-                    ballot > used
+                    ballot > used.max(heard_of)
                         && ballot == after.durable.ballot
                         && (ballot - 1) % after.config.nodes as u64 == after.me.index() as u64
                 }
@@ -38,42 +54,236 @@ pub(super) fn list(node: &Paxos, input: &Input<Paxos>, cx: &Cx<'_>, rules: &mut 
             })
         },
     );
+
+    let was_idle = node.proposer.phase == ProposerPhase::Idle;
+    rules.require(
+        "a proposer that backs off has a timer for its next ballot",
+        move |after| {
+            let backs_off =
+                after.node.proposer.phase == ProposerPhase::Idle && !after.node.waiting.is_empty();
+            was_idle || !backs_off || after.has_armed(Timer::Round)
+        },
+    );
 }
 
-fn on_message(node: &Paxos, message: &Message, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {
+pub(super) fn on_boot(rules: &mut Rules<Paxos>) {
+    rules.require(
+        "a node that has voted goes on to learn the value",
+        |after| after.has_armed(Timer::Learn) == after.durable.accepted.is_some(),
+    );
+}
+
+fn on_request(
+    node: &Paxos,
+    (client, sequence): (ClientId, u32),
+    cx: &Cx<'_>,
+    rules: &mut Rules<Paxos>,
+) {
+    if let Some(value) = known(node, cx) {
+        return rules.require(
+            "a node that knows the value answers at once",
+            move |after| after.has_replied(&Response::Chosen(value)),
+        );
+    }
+
+    let (waiting, used) = (node.waiting.clone(), cx.durable().ballot);
+    rules.require(
+        "a request replaces its client's earlier one, and waits for a ballot that begins after it",
+        move |after| {
+            let now = &after.node.waiting;
+            let own = now.iter().filter(|other| other.client == client);
+            let mut kept = waiting
+                .iter()
+                .filter(|other| other.client != client || other.sequence >= sequence);
+
+            own.map(|own| own.sequence >= sequence).eq([true])
+                && kept.all(|other| now.contains(other))
+                && now
+                    .iter()
+                    .all(|other| other.since >= used || waiting.contains(other))
+        },
+    );
+}
+
+fn on_message(
+    node: &Paxos,
+    from: NodeId,
+    message: &Message,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Paxos>,
+) {
     match *message {
+        Message::Prepare { ballot } => on_prepare(node, from, ballot, cx, rules),
         Message::Accept(proposal) if proposal.ballot < cx.durable().promised() => {
             rules.ignore(node, "an acceptor does not vote below its promise");
         }
-        Message::Promise { ballot, .. } => match node.proposer.phase {
-            ProposerPhase::Preparing { ballot: own, .. } if own == ballot => {
-                answers_earlier_reads(node, ballot, rules);
-            }
-            _ => rules.ignore(
-                node,
-                "a promise counts only for the ballot that asked for it",
-            ),
-        },
-        _ => {}
+        Message::Accept(proposal) => {
+            rules.require("an acceptor votes, and tells the learners", move |after| {
+                let learners = if after.config.votes_to_all {
+                    NodeSet::all(after.config.nodes)
+                } else {
+                    NodeSet::of(from)
+                };
+                after.durable.accepted == Some(proposal)
+                    && after.receivers(|message| *message == Message::Accepted(proposal))
+                        == learners
+                    && waits_to_learn(after)
+            })
+        }
+        Message::Promise { ballot, accepted } => {
+            on_promise(node, from, ballot, accepted, cx, rules)
+        }
+        Message::Refused { ballot, promised } => {
+            let phase = node.proposer.phase.clone();
+            let phase = if phase.ballot() == Some(ballot) {
+                ProposerPhase::Idle
+            } else {
+                phase
+            };
+            rules.require(
+                "a refusal ends only the ballot that it answers",
+                move |after| {
+                    after.node.proposer.phase == phase && after.node.proposer.heard_of >= promised
+                },
+            );
+        }
+        Message::Accepted(vote) => on_vote(node, from, vote, cx, rules),
+        Message::Chosen { value } => rules.require(
+            "a learner takes the value from another, and answers its clients",
+            move |after| has_decided(value, after),
+        ),
+        Message::Ask => {
+            let chosen = node.learner.value().map(|value| Message::Chosen { value });
+            let answer = chosen.or(cx.durable().accepted.map(Message::Accepted));
+            rules.require(
+                "a node tells a learner the chosen value, or its vote",
+                move |after| after.sent().eq(answer.iter().map(|answer| (from, answer))),
+            );
+        }
     }
 }
 
-fn answers_earlier_reads(node: &Paxos, ballot: u64, rules: &mut Rules<Paxos>) {
-    let late = node
-        .waiting
-        .iter()
-        .filter(|waiting| waiting.since >= ballot);
-    let late: Vec<_> = late
-        .map(|waiting| (waiting.client, waiting.sequence))
-        .collect();
-
+fn on_prepare(node: &Paxos, from: NodeId, ballot: Ballot, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {
+    let (promised, accepted) = (cx.durable().promised(), cx.durable().accepted);
+    let (answer, promised) = match known(node, cx) {
+        Some(value) => (Some(Message::Chosen { value }), promised),
+        None if ballot < promised => (
+            cx.config()
+                .refusals
+                .then_some(Message::Refused { ballot, promised }),
+            promised,
+        ),
+        None => (Some(Message::Promise { ballot, accepted }), ballot),
+    };
     rules.require(
-        "an empty ballot answers only the reads that arrived before it began",
+        "an acceptor promises a ballot that is not below its promise, and reports its vote",
         move |after| {
-            let mut replies = after.replies();
-            replies.all(|(operation, response)| {
-                *response != Response::Undecided || !late.contains(&operation)
-            })
+            after.durable.promised() == promised
+                && after.sent().eq(answer.iter().map(|answer| (from, answer)))
         },
     );
+}
+
+fn on_promise(
+    node: &Paxos,
+    from: NodeId,
+    ballot: Ballot,
+    accepted: Option<Proposal>,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Paxos>,
+) {
+    let mut promises = match &node.proposer.phase {
+        ProposerPhase::Preparing {
+            ballot: own,
+            promises,
+        } if *own == ballot => promises.clone(),
+        _ => {
+            return rules.ignore(
+                node,
+                "a promise counts only for the ballot that asked for it",
+            );
+        }
+    };
+    promises.insert(from, accepted);
+
+    let is_complete = cx
+        .config()
+        .prepare_quorum
+        .is_reached(promises.keys().copied().collect(), cx.config().nodes);
+    let highest = promises.values().flatten().max().map(|vote| vote.value);
+    let phase = match highest.or(node.waiting.iter().find_map(WaitingClient::value)) {
+        _ if !is_complete => ProposerPhase::Preparing { ballot, promises },
+        Some(value) => ProposerPhase::Proposing(Proposal { ballot, value }),
+        None => ProposerPhase::Idle,
+    };
+
+    let is_answered = |waiting: &&WaitingClient| {
+        phase == ProposerPhase::Idle && waiting.request == Request::Read && waiting.since < ballot
+    };
+    let answered = node.waiting.iter().filter(is_answered);
+    let answered: Vec<_> = answered
+        .map(|waiting| (waiting.client, waiting.sequence))
+        .collect();
+    rules.require(
+        "an empty ballot answers the reads that arrived before it began",
+        move |after| after.replies().map(|(operation, _)| operation).eq(answered),
+    );
+    rules.require("with the promises of a quorum, a proposer proposes the highest vote, or else its own value", move |after| {
+        after.node.proposer.phase == phase
+    });
+}
+
+fn on_vote(node: &Paxos, from: NodeId, vote: Proposal, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {
+    let has_voted = |acceptor: &NodeId| {
+        let last = node.learner.heard.get(acceptor.index()).copied().flatten();
+        last == Some(vote) || *acceptor == from && last < Some(vote)
+    };
+    let is_chosen = cx
+        .config()
+        .accept_quorum
+        .is_reached(cx.nodes().filter(has_voted).collect(), cx.config().nodes);
+    let announces = is_chosen
+        && !cx.config().votes_to_all
+        && node.proposer.phase == ProposerPhase::Proposing(vote);
+    let known = node.learner.value();
+
+    rules.require(
+        "a value is learned when the latest votes of a quorum are for its ballot",
+        move |after| {
+            let told = after.receivers(|message| *message == Message::Chosen { value: vote.value });
+            let has_learned = if is_chosen {
+                has_decided(vote.value, after)
+            } else {
+                after.node.learner.value() == known
+            };
+            has_learned
+                && waits_to_learn(after)
+                && told
+                    == if announces {
+                        peers(after)
+                    } else {
+                        NodeSet::EMPTY
+                    }
+        },
+    );
+}
+
+/// Returns the chosen value, if the node knows it and may use it without a ballot.
+fn known(node: &Paxos, cx: &Cx<'_>) -> Option<i64> {
+    node.learner.value().filter(|_| !cx.config().fresh_ballots)
+}
+
+fn has_decided(value: i64, after: &Outcome<'_, Paxos>) -> bool {
+    let node = after.node;
+    node.learner.value() == Some(value)
+        && node.waiting.is_empty()
+        && node.proposer.phase == ProposerPhase::Idle
+}
+
+fn waits_to_learn(after: &Outcome<'_, Paxos>) -> bool {
+    after.has_armed(Timer::Learn) == after.node.learner.learned.is_none()
+}
+
+fn peers(after: &Outcome<'_, Paxos>) -> NodeSet {
+    NodeSet::all(after.config.nodes).without(NodeSet::of(after.me))
 }
