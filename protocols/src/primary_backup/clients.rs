@@ -20,9 +20,9 @@ pub(super) struct WaitingRead {
     sequence: u32,
     key: Key,
     /// The operation up to which the log must be applied.
-    index: Index,
+    pub(super) index: Index,
     /// The round that a majority must have answered.
-    round: u64,
+    pub(super) round: u64,
 }
 
 impl PrimaryBackup {

@@ -193,6 +193,10 @@ impl Node for PrimaryBackup {
         rules::list(self, input, cx, rules);
     }
 
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
+    }
+
     fn view<'a>(&'a self, store: &'a Store) -> View<'a> {
         let facet = match self.role {
             Role::Leader => Facet::Primary {
