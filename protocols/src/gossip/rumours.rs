@@ -20,8 +20,8 @@ use crate::contract::TimerRange;
 /// A record that a node still spreads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Rumour {
-    cell: Cell,
-    stamp: Stamp,
+    pub(super) cell: Cell,
+    pub(super) stamp: Stamp,
     /// The node that sent the record; `None` if a client wrote it here.
     from: Option<NodeId>,
     /// The nodes that this node has told, in order. Only variants that tell several peers in a round use this.

@@ -1,19 +1,14 @@
-//! The [step rules](crate::rules) of gossip.
+//! Rules for the collection of tombstones.
 
 use tribunal_histories::{NODES_MAX, NodeId};
 
-use super::disk::Write;
-use super::message::{Message, TombstoneHolder};
-use super::table::Record;
-use super::{Cx, Gossip};
-use crate::contract::Input;
+use crate::gossip::Gossip;
+use crate::gossip::disk::Write;
+use crate::gossip::message::{Message, TombstoneHolder};
+use crate::gossip::table::Record;
 use crate::rules::{Outcome, Rules};
 
-pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mut Rules<Gossip>) {
-    if let Input::Message { from, message } = input {
-        on_message(node, *from, message, cx, rules);
-    }
-
+pub(super) fn always(rules: &mut Rules<Gossip>) {
     rules.require(
         "with collection on, every message lists the tombstones of its sender",
         |after| {
@@ -37,49 +32,20 @@ pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mu
             })
         },
     );
-    let (sent, clock) = (node.sent, cx.durable().clock);
-    rules.require("the numbers of messages grow", move |after| {
-        let mut numbers = after.sent().map(|(_, message)| message.number);
-        numbers.all(|number| {
-            number.boot == after.durable.boots
-                && (sent + 1..=after.node.sent).contains(&number.count)
-        })
-    });
     rules.require(
-        "the clock is not behind any record that the node has had",
-        move |after| {
-            let mut records = after.durable.table.records().iter();
-            let stored = after.durable.clock;
-            (clock..=after.node.clock).contains(&stored)
-                && records.all(|record| record.stamp.time <= stored)
+        "a tombstone is collected as soon as all nodes have it",
+        |after| {
+            tombstones(after).all(|own| {
+                let known = after.node.holders.get(&own.cell);
+                known.is_none_or(|known| {
+                    known.stamp != own.stamp || known.by.len() < after.config.nodes
+                })
+            })
         },
     );
-    rules.skip_dependent_write(|write, after| {
-        matches!(write, Write::Serve { .. }) && after.durable.served > after.synced.served + 1
-    });
 }
 
-pub(super) fn on_boot(rules: &mut Rules<Gossip>) {
-    rules.require(
-        "a node counts its starts, and continues with the clock on its disk",
-        |after| after.durable.boots > after.synced.boots && after.node.clock >= after.durable.clock,
-    );
-}
-
-fn on_message(
-    node: &Gossip,
-    from: NodeId,
-    message: &Message,
-    cx: &Cx<'_>,
-    rules: &mut Rules<Gossip>,
-) {
-    let floor = cx.durable().floors.get(&from);
-    if floor.is_some_and(|floor| message.number < *floor) {
-        return rules.ignore(
-            node,
-            "a message from before a collected tombstone changes nothing",
-        );
-    }
+pub(super) fn on_message(message: &Message, rules: &mut Rules<Gossip>) {
     if message.held.is_empty() {
         return;
     }
