@@ -14,6 +14,8 @@ impl Explored for Membership {
             "--nodes 2 --grain exchanges --op 'take s0' --op 'take s1' --op 'take s0' --timeouts 2";
         "bad-requests" "slots and nodes that do not exist"
             "--nodes 2 --grain exchanges --op 'take s2; take s3; join n3; take s0' --timeouts 0";
+        "newcomers" "two nodes join the only founder, and one takes a slot"
+            "--grain exchanges --op 'join n3; join n2; take s1' --timeouts tick=1 --crashes 1 --set founders=1";
         "removal" "a member is removed"
             "--grain exchanges --op 'remove n3' --timeouts tick=2 --set timeout_ticks=8 --set ping_ticks=1";
         "swim-suspicions" "suspicions, in the style of SWIM"
