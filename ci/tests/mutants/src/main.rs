@@ -27,7 +27,7 @@ use crate::changes::{Change, Kind};
 use crate::variables::Fields;
 
 /// The protocols that come with Tribunal, and what is no part of how they work: bugs that are planted already, searches,
-/// step rules, settings, and texts.
+/// settings, and texts. Subfolders, such as that of the step rules, are not read.
 const PROTOCOLS: [&str; 8] = [
     "gossip",
     "membership",
@@ -38,14 +38,13 @@ const PROTOCOLS: [&str; 8] = [
     "two_phase_commit",
     "zab",
 ];
-const SKIPPED: [&str; 9] = [
+const SKIPPED: [&str; 8] = [
     "bugs.rs",
     "churn.rs",
     "config.rs",
     "explored.rs",
     "message.rs",
     "probes.rs",
-    "rules.rs",
     "staged.rs",
     "tests.rs",
 ];

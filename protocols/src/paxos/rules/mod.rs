@@ -198,7 +198,7 @@ fn on_promise(
             promises,
         } if *own == ballot => promises.clone(),
         _ => {
-            return rules.ignore(
+            return rules.discard(
                 node,
                 "a promise counts only for the ballot that asked for it",
             );
