@@ -63,6 +63,15 @@ impl<N: Node> Rules<N> {
         });
     }
 
+    /// Requires the same as [`ignore`](Self::ignore), and that the step sends nothing, not even a rejection.
+    pub fn discard(&mut self, node: &N, statement: &'static str) {
+        let before = node.clone();
+        self.require(statement, move |after| {
+            let mut effects = after.effects.iter();
+            *after.node == before && effects.all(|effect| matches!(effect, Effect::Note(_)))
+        });
+    }
+
     /// Requires the last write of the step to have no effect on the synced disk, if it builds on an unsynced write. A
     /// crash may lose that one and keep this one.
     pub fn skip_dependent_write(
@@ -210,6 +219,16 @@ mod tests {
         ]
     }
 
+    fn started() -> Paxos {
+        Paxos::boot(&mut Context::new(
+            N1,
+            &Config::of(3),
+            &mut Surroundings::default(),
+            &mut Disk::default(),
+            &mut Vec::new(),
+        ))
+    }
+
     fn counting_stale_promises() -> Config {
         Config::of(3).with_bugs(Bugs::NONE.with(PaxosBug::StalePromiseCounted.into()))
     }
@@ -270,6 +289,34 @@ mod tests {
             checks.map(Option::unwrap),
             [RuleCheck::Kept, RuleCheck::Broken(_), RuleCheck::Kept]
         ));
+    }
+
+    #[test]
+    fn a_rejection_is_allowed_for_an_ignored_message_but_not_for_a_discarded_one() {
+        let (config, node) = (Config::of(3), started());
+        let disk = Disk::<Paxos>::default();
+        let rejection = [Effect::Send {
+            to: NodeId(1),
+            message: Message::Refused {
+                ballot: 2,
+                promised: 3,
+            },
+        }];
+        let check = |list: fn(&mut Rules<Paxos>, &Paxos, &'static str)| {
+            let mut rules = Rules::default();
+            list(&mut rules, &node, "stale");
+            rules.check(&Outcome {
+                me: N1,
+                config: &config,
+                node: &node,
+                durable: disk.written(),
+                synced: disk.synced(),
+                effects: &rejection,
+            })
+        };
+
+        assert_eq!(check(Rules::ignore), Some(RuleCheck::Kept));
+        assert_eq!(check(Rules::discard), Some(RuleCheck::Broken("stale")));
     }
 
     #[test]

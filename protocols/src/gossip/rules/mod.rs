@@ -74,7 +74,7 @@ fn on_message(
 ) {
     let floor = cx.durable().floors.get(&from);
     if floor.is_some_and(|floor| message.number < *floor) {
-        return rules.ignore(
+        return rules.discard(
             node,
             "a message from before a collected tombstone changes nothing",
         );
@@ -120,7 +120,7 @@ fn on_request(
             )
         }
         (_, Some((last, _))) if *last > sequence => {
-            return rules.ignore(node, "an old request changes nothing");
+            return rules.discard(node, "an old request changes nothing");
         }
         (_, Some((_, output))) => (output.clone(), None),
         (Ask::Cas(expected, _), None) if old != Some(expected) => (Output::Mismatch, None),

@@ -46,7 +46,12 @@ fn on_message(
     rules: &mut Rules<MultiPaxos>,
 ) {
     if let Some(statement) = why_ignored(node, message, cx) {
-        return rules.ignore(node, statement);
+        return match message {
+            Message::Prepare { .. } | Message::Accept { .. } | Message::Heartbeat { .. } => {
+                rules.ignore(node, statement)
+            }
+            _ => rules.discard(node, statement),
+        };
     }
 
     match *message {

@@ -103,7 +103,11 @@ fn on_message(
 ) {
     let view = message.view();
     if let Some(statement) = why_ignored(node, from, message, cx) {
-        return rules.ignore(node, statement);
+        return if view < cx.durable().view {
+            rules.ignore(node, statement)
+        } else {
+            rules.discard(node, statement)
+        };
     }
 
     let is_later = view > cx.durable().view;

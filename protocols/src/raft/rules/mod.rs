@@ -51,10 +51,11 @@ pub(super) fn on_boot(rules: &mut Rules<Raft>) {
 fn on_message(node: &Raft, from: NodeId, message: &Message, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
     if let Some(statement) = why_ignored(node, from, message, cx) {
         // Any step may begin with a compaction.
-        if !storage::is_due(node, cx) {
-            rules.ignore(node, statement);
-        }
-        return;
+        return match message {
+            _ if storage::is_due(node, cx) => {}
+            Message::Append(_) | Message::Install { .. } => rules.ignore(node, statement),
+            _ => rules.discard(node, statement),
+        };
     }
 
     let is_current = message.term() == cx.durable().term;

@@ -63,10 +63,7 @@ pub(super) fn on_request(
         session.answer.clone().unwrap_or(Answer::Aborted),
     );
     if last.sequence > transaction.sequence || node.open.contains_key(&last) {
-        rules.require(
-            "a request that is old or in progress has no effect",
-            |after| after.effects.is_empty(),
-        );
+        rules.discard(node, "a request that is old or in progress has no effect");
     } else if (request, &answer) == (Request::Read, &Answer::Aborted) {
         on_retry(node, last, cx, rules);
     } else {
@@ -99,7 +96,7 @@ pub(super) fn on_retry(
             rules,
         );
     } else {
-        rules.ignore(node, "only a client's last read is tried again");
+        rules.discard(node, "only a client's last read is tried again");
     }
 }
 
@@ -134,7 +131,7 @@ pub(super) fn on_vote(
         .get(&transaction)
         .filter(|open| open.proposed.is_none())
     else {
-        return rules.ignore(node, "a vote counts only until the coordinator has decided");
+        return rules.discard(node, "a vote counts only until the coordinator has decided");
     };
 
     let (participants, commit) = (open.request.participants(cx.config()), voter.is_some());
@@ -179,7 +176,7 @@ pub(super) fn decides(
     rules: &mut Rules<TwoPhaseCommit>,
 ) {
     let Some(open) = node.open.get(&transaction) else {
-        return rules.ignore(node, "a transaction is decided once");
+        return rules.discard(node, "a transaction is decided once");
     };
 
     // After a crash, the backup may commit a read whose balances are lost.

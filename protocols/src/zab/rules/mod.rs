@@ -80,7 +80,12 @@ fn duration(timer: Timer, after: &Outcome<'_, Zab>) -> TimerRange {
 
 fn on_message(node: &Zab, from: NodeId, message: &Message, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
     if let Some(statement) = why_ignored(node, from, message, cx) {
-        rules.ignore(node, statement);
+        match message {
+            Message::Notification(_) | Message::FollowerInfo { .. } | Message::Propose(_) => {
+                rules.ignore(node, statement)
+            }
+            _ => rules.discard(node, statement),
+        }
         return answers_late_node(node, from, message, cx, rules);
     }
 
