@@ -56,12 +56,17 @@ fn on_belief(node: &Membership, belief: MemberView, cx: &Cx<'_>, rules: &mut Rul
     };
 
     rules.require(
-        "a later incarnation or a graver status overrides, and a node refutes what is said against it (§4.2)",
+        "a later incarnation or a worse status overrides, and a node refutes suspicions (§4.2)",
         move |after| {
-            let now = after.node.table.find(member).map(|now| (now.incarnation, now.status));
+            let now = after
+                .node
+                .table
+                .find(member)
+                .map(|now| (now.incarnation, now.status));
             has_new_life(after)
                 || now == Some(expected)
-                    && after.has_armed(Timer::Suspicion(member)) == (overrides && expected.1 == MemberStatus::Suspect)
+                    && after.has_armed(Timer::Suspicion(member))
+                        == (overrides && expected.1 == MemberStatus::Suspect)
                     && (!is_refuted || after.durable.incarnation == (known.generation, expected.0))
         },
     );
@@ -142,19 +147,26 @@ pub(super) fn on_period(node: &Membership, cx: &Cx<'_>, rules: &mut Rules<Member
     let (number, others) = (node.probing.number, peers(node, cx.me()));
     let waiting = node.probing.waiting.and(others);
     let due = if waiting.is_empty() { others } else { waiting };
-    rules.require("each member is probed once before any is probed again (§4.3)", move |after| {
-        let probing = &after.node.probing;
-        let Some(target) = probing.target else {
-            return due.is_empty();
-        };
+    rules.require(
+        "each member is probed once before any is probed again (§4.3)",
+        move |after| {
+            let probing = &after.node.probing;
+            let Some(target) = probing.target else {
+                return due.is_empty();
+            };
 
-        let pinged = after.receivers(|message| matches!(message, Message::Ping { number, .. } if *number == probing.number));
-        due.contains(target)
-            && (pinged, probing.waiting) == (NodeSet::of(target), due.without(NodeSet::of(target)))
-            && probing.number > number
-            && !probing.asked
-            && after.has_armed(Timer::Answer)
-    });
+            let pinged = after.receivers(|message| match *message {
+                Message::Ping { number, .. } => number == probing.number,
+                _ => false,
+            });
+            due.contains(target)
+                && (pinged, probing.waiting)
+                    == (NodeSet::of(target), due.without(NodeSet::of(target)))
+                && probing.number > number
+                && !probing.asked
+                && after.has_armed(Timer::Answer)
+        },
+    );
 }
 
 pub(super) fn on_silence(node: &Membership, cx: &Cx<'_>, rules: &mut Rules<Membership>) {
@@ -162,14 +174,18 @@ pub(super) fn on_silence(node: &Membership, cx: &Cx<'_>, rules: &mut Rules<Membe
         helpers(node, cx),
         (node.probing.target, node.probing.number),
     );
-    rules.require("a node asks others to ping a silent member before it suspects it (§3.1)", move |after| {
-        let asked = after.receivers(|message| {
-            matches!(*message, Message::PingFor { target, number, .. } if (Some(target), number) == probe)
-        });
-        asked.without(helpers).is_empty()
-            && asked.len() == helpers.len().min(after.config.helpers)
-            && after.node.probing.target == probe.0
-    });
+    rules.require(
+        "a node asks others to ping a silent member before it suspects it (§3.1)",
+        move |after| {
+            let asked = after.receivers(|message| match *message {
+                Message::PingFor { target, number, .. } => (Some(target), number) == probe,
+                _ => false,
+            });
+            asked.without(helpers).is_empty()
+                && asked.len() == helpers.len().min(after.config.helpers)
+                && after.node.probing.target == probe.0
+        },
+    );
 }
 
 /// Returns the members that may still be asked to ping the target of the probe.

@@ -54,43 +54,83 @@ pub(super) fn on_message(
     rules: &mut Rules<MultiPaxos>,
 ) {
     match *message {
-        Message::Prepare { ballot, first, serial, .. } => rules.require(
+        Message::Prepare {
+            ballot,
+            first,
+            serial,
+            ..
+        } => rules.require(
             "an acceptor promises a higher ballot, and records the disk of its candidate",
             move |after| {
-                let promised = after.receivers(|message| {
-                    matches!(message, Message::Promise(own) if (own.ballot, own.first, own.asked) == (ballot, first, serial))
+                let promised = after.receivers(|message| match message {
+                    Message::Promise(own) => {
+                        (own.ballot, own.first, own.asked) == (ballot, first, serial)
+                    }
+                    _ => false,
                 });
                 promised.contains(from)
                     && after.node.role == Role::Follower
                     && after.durable.disks.get(&from).copied().unwrap_or(0) >= serial
             },
         ),
-        Message::Accept { ballot, ref proposals, chosen } => {
+        Message::Accept {
+            ballot,
+            ref proposals,
+            chosen,
+        } => {
             let votes = proposals.clone();
-            rules.require("an acceptor votes in a ballot that is not below its promise", move |after| {
-                let is_stored = |&(slot, value): &_| after.durable.votes.get(&slot) == Some(&Vote { ballot, value });
-                after.durable.promised == ballot
-                    && votes.iter().all(is_stored)
-                    && after.has_sent(from, &Message::Accepted { ballot, votes })
-            });
+            rules.require(
+                "an acceptor votes in a ballot that is not below its promise",
+                move |after| {
+                    let is_stored = |&(slot, value): &_| {
+                        after.durable.votes.get(&slot) == Some(&Vote { ballot, value })
+                    };
+                    after.durable.promised == ballot
+                        && votes.iter().all(is_stored)
+                        && after.has_sent(from, &Message::Accepted { ballot, votes })
+                },
+            );
             follows(node, from, cx, rules);
             learns(node, ballot, chosen, cx, rules);
         }
-        Message::Heartbeat { ballot, chosen, round } => {
-            let round = if node.role == Role::Recovering { 0 } else { round };
-            rules.require("a node confirms a heartbeat, unless it has lost its disk", move |after| {
-                let chosen = after.durable.ledger.end();
-                after.has_sent(from, &Message::Alive { ballot, chosen, round })
-            });
+        Message::Heartbeat {
+            ballot,
+            chosen,
+            round,
+        } => {
+            let round = if node.role == Role::Recovering {
+                0
+            } else {
+                round
+            };
+            rules.require(
+                "a node confirms a heartbeat, unless it has lost its disk",
+                move |after| {
+                    let chosen = after.durable.ledger.end();
+                    after.has_sent(
+                        from,
+                        &Message::Alive {
+                            ballot,
+                            chosen,
+                            round,
+                        },
+                    )
+                },
+            );
             follows(node, from, cx, rules);
             learns(node, ballot, chosen, cx, rules);
         }
         Message::Chosen { ballot, chosen } => learns(node, ballot, chosen, cx, rules),
-        Message::Learn { after: slot, ref values, .. } if slot <= cx.durable().ledger.end() => {
+        Message::Learn {
+            after: slot,
+            ref values,
+            ..
+        } if slot <= cx.durable().ledger.end() => {
             let values = values.clone();
-            rules.require("a node learns the values that continue its ledger", move |after| {
-                after.durable.ledger.after(slot, values.len()) == values
-            });
+            rules.require(
+                "a node learns the values that continue its ledger",
+                move |after| after.durable.ledger.after(slot, values.len()) == values,
+            );
         }
         _ => {}
     }

@@ -71,7 +71,7 @@ pub(super) fn on_promise(
     } else {
         let wins = !is_outdated && all.has_majority_in(standing);
         rules.require(
-            "a candidate leads with the promises of a majority on their current disks, and adopts their highest votes",
+            "a candidate leads with promises from a majority of current disks, and adopts their votes",
             move |after| (after.node.role == Role::Leader) == wins && (!wins || adopts(&votes, after)),
         );
     }
@@ -149,10 +149,17 @@ pub(super) fn answers_clients(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) 
         node.executed.len(),
         node.leadership.waiting.len() + node.leadership.reads.len(),
     );
-    rules.require("a leader answers the commands that it executes, and all waiting clients when it steps down", move |after| {
-        let due = if after.node.role == Role::Leader { after.node.executed.len() - executed } else { waiting };
-        after.replies().count() >= due
-    });
+    rules.require(
+        "a leader answers what it executes, and all waiting clients when it steps down",
+        move |after| {
+            let due = if after.node.role == Role::Leader {
+                after.node.executed.len() - executed
+            } else {
+                waiting
+            };
+            after.replies().count() >= due
+        },
+    );
 }
 
 pub(super) fn on_votes(

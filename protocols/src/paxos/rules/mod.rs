@@ -228,9 +228,10 @@ fn on_promise(
         "an empty ballot answers the reads that arrived before it began",
         move |after| after.replies().map(|(operation, _)| operation).eq(answered),
     );
-    rules.require("with the promises of a quorum, a proposer proposes the highest vote, or else its own value", move |after| {
-        after.node.proposer.phase == phase
-    });
+    rules.require(
+        "a proposer with a quorum of promises proposes the highest vote, or else its own value",
+        move |after| after.node.proposer.phase == phase,
+    );
 }
 
 fn on_vote(node: &Paxos, from: NodeId, vote: Proposal, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {

@@ -149,14 +149,20 @@ pub(super) fn on_join(
         .take_while(|(index, entry)| view_at(*index) == Some(entry.view))
         .count() as Index;
 
-    rules.require("the primary sends a new backup all operations after those that they share", move |after| {
-        let log = &after.durable.log;
-        let told = after.receivers(|message| {
-            matches!(message, Message::Sync(missing)
-                if (missing.after, missing.commit) == (shared, after.node.commit) && missing.entries == log.entries_after(shared))
-        });
-        told.contains(from)
-    });
+    rules.require(
+        "the primary sends a new backup all operations after those that they share",
+        move |after| {
+            let log = &after.durable.log;
+            let told = after.receivers(|message| match message {
+                Message::Sync(missing) => {
+                    (missing.after, missing.commit) == (shared, after.node.commit)
+                        && missing.entries == log.entries_after(shared)
+                }
+                _ => false,
+            });
+            told.contains(from)
+        },
+    );
 }
 
 pub(super) fn on_accepted(

@@ -33,12 +33,13 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
 
     let old = node.in_force;
     rules.require(
-        "the next configuration waits for the last one, an entry of the leader's term, and new voters (§4.1, §4.2.1)",
+        "a change waits for the last one, an entry of this term, and new voters (§4.1, §4.2.1)",
         move |after| {
             let node = after.node;
             node.role != Role::Leader
                 || node.in_force == old
-                || node.commit >= old.index.max(node.leadership.first_index) && is_next(old.voters, after)
+                || node.commit >= old.index.max(node.leadership.first_index)
+                    && is_next(old.voters, after)
         },
     );
 

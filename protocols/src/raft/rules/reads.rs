@@ -18,14 +18,15 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
 
     let round = node.leadership.round;
     rules.require(
-        "a lease begins before its round of heartbeats, holds once a quorum has answered, and ends with a transfer (§6.4.1)",
+        "a lease begins before its round, needs a quorum, and ends with a transfer (§6.4.1)",
         move |after| {
             let leadership = &after.node.leadership;
             let may_have_one = after.config.lease_reads && !leadership.handed_over;
             (0..).zip(&leadership.leases).all(|(number, lease)| {
                 (!after.has_armed(Timer::Lease(number)) || lease.round > round)
                     && (lease.round == 0 || may_have_one)
-                    && (!lease.held || lease.round > 0 && is_confirmed(lease.round, voters(after), after))
+                    && (!lease.held
+                        || lease.round > 0 && is_confirmed(lease.round, voters(after), after))
             })
         },
     );

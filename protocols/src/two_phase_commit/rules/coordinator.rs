@@ -184,12 +184,21 @@ pub(super) fn decides(
         open.request,
         open.proposed.is_some() && open.balances.is_empty(),
     );
-    rules.require("a coordinator tells all participants its decision, and logs it unless it is a presumed abort", move |after| {
-        let is_logged = commit || after.config.scheme != Scheme::PresumedAbort;
-        after.receivers(|message| *message == Message::Outcome { transaction, commit }) == request.participants(after.config)
-            && after.durable.unacknowledged().contains_key(&transaction) == is_logged
-            && after.has_armed(Timer::Resend) == is_logged
-    });
+    rules.require(
+        "a decision goes to all participants, and into the log unless it is a presumed abort",
+        move |after| {
+            let is_logged = commit || after.config.scheme != Scheme::PresumedAbort;
+            after.receivers(|message| {
+                *message
+                    == Message::Outcome {
+                        transaction,
+                        commit,
+                    }
+            }) == request.participants(after.config)
+                && after.durable.unacknowledged().contains_key(&transaction) == is_logged
+                && after.has_armed(Timer::Resend) == is_logged
+        },
+    );
     rules.require(
         "the client hears the decision, except that an aborted read is tried again",
         move |after| {

@@ -28,21 +28,37 @@ pub(super) fn on_prepare(
 
 fn votes(transaction: TransactionId, request: Request, rules: &mut Rules<TwoPhaseCommit>) {
     rules.require(
-        "a participant waits for the locks of younger transactions, and refuses only for older ones and overdrafts",
+        "a participant waits for younger lock holders, and refuses for older ones or overdrafts",
         move |after| {
             let (ledger, coordinator) = (after.durable, after.config.coordinator(transaction));
             let others = ledger.prepared().filter(|(other, _)| *other != transaction);
-            let oldest = others.filter(|(_, held)| conflict(request, **held, after)).map(|(other, _)| other).min();
-            let agreed = after.receivers(|message| {
-                matches!(message, Message::Yes { transaction: id, .. } | Message::Found { transaction: id, .. } if *id == transaction)
+            let oldest = others
+                .filter(|(_, held)| conflict(request, **held, after))
+                .map(|(other, _)| other)
+                .min();
+            let agreed = after.receivers(|message| match message {
+                Message::Yes {
+                    transaction: id, ..
+                }
+                | Message::Found {
+                    transaction: id, ..
+                } => *id == transaction,
+                _ => false,
             });
 
             match oldest {
-                Some(holder) if transaction < holder => after.node.waiting.get(&transaction) == Some(&request),
-                None if !overdraws(request, ledger, after.me, after.config) => {
-                    ledger.is_prepared(transaction) && agreed.contains(coordinator) && after.has_armed(Timer::Doubt(transaction))
+                Some(holder) if transaction < holder => {
+                    after.node.waiting.get(&transaction) == Some(&request)
                 }
-                _ => ledger.outcome(transaction) == Some(false) && after.has_sent(coordinator, &Message::No { transaction }),
+                None if !overdraws(request, ledger, after.me, after.config) => {
+                    ledger.is_prepared(transaction)
+                        && agreed.contains(coordinator)
+                        && after.has_armed(Timer::Doubt(transaction))
+                }
+                _ => {
+                    ledger.outcome(transaction) == Some(false)
+                        && after.has_sent(coordinator, &Message::No { transaction })
+                }
             }
         },
     );

@@ -82,11 +82,13 @@ pub(super) fn as_follower(
                 node.promised
             };
             rules.require(
-                "a follower promises only a higher epoch, and leaves a leader with a lower one (f.1.2)",
+                "a follower promises only a higher epoch, and leaves for a lower one (f.1.2)",
                 move |after| {
-                    let joined = following(after).map(|following| (following.epoch, following.phase));
+                    let joined =
+                        following(after).map(|following| (following.epoch, following.phase));
                     joined == (epoch >= accepted).then_some((epoch, Phase::Synchronization))
-                        && (after.durable.accepted_epoch, after.node.promised) == (accepted.max(epoch), promised)
+                        && (after.durable.accepted_epoch, after.node.promised)
+                            == (accepted.max(epoch), promised)
                 },
             );
         }
@@ -151,10 +153,11 @@ pub(super) fn as_leader(
                 .collect();
 
             rules.require(
-                "a leader is established once a quorum has its initial history, and tells each follower (l.2.2, l.3.4)",
+                "a leader is established once a quorum has its history, and says so (l.2.2, l.3.4)",
                 move |after| {
                     (after.node.phase() == Phase::Broadcast) == is_established
-                        && after.receivers(|message| matches!(message, Message::UpToDate { .. })) == others(told, after)
+                        && after.receivers(|message| matches!(message, Message::UpToDate { .. }))
+                            == others(told, after)
                 },
             );
         }
@@ -206,13 +209,18 @@ fn on_promise(
     };
 
     rules.require(
-        "synchronization begins when a quorum has promised, and none of it has a newer history (l.1.2)",
+        "synchronization begins when a quorum without a newer history has promised (l.1.2)",
         move |after| {
             let has_begun = |leading: &Leading| {
-                (leading.initial, leading.epoch) == (after.durable.history.last_index(), after.durable.current_epoch)
+                (leading.initial, leading.epoch)
+                    == (
+                        after.durable.history.last_index(),
+                        after.durable.current_epoch,
+                    )
                     && synchronized(after) == others(leading.ends.keys().copied(), after)
             };
-            after.node.phase() == phase && (phase != Phase::Synchronization || leading(after).is_some_and(has_begun))
+            after.node.phase() == phase
+                && (phase != Phase::Synchronization || leading(after).is_some_and(has_begun))
         },
     );
 }
