@@ -59,20 +59,7 @@ pub(super) fn on_message(
             first,
             serial,
             ..
-        } => rules.require(
-            "an acceptor promises a higher ballot, and records the disk of its candidate",
-            move |after| {
-                let promised = after.receivers(|message| match message {
-                    Message::Promise(own) => {
-                        (own.ballot, own.first, own.asked) == (ballot, first, serial)
-                    }
-                    _ => false,
-                });
-                promised.contains(from)
-                    && after.node.role == Role::Follower
-                    && after.durable.disks.get(&from).copied().unwrap_or(0) >= serial
-            },
-        ),
+        } => on_prepare(from, ballot, first, serial, rules),
         Message::Accept {
             ballot,
             ref proposals,
@@ -134,6 +121,29 @@ pub(super) fn on_message(
         }
         _ => {}
     }
+}
+
+fn on_prepare(
+    from: NodeId,
+    ballot: Ballot,
+    first: Slot,
+    serial: u32,
+    rules: &mut Rules<MultiPaxos>,
+) {
+    rules.require(
+        "an acceptor promises a higher ballot, and records the disk of its candidate",
+        move |after| {
+            let promised = after.receivers(|message| match message {
+                Message::Promise(own) => {
+                    (own.ballot, own.first, own.asked) == (ballot, first, serial)
+                }
+                _ => false,
+            });
+            promised.contains(from)
+                && after.node.role == Role::Follower
+                && after.durable.disks.get(&from).copied().unwrap_or(0) >= serial
+        },
+    );
 }
 
 fn follows(node: &MultiPaxos, leader: NodeId, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
