@@ -91,6 +91,8 @@ impl<N: Node> Host<N> {
             N::boot_rules(&mut rules);
         }
         host.check(rules, disk, effects);
+        // A correct start alone is no evidence, or a search in which nothing happens would pass.
+        host.rule_check.take_if(|check| *check == RuleCheck::Kept);
 
         disk.accept(effects);
         host
