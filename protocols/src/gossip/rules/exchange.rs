@@ -114,6 +114,7 @@ pub(super) fn on_message(from: NodeId, body: &Body, cx: &Cx<'_>, rules: &mut Rul
         "a node stores the records that are newer than its own",
         move |after| stored(after).eq(&new),
     );
+
     rules.require(
         "a node answers with what the peer lacks, and asks for what it lacks itself",
         move |after| {

@@ -44,6 +44,7 @@ pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mu
                 && (sent + 1..=after.node.sent).contains(&number.count)
         })
     });
+
     rules.require(
         "the clock is not behind any record that the node has had",
         move |after| {
@@ -53,6 +54,7 @@ pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mu
                 && records.all(|record| record.stamp.time <= stored)
         },
     );
+
     rules.skip_dependent_write(|write, after| {
         matches!(write, Write::Serve { .. }) && after.durable.served > after.synced.served + 1
     });

@@ -17,6 +17,7 @@ pub(super) fn always(rules: &mut Rules<Gossip>) {
                 .all(|(_, message)| lists_tombstones(message, after))
         },
     );
+
     rules.require(
         "a collected tombstone fences off the earlier messages of all other nodes",
         |after| {
@@ -32,6 +33,7 @@ pub(super) fn always(rules: &mut Rules<Gossip>) {
             })
         },
     );
+
     rules.require(
         "a tombstone is collected as soon as all nodes have it",
         |after| {

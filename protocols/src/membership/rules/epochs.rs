@@ -28,6 +28,7 @@ pub(super) fn on_boot(rules: &mut Rules<Membership>) {
             slots.len() == usize::from(count) && (0..).zip(slots).all(is_restored)
         },
     );
+
     rules.require(
         "a node starts in no earlier epoch than its last vote and its claims",
         |after| {

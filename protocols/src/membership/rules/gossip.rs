@@ -20,6 +20,7 @@ pub(super) fn always(rules: &mut Rules<Membership>) {
             _ => true,
         })
     });
+
     rules.require(
         "a new life is stored, and ends the probes and invitations of the last one",
         |after| {

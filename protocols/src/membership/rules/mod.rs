@@ -71,6 +71,7 @@ pub(super) fn on_boot(rules: &mut Rules<Membership>) {
             })
         },
     );
+
     rules.require(
         "a node starts in its last incarnation, with the configured masters and window",
         |after| {

@@ -174,6 +174,7 @@ pub(super) fn on_silence(node: &Membership, cx: &Cx<'_>, rules: &mut Rules<Membe
         helpers(node, cx),
         (node.probing.target, node.probing.number),
     );
+
     rules.require(
         "a node asks others to ping a silent member before it suspects it (§3.1)",
         move |after| {
@@ -206,6 +207,7 @@ pub(super) fn on_suspicion(node: &Membership, member: NodeId, rules: &mut Rules<
         },
         _ => known,
     });
+
     rules.require(
         "a suspicion that is not refuted in time is confirmed (§4.2)",
         move |after| after.node.table.find(member) == expected.as_ref(),

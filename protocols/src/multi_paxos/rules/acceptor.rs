@@ -12,9 +12,11 @@ pub(super) fn always(cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
     rules.require("a promise is never lowered", move |after| {
         after.durable.promised >= promised
     });
+
     rules.require("the disk records the end of a recovery", |after| {
         after.durable.amnesic == (after.node.role == Role::Recovering)
     });
+
     rules.require(
         "a chosen value is applied as soon as all earlier ones are",
         |after| {
@@ -22,6 +24,7 @@ pub(super) fn always(cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
             first.is_none_or(|(slot, _)| *slot > after.durable.ledger.end() + 1)
         },
     );
+
     rules.require(
         "a promise reports the acceptor's votes and the disks that it knows",
         |after| {
@@ -31,6 +34,7 @@ pub(super) fn always(cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
             })
         },
     );
+
     rules.skip_dependent_write(|write, after| {
         matches!(write, Write::Learn { after: slot, .. } if *slot > after.synced.ledger.end())
     });

@@ -149,6 +149,7 @@ pub(super) fn answers_clients(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) 
         node.executed.len(),
         node.leadership.waiting.len() + node.leadership.reads.len(),
     );
+
     rules.require(
         "a leader answers what it executes, and all waiting clients when it steps down",
         move |after| {

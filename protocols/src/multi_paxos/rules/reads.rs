@@ -48,6 +48,7 @@ pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<M
                     && !now.iter().any(|read| is_ready(read, after))
         },
     );
+
     rules.require(
         "a lease begins when a majority has answered its round",
         move |after| {
@@ -55,6 +56,7 @@ pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<M
             now <= lease_round || is_confirmed(now, after)
         },
     );
+
     rules.require(
         "each round of heartbeats has a new number, and starts the timer of its lease",
         move |after| {

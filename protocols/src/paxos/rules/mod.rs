@@ -228,6 +228,7 @@ fn on_promise(
         "an empty ballot answers the reads that arrived before it began",
         move |after| after.replies().map(|(operation, _)| operation).eq(answered),
     );
+
     rules.require(
         "a proposer with a quorum of promises proposes the highest vote, or else its own value",
         move |after| after.node.proposer.phase == phase,

@@ -65,6 +65,7 @@ pub(super) fn list(
             after.node.applied == after.node.commit && after.durable.checkpoint <= after.node.commit
         },
     );
+
     rules.skip_dependent_write(|write, after| {
         let (synced, written) = (after.synced, after.durable);
         let differs_at = |index| synced.log.record(index) != written.log.record(index);

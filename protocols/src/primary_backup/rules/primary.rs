@@ -99,6 +99,7 @@ pub(super) fn on_request(
         node.machine.answered(operation.0, operation.1),
         cx.durable().log.last_index() + 1,
     );
+
     rules.require(
         "the primary appends an operation, unless its session has the answer",
         move |after| match (output, after.durable.log.entry(next)) {
@@ -178,6 +179,7 @@ pub(super) fn on_accepted(
         state.answered[backup].max(round),
         0,
     );
+
     rules.require(
         "an acknowledgement makes a backup a member, and counts for its own index and round",
         move |after| {

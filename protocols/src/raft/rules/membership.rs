@@ -22,6 +22,7 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
         node.leadership.change.is_some(),
         node.leadership.transfer.is_some(),
     );
+
     rules.require(
         "a change and a transfer each have a time limit (§3.10, §4.2.1)",
         move |after| {

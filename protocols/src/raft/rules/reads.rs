@@ -54,6 +54,7 @@ pub(super) fn on_answer(node: &Raft, from: NodeId, round: u64, rules: &mut Rules
         let answered = after.node.leadership.answered_rounds.get(from.index());
         answered.is_none_or(|answered| *answered == highest)
     });
+
     rules.require(
         "a read that is confirmed and applied waits no longer (§6.4)",
         |after| {
@@ -91,6 +92,7 @@ pub(super) fn on_read(node: &Raft, operation: Operation, rules: &mut Rules<Raft>
             waits || has_lease || voters(after).has_quorum(NodeSet::of(after.me))
         },
     );
+
     rules.require(
         "a read waits until its index is applied (§6.4)",
         move |after| served_reads(after).next().is_none() || after.node.applied >= index,

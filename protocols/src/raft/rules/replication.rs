@@ -20,6 +20,7 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
                 || after.sent().all(|(_, message)| is_faithful(message, after))
         },
     );
+
     rules.require(
         "committed entries are applied, unless a snapshot waits for the disk (§3.5)",
         |after| {
@@ -155,6 +156,7 @@ pub(super) fn on_append(
                 && after.has_sent(from, &Message::Appended { term, match_index, round })
         },
     );
+
     rules.require(
         "a follower commits what the leader has committed, up to the last new entry (§3.5)",
         move |after| after.node.commit == old_commit.max(commit.min(match_index)),

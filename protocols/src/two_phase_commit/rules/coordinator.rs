@@ -184,6 +184,7 @@ pub(super) fn decides(
         open.request,
         open.proposed.is_some() && open.balances.is_empty(),
     );
+
     rules.require(
         "a decision goes to all participants, and into the log unless it is a presumed abort",
         move |after| {
@@ -199,6 +200,7 @@ pub(super) fn decides(
                 && after.has_armed(Timer::Resend) == is_logged
         },
     );
+
     rules.require(
         "the client hears the decision, except that an aborted read is tried again",
         move |after| {

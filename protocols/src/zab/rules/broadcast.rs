@@ -18,6 +18,7 @@ pub(super) fn always(node: &Zab, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
             (node.applied, node.deliveries) == (node.committed, node.committed)
         },
     );
+
     rules.require("the counter of a zxid does not overflow", |after| {
         after.durable.history.last_zxid().counter <= after.config.counter_max
     });

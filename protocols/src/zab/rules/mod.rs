@@ -116,7 +116,7 @@ fn answers_late_node(
         (Message::Notification(theirs), _) => {
             let is_looking = theirs.standing == ServerState::Looking;
             rules.require(
-                "a node that is behind in the election is told the current vote",
+                "a node answers a lagging voter with its current vote",
                 move |after| after.receivers(|_| true).contains(from) == is_looking,
             );
         }
@@ -124,7 +124,7 @@ fn answers_late_node(
             if from != cx.me() =>
         {
             rules.require(
-                "a late follower is told the new epoch (l.3.3)",
+                "a leader sends the new epoch to a late follower (l.3.3)",
                 move |after| after.has_sent(from, &Message::NewEpoch { epoch }),
             );
         }

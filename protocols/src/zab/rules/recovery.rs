@@ -21,6 +21,7 @@ pub(super) fn always(node: &Zab, rules: &mut Rules<Zab>) {
         "a node reports its promise and its history as they are (f.1.1, f.1.2)",
         reports_truly,
     );
+
     rules.require(
         "a leader sends a follower what turns its history into the leader's (l.2.1)",
         |after| {
