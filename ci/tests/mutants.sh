@@ -3,8 +3,9 @@
 # of them, and lets `simulate` and `explore` look for each, alone and without a hint. Prints the score, and the
 # changes that were missed. Such a change is a missing property, workload or search, or ci/tests/mutants/harmless.tsv says why not.
 # usage: [JOBS=N] [BUILT=1] ci/tests/mutants.sh [PART [SECONDS [PROTOCOL...]]]
-#        PART     0 to 7 (default) change conditions and statements, 8 to 10 values, and 11 to 15 relations, predicates and
-#                 operands; each has 200 to 300 changes, of which the harmless ones are not run
+#        PART     0 to 7 (default) change conditions and statements, 8 to 10 values, 11 to 15 relations, predicates and
+#                 operands, and 16 to 20 make values off by one, unlimited or another variant; each has 200 to 330 changes,
+#                 of which the harmless ones are not run
 #        SECONDS  the time for each search (default 30); `simulate` runs only if `explore` finds nothing
 #        BUILT    uses the last build
 set -euo pipefail

@@ -26,7 +26,7 @@
 //! | `.filter(\|node\| …)` | always, and never; likewise the other methods in `PREDICATES` |
 //! | `self.commit`, `previous` | another field or variable of the same type |
 //!
-//! What a planted bug does, behind `cx.has(…)`, stays as it is.
+//! A fourth kind is in [`slips`]. What a planted bug does, behind `cx.has(…)`, stays as it is.
 
 use std::ops::Range;
 
@@ -35,6 +35,7 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, ExprBinary, Stmt, UnOp};
 
+use crate::slips::{self, Variants};
 use crate::variables::{Fields, Variables};
 
 /// Methods that are easily confused, with their number of arguments.
@@ -66,6 +67,7 @@ pub(crate) enum Kind {
     ControlFlow,
     Value,
     Operand,
+    Slip,
 }
 
 /// A change of one place.
@@ -81,14 +83,22 @@ pub(crate) struct Change {
     /// The expression that takes their place, or none if a statement is left out.
     pub(crate) instead: Option<String>,
     pub(crate) kind: Kind,
+    /// Whether the place is a field in shorthand, like `term` in `Vote { term }`.
+    pub(crate) is_shorthand: bool,
 }
 
 /// Returns all changes of a source file, numbered from `next` on.
-pub(crate) fn of(source: &str, fields: &Fields, next: &mut u32) -> syn::Result<Vec<Change>> {
+pub(crate) fn of(
+    source: &str,
+    fields: &Fields,
+    variants: &Variants,
+    next: &mut u32,
+) -> syn::Result<Vec<Change>> {
     let file = syn::parse_file(source)?;
     let mut finder = Finder {
         source,
         fields,
+        variants,
         next,
         function: String::new(),
         variables: Variables::default(),
@@ -101,6 +111,7 @@ pub(crate) fn of(source: &str, fields: &Fields, next: &mut u32) -> syn::Result<V
 struct Finder<'a> {
     source: &'a str,
     fields: &'a Fields,
+    variants: &'a Variants,
     next: &'a mut u32,
     /// The function around the current place.
     function: String,
@@ -156,8 +167,31 @@ impl<'ast> Visit<'ast> for Finder<'_> {
         }
         self.relation(expression);
         self.predicate(expression);
+        self.slips(expression);
 
         visit::visit_expr(self, expression);
+    }
+
+    fn visit_expr_assign(&mut self, assignment: &'ast syn::ExprAssign) {
+        // A tuple on the left is a pattern.
+        if !matches!(*assignment.left, Expr::Tuple(_)) {
+            self.visit_expr(&assignment.left);
+        }
+        self.visit_expr(&assignment.right);
+    }
+
+    fn visit_local_init(&mut self, init: &'ast syn::LocalInit) {
+        self.off_by_one(&init.expr);
+        visit::visit_local_init(self, init);
+    }
+
+    fn visit_field_value(&mut self, field: &'ast syn::FieldValue) {
+        if field.colon_token.is_some() {
+            self.off_by_one(&field.expr);
+            self.visit_expr(&field.expr);
+        } else if let Some(change) = self.off_by_one(&field.expr) {
+            change.is_shorthand = true;
+        }
     }
 
     fn visit_expr_if(&mut self, branch: &'ast syn::ExprIf) {
@@ -237,6 +271,31 @@ impl Finder<'_> {
             self.variables = Variables::of(signature, body, self.fields);
             visit::visit_block(self, body);
         }
+    }
+
+    fn slips(&mut self, expression: &Expr) {
+        for value in slips::passed_values(expression) {
+            self.off_by_one(value);
+        }
+
+        let unadjusted = slips::unadjusted(expression, self.source).into_iter();
+        for instead in unadjusted
+            .map(str::to_owned)
+            .chain(self.variants.next(expression))
+        {
+            self.replace_as(Kind::Slip, expression.span(), instead);
+        }
+    }
+
+    /// Adds a change if the value is an integer, and returns it.
+    fn off_by_one(&mut self, value: &Expr) -> Option<&mut Change> {
+        if !self.variables.is_integer(value, self.fields) {
+            return None;
+        }
+
+        let instead = slips::off_by_one(&self.function, self.text(value.span()));
+        self.replace_as(Kind::Slip, value.span(), instead);
+        self.changes.last_mut()
     }
 
     /// Returns another variable or field of the same type.
@@ -422,6 +481,7 @@ impl Finder<'_> {
             place: place.byte_range(),
             instead,
             kind: Kind::ControlFlow,
+            is_shorthand: false,
         });
         *self.next += 1;
     }

@@ -15,6 +15,7 @@
 mod changes;
 mod compiler;
 mod rewritten;
+mod slips;
 mod variables;
 
 use std::fs;
@@ -24,6 +25,7 @@ use anyhow::Context;
 use syn::visit::Visit;
 
 use crate::changes::{Change, Kind};
+use crate::slips::Variants;
 use crate::variables::Fields;
 
 /// The protocols that come with Tribunal, and what is no part of how they work: bugs that are planted already, searches,
@@ -38,9 +40,8 @@ const PROTOCOLS: [&str; 8] = [
     "two_phase_commit",
     "zab",
 ];
-const SKIPPED: [&str; 8] = [
+const SKIPPED: [&str; 7] = [
     "bugs.rs",
-    "churn.rs",
     "config.rs",
     "explored.rs",
     "message.rs",
@@ -58,6 +59,9 @@ const VALUE_PARTS: u32 = 3;
 
 /// The changes of relations, predicates and operands have this many further parts.
 const OPERAND_PARTS: u32 = 5;
+
+/// The values that are almost right have this many further parts.
+const SLIP_PARTS: u32 = 5;
 
 /// Says which change is on. The sources get this function at their root.
 const SWITCH: &str = r#"
@@ -132,9 +136,14 @@ fn read_protocol(
     }
 
     paths.retain(|path| !SKIPPED.iter().any(|name| path.ends_with(name)));
+    let mut variants = Variants::default();
+    for path in &paths {
+        variants.visit_file(&syn::parse_file(&fs::read_to_string(path)?)?);
+    }
+
     let sources = paths.into_iter().map(|path| {
         let text = fs::read_to_string(&path)?;
-        let changes = changes::of(&text, &fields, next)?;
+        let changes = changes::of(&text, &fields, &variants, next)?;
         Ok(Source {
             protocol,
             path,
@@ -168,6 +177,7 @@ fn print_changes(source: &Source) {
             Kind::ControlFlow => hash % PARTS,
             Kind::Value => PARTS + hash % VALUE_PARTS,
             Kind::Operand => PARTS + VALUE_PARTS + hash % OPERAND_PARTS,
+            Kind::Slip => PARTS + VALUE_PARTS + OPERAND_PARTS + hash % SLIP_PARTS,
         };
 
         println!("{number}\t{protocol}\t{name}:{line}\t{function}\t{what}\t{part}");

@@ -64,5 +64,11 @@ fn switched(changes: &[Change], unchanged: &str) -> String {
         Some(format!("\n{0} => {instead}, {MARKER}{0}\n", change.number))
     });
     let arms: String = arms.collect();
-    format!("(match crate::mutant() {{ {arms}_ => {unchanged} }})")
+    let field = if changes[0].is_shorthand {
+        format!("{unchanged}: ")
+    } else {
+        String::new()
+    };
+
+    format!("{field}(match crate::mutant() {{ {arms}_ => {unchanged} }})")
 }

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use syn::Expr;
 use syn::visit::{self, Visit};
 
 /// The `Copy` types whose values are replaced.
@@ -33,14 +34,30 @@ const SCALARS: [&str; 21] = [
     "Zxid",
 ];
 
+/// The scalars that are integers.
+const INTEGERS: [&str; 11] = [
+    "i64",
+    "u16",
+    "u32",
+    "u64",
+    "usize",
+    "Ballot",
+    "Epoch",
+    "Index",
+    "Slot",
+    "Term",
+    "ViewNumber",
+];
+
 /// A name and its type.
 type Declaration = (String, &'static str);
 
-/// The scalar fields of a protocol's structs and variants.
+/// The scalar fields of a protocol's structs and variants, and the scalar results of its methods.
 #[derive(Default)]
 pub(crate) struct Fields {
     types: BTreeMap<String, &'static str>,
     siblings: BTreeMap<String, String>,
+    results: BTreeMap<String, &'static str>,
 }
 
 impl Fields {
@@ -51,6 +68,14 @@ impl Fields {
 }
 
 impl<'ast> Visit<'ast> for Fields {
+    fn visit_signature(&mut self, signature: &'ast syn::Signature) {
+        if let syn::ReturnType::Type(_, result) = &signature.output
+            && let Some(ty) = scalar(result)
+        {
+            self.results.insert(signature.ident.to_string(), ty);
+        }
+    }
+
     fn visit_fields_named(&mut self, fields: &'ast syn::FieldsNamed) {
         let declared: Vec<Declaration> = fields
             .named
@@ -82,6 +107,27 @@ impl Variables {
         collector.visit_signature(signature);
         collector.visit_block(body);
         Self(collector.declared)
+    }
+
+    /// Returns whether an expression is a variable, a field or a method's result of an integer type.
+    pub(crate) fn is_integer(&self, expression: &Expr, fields: &Fields) -> bool {
+        let ty = match expression {
+            Expr::Path(path) => {
+                let mut declared = self.0.iter();
+                let variable = declared.find(|(name, _)| path.path.is_ident(name));
+                variable.map(|(_, ty)| ty)
+            }
+            Expr::Field(syn::ExprField {
+                member: syn::Member::Named(name),
+                ..
+            }) => fields.types.get(&name.to_string()),
+            Expr::MethodCall(call) => fields.results.get(&call.method.to_string()),
+            Expr::Unary(unary) if matches!(unary.op, syn::UnOp::Deref(_)) => {
+                return self.is_integer(&unary.expr, fields);
+            }
+            _ => None,
+        };
+        ty.is_some_and(|ty| INTEGERS.contains(ty))
     }
 
     /// Returns the next variable of the same type.
