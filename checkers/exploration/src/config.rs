@@ -3,8 +3,9 @@
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{OnceLock, RwLock};
 
-use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_checkers::properties::{PropertyInfo, properties_for, step_rules};
 use tribunal_checkers::transactions::{LISTS, REGISTERS};
+use tribunal_protocols::bugs::Bugs;
 use tribunal_protocols::cluster::Setup;
 
 use super::answered::AnsweredOperations;
@@ -15,7 +16,7 @@ use super::coverage::Coverage;
 use super::fair::FairCheck;
 use super::options::SearchOptions;
 use super::runner::ActionRunner;
-use super::search::{self, KnownAnswers, Search, WRONG_HISTORY};
+use super::search::{self, KnownAnswers, LOCAL_READ, Search, WRONG_HISTORY};
 use super::seen::KnownHistories;
 use super::trace_bounds::TraceBounds;
 
@@ -73,6 +74,16 @@ impl SearchConfig {
             model: model.to_owned(),
         }
     }
+
+    /// Returns whether clients make local reads, and step rules are on to judge them.
+    fn leaves_local_reads_to_rules(&self) -> bool {
+        let mut operations = self.budget.operations.iter().flatten();
+        let mut properties = self.properties.iter();
+
+        operations.any(|operation| operation.starts_with(LOCAL_READ))
+            && properties.any(|property| property.id == step_rules::INFO.id)
+            && self.setup.config.bugs() == Bugs::NONE
+    }
 }
 
 /// Builds the model that is searched.
@@ -103,6 +114,7 @@ pub(super) fn search_from(
     let requests: Vec<Vec<_>> = clients
         .map(|operations| operations.iter().map(request).collect())
         .collect::<Result<_, _>>()?;
+    let skips_local_reads = question.leaves_local_reads_to_rules();
     let trace_bounds = question.trace_bounds;
     let budget = question.budget;
     let mut reductions = question.reductions;
@@ -132,6 +144,7 @@ pub(super) fn search_from(
         judges_history: trace_bounds
             .as_ref()
             .is_none_or(|bounds| bounds.violated == WRONG_HISTORY),
+        skips_local_reads,
         trace_bounds,
         renamings,
         coverage: Coverage::of(protocol.name(), &question.properties),

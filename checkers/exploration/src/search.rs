@@ -44,6 +44,9 @@ pub(super) struct KnownAnswers<A> {
 /// The number of answers at which their table is emptied: some tens of megabytes.
 const ANSWERS_MAX: usize = 1 << 20;
 
+/// The operation that reads a node's own state.
+pub(super) const LOCAL_READ: &str = "local-read";
+
 impl<A: Copy> KnownAnswers<A> {
     /// Returns the answer to a question, and computes it if it is not known yet.
     fn get(&self, question: u64, find_out: impl FnOnce() -> A) -> A {
@@ -86,6 +89,8 @@ pub(super) struct Search {
     pub(super) properties: Vec<&'static PropertyInfo>,
     /// True if the clients' history is judged, and not only the cluster.
     pub(super) judges_history: bool,
+    /// True if local reads are left out of that history. They may be stale, so step rules judge them instead.
+    pub(super) skips_local_reads: bool,
     /// The model that judges the clients' history.
     pub(super) model: String,
     /// The request that the cluster must be able to answer from every state.
@@ -264,7 +269,11 @@ impl Search {
 
     /// Moves the events of the current action into the clients' history.
     fn extend_history(&self, checkers: &mut CheckerState, sorts: bool) {
-        let new = std::mem::take(&mut checkers.new_events);
+        let mut new = std::mem::take(&mut checkers.new_events);
+        if self.skips_local_reads {
+            new.retain(|event| &*event.function != LOCAL_READ);
+        }
+
         // Without the history, states that differ in it alone become one.
         if self.judges_history {
             checkers.seen = self.histories.extended(&checkers.seen, new, sorts);

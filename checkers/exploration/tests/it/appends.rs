@@ -31,3 +31,19 @@ fn operations_of_two_models_are_refused() {
     let found = asked(None, ["write x 1", "append x 2"]);
     assert!(matches!(found.cut, Some(Cut::Misfit(_))), "{:?}", found.cut);
 }
+
+#[test]
+fn a_local_read_passes_only_if_step_rules_judge_it() {
+    let operations = ["write x 1", "local-read x"];
+
+    let judged = asked(None, operations);
+    assert_eq!((judged.cut, judged.counterexample.is_none()), (None, true));
+
+    // A planted bug turns the rules off. This one has no effect on a register.
+    let unjudged = asked(Some("ZB30"), operations);
+    assert!(
+        matches!(unjudged.cut, Some(Cut::Misfit(_))),
+        "{:?}",
+        unjudged.cut
+    );
+}
