@@ -30,6 +30,12 @@ impl Explored for Membership {
             "--grain exchanges --timeouts tick=6 --set timeout_ticks=1 --set ping_ticks=1 --set replicas=1";
         "old-reports" "old failure reports, up to 6 actions"
             "--grain exchanges --timeouts tick=8 --set timeout_ticks=1 --set ping_ticks=1 --depth 6";
+        "last-member" "all members are removed"
+            "--nodes 2 --grain exchanges --op 'remove n2; remove n1' --op 'join n2' --timeouts tick=2";
+        "one-master" "more slots than masters"
+            "--grain exchanges --op 'take s1' --timeouts 0 --set replicas=2";
+        "rejoin" "a member that joins, is removed and joins again"
+            "--grain exchanges --op 'join n3; remove n3; join n3' --op 'join n3' --timeouts tick=1 --set founders=2";
         "walks" "random walks on 3 nodes, with all faults"
             "--timeouts any --crashes 1 --op 'take s0; remove n3' --op 'take s0; join n3' --strategy random --states 150000";
     };

@@ -22,6 +22,10 @@ impl Explored for MultiPaxos {
             "--terms 5 --timeouts election=2,heartbeat=1 --grain exchanges --op 'write x 1' --op 'write x 2'";
         "sent-again" "client retries and a restart"
             "--nodes 2 --terms 2 --timeouts election=2 --grain exchanges --crashes 1 --resends 1 --op 'append x 1'";
+        "local-reads" "each kind of command, and a restart"
+            "--nodes 1 --terms 2 --timeouts election=2 --crashes 1 --op 'write x 1; write y 2; local-read x; local-read y; cas x 2 3; read y'";
+        "lost-disk" "a node that recovers from the loss of its disk"
+            "--terms 6 --timeouts election=3 --grain exchanges --begin 'fire n1 election' --begin 'crash n2 losing the whole disk' --begin 'restart n2' --op 'write x 1'";
         "walks" "random walks on 3 nodes, with all faults"
             "--terms 8 --timeouts election=4,heartbeat=4 --crashes 1 --op 'write x 1; write x 2' --op 'read x; read x' --set reads=quorum --strategy random --states 250000";
     };

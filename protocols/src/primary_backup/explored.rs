@@ -25,6 +25,10 @@ impl Explored for PrimaryBackup {
             "--nodes 2 --grain packets --op 'write x 1; write x 2' --timeouts view=1,heartbeat=1 --duplicates 1";
         "5-nodes" "the quorum of a read among 5 nodes"
             "--nodes 5 --actors 1 --grain exchanges --op 'read x; read x' --timeouts view=1,heartbeat=1";
+        "local-reads" "each kind of command, and a restart"
+            "--nodes 1 --timeouts view=2,heartbeat=1 --crashes 1 --op 'write x 1; write y 2; local-read x; local-read y; cas x 2 3; read y'";
+        "fixed-primary" "a primary that is never replaced, and a crash"
+            "--nodes 2 --grain exchanges --timeouts heartbeat=2 --crashes 1 --op 'write x 1; read x' --set view_change=false";
         "walks" "random walks on 3 nodes, with all faults"
             "--terms 4 --timeouts any --crashes 1 --op 'write x 1; write x 3' --op 'write x 2; read x' --strategy random --states 250000";
     };

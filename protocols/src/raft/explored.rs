@@ -88,6 +88,8 @@ impl Explored for Raft {
             "--terms 3 --timeouts election=1,heartbeat=1 --begin 'fire n1 election' --begin 'fire n2 election' --grain exchanges --late 1 --op 'transfer-leadership n3' --op 'write x 1' --op 'read x' --set pre_vote=false --set lease_reads=true";
         "lease-2-heirs" "the same twice, and the first request comes late"
             "--terms 4 --timeouts election=1,transfer=1,0 --begin 'fire n1 election' --begin 'fire n2 election' --grain exchanges --late 1 --op 'transfer-leadership n3' --op 'transfer-leadership n2' --set pre_vote=false --set lease_reads=true";
+        "local-reads" "reads of a node's own state, and a restart"
+            "--nodes 2 --terms 2 --timeouts election=2,heartbeat=1 --grain exchanges --crashes 1 --op 'write y 1; local-read y; read y' --set pre_vote=false";
         "walks" "random walks on 3 nodes, with all faults"
             "--terms 4 --timeouts election=4,heartbeat=4 --crashes 1 --duplicates 1 --op 'write x 1; write x 2; read x' --op 'write x 3; read x' --set pre_vote=false --strategy random --states 150000";
         "walks-snapshots" "the same with snapshots and slow disks"

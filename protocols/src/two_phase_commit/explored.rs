@@ -33,6 +33,8 @@ impl Explored for TwoPhaseCommit {
             "--grain exchanges --op 'transfer a b 5' --timeouts 2 --set scheme=backup --finally read";
         "sessions" "a client that moves on, and sends a request again"
             "--nodes 2 --grain exchanges --op 'transfer a b 5; transfer a b 3' --resends 1 --late 1 --timeouts 1 --crashes 1";
+        "overdrafts" "transfers of a whole balance, and of one more"
+            "--nodes 2 --grain exchanges --timeouts 0 --op 'transfer a b 101; transfer a b 100; transfer a b 1; read'";
         "walks" "random walks on 3 nodes, with all faults"
             "--timeouts 6 --crashes 2 --op 'transfer a b 5; read' --op 'transfer b c 3; read' --strategy random --states 250000";
     };

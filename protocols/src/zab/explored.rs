@@ -41,6 +41,8 @@ impl Explored for Zab {
             "--epochs 4 --timeouts retry=1,decide=8,leader=3,quorum=2 --contacts 1 --grain exchanges --silent-start --asks own --op '' --op 'write x 2' --op 'write x 1' --properties ZI7 --depth 16";
         "votes" "an election and its discovery, packet by packet, up to 9 actions"
             "--epochs 2 --timeouts retry=1,decide=3,0 --silent-start --depth 9";
+        "local-reads" "reads of a server's own state, and a restart"
+            "--nodes 2 --epochs 2 --timeouts retry=2,decide=4,leader=1,quorum=1 --grain exchanges --crashes 1 --op 'write y 1; local-read y'";
         "walks" "random walks on 3 nodes, with all faults"
             "--epochs 3 --timeouts any --crashes 2 --resends 1 --op 'append x 1; append x 2' --op 'append x 3; read x' --set window=1 --strategy random --states 250000";
     };
