@@ -12,13 +12,21 @@
 //! nothing of earlier steps. The property `step-rules` reports the results. Rules are off while a planted bug is on, so
 //! that its stored traces keep the violation that they name.
 //!
-//! A protocol in another crate must list `step_rules::INFO` among its properties, or its rules have no effect.
+//! A protocol in another crate must list `step_rules::INFO` among its properties, or its rules have no effect. If
+//! it serves `local-read`, it needs a rule for that, because a search does not judge such reads otherwise.
 
 use std::fmt;
 
 use tribunal_histories::{NodeId, NodeSet, RuleCheck};
 
-use crate::contract::{ClientId, Durable, Effect, Node, TimerRange};
+use crate::contract::{ClientId, Context, Durable, Effect, Input, Node, TimerRange};
+
+/// A client and the sequence number of its request.
+pub type Operation = (ClientId, u32);
+
+/// Lists the timers that must be running in a state.
+pub type NeededTimers<N> =
+    fn(&N, &<N as Node>::Durable, &<N as Node>::Config) -> Vec<<N as Node>::Timer>;
 
 type Condition<N> = Box<dyn FnOnce(&Outcome<'_, N>) -> bool>;
 type Write<N> = <<N as Node>::Durable as Durable>::Write;
@@ -88,6 +96,78 @@ impl<N: Node> Rules<N> {
         );
     }
 
+    /// Requires the step to give this response to an operation.
+    pub fn reply(&mut self, statement: &'static str, operation: Operation, response: N::Response) {
+        self.require(statement, move |after| {
+            after.has_replied(operation, &response)
+        });
+    }
+
+    /// Requires a node to arm the timers that it needs when it starts.
+    pub fn start_timers(&mut self, needed: NeededTimers<N>) {
+        self.run_timers(Vec::new(), needed);
+    }
+
+    /// Requires the needed timers to be running after the step. Those that were needed before it are taken to be
+    /// running, except the one that fires.
+    pub fn keep_timers(
+        &mut self,
+        node: &N,
+        input: &Input<N>,
+        cx: &Context<'_, N>,
+        needed: NeededTimers<N>,
+    ) {
+        let mut running = needed(node, cx.durable(), cx.config());
+        if let Input::Timer { timer: fired, .. } = input {
+            running.retain(|timer| timer != fired);
+        }
+
+        self.run_timers(running, needed);
+    }
+
+    fn run_timers(&mut self, running: Vec<N::Timer>, needed: NeededTimers<N>) {
+        self.require("a node that waits for a timer has armed it", move |after| {
+            let is_running = |timer: &N::Timer| {
+                let last = after.effects.iter().rev().find_map(|effect| match effect {
+                    Effect::SetTimer { timer: other, .. } if other == timer => Some(true),
+                    Effect::CancelTimer(other) if other == timer => Some(false),
+                    _ => None,
+                });
+                last.unwrap_or_else(|| running.contains(timer))
+            };
+
+            needed(after.node, after.durable, after.config)
+                .iter()
+                .all(is_running)
+        });
+    }
+
+    /// Requires an operation to wait from its request until its answer, or until another request of its client.
+    /// `waiting` lists the operations that a node has yet to answer.
+    pub fn keep_clients(&mut self, node: &N, input: &Input<N>, waiting: fn(&N) -> Vec<Operation>) {
+        let before = waiting(node);
+        let request = match *input {
+            Input::Request {
+                client, sequence, ..
+            } => Some((client, sequence)),
+            _ => None,
+        };
+
+        self.require(
+            "an operation waits from its request until its answer",
+            move |after| {
+                let now = waiting(after.node);
+                let is_replaced =
+                    |old: &Operation| request.is_some_and(|(client, _)| client == old.0);
+                let mut ended = before.iter().filter(|old| !now.contains(old));
+                let mut begun = now.iter().filter(|new| !before.contains(new));
+
+                ended.all(|old| after.has_answered(*old) || is_replaced(old))
+                    && begun.all(|new| request == Some(*new))
+            },
+        );
+    }
+
     /// Checks the rules. Returns `None` if there are none.
     pub(crate) fn check(self, outcome: &Outcome<'_, N>) -> Option<RuleCheck> {
         if self.0.is_empty() {
@@ -149,9 +229,14 @@ impl<N: Node> Outcome<'_, N> {
         sent.map(|(to, _)| to).collect()
     }
 
-    /// Returns whether the step has given this response to any client.
-    pub fn has_replied(&self, response: &N::Response) -> bool {
-        self.replies().any(|(_, other)| other == response)
+    /// Returns whether the step has given this response to an operation.
+    pub fn has_replied(&self, operation: Operation, response: &N::Response) -> bool {
+        self.replies().any(|reply| reply == (operation, response))
+    }
+
+    /// Returns whether the step has given any response to an operation.
+    pub fn has_answered(&self, operation: Operation) -> bool {
+        self.replies().any(|(other, _)| other == operation)
     }
 
     /// Returns whether the step has armed this timer.
@@ -159,8 +244,8 @@ impl<N: Node> Outcome<'_, N> {
         self.timers().any(|(other, _)| other == timer)
     }
 
-    /// Returns the responses of the step, each with its client and sequence number.
-    pub fn replies(&self) -> impl Iterator<Item = ((ClientId, u32), &N::Response)> {
+    /// Returns the responses of the step, each with its operation.
+    pub fn replies(&self) -> impl Iterator<Item = (Operation, &N::Response)> {
         self.effects.iter().filter_map(|effect| match effect {
             Effect::Reply {
                 client,
@@ -193,7 +278,7 @@ mod tests {
 
     use super::*;
     use crate::bugs::Bugs;
-    use crate::contract::{Configuration, Context, Input};
+    use crate::contract::Configuration;
     use crate::disk::Disk;
     use crate::host::{Host, Surroundings};
     use crate::paxos::{Config, Message, Paxos, PaxosBug, Request, Timer};

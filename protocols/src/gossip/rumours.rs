@@ -23,13 +23,13 @@ pub(super) struct Rumour {
     pub(super) cell: Cell,
     pub(super) stamp: Stamp,
     /// The node that sent the record; `None` if a client wrote it here.
-    from: Option<NodeId>,
+    pub(super) from: Option<NodeId>,
     /// The nodes that this node has told, in order. Only variants that tell several peers in a round use this.
-    informed: Vec<NodeId>,
+    pub(super) informed: Vec<NodeId>,
     /// How many peers were told or already knew it, depending on the variant.
-    count: u64,
+    pub(super) count: u64,
     /// True if the last peer already knew it.
-    unneeded: bool,
+    pub(super) unneeded: bool,
 }
 
 /// What happens to a rumour after its turn.

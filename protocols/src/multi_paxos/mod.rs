@@ -183,6 +183,10 @@ impl Node for MultiPaxos {
         rules::list(self, input, cx, rules);
     }
 
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
+    }
+
     fn view<'a>(&'a self, durable: &'a Stable) -> View<'a> {
         let chosen = durable.ledger.end();
         View {

@@ -16,8 +16,8 @@ use crate::state_machine::{Action, Command, Key, Output};
 /// A read that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct WaitingRead {
-    client: ClientId,
-    sequence: u32,
+    pub(super) client: ClientId,
+    pub(super) sequence: u32,
     key: Key,
     /// The operation up to which the log must be applied.
     pub(super) index: Index,

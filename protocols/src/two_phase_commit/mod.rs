@@ -152,6 +152,10 @@ impl Node for TwoPhaseCommit {
         rules::list(self, input, cx, rules);
     }
 
+    fn boot_rules(rules: &mut Rules<Self>) {
+        rules::on_boot(rules);
+    }
+
     fn view<'a>(&'a self, ledger: &'a Ledger) -> View<'a> {
         let leads = !self.open.is_empty();
         View {

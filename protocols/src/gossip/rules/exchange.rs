@@ -2,7 +2,8 @@
 
 use tribunal_histories::NodeId;
 
-use crate::gossip::config::{Mode, Rumours};
+use crate::contract::Effect;
+use crate::gossip::config::{Config, Mode, Rumours};
 use crate::gossip::disk::{Change, Write};
 use crate::gossip::message::{Body, Timer};
 use crate::gossip::peers::Topology;
@@ -10,41 +11,42 @@ use crate::gossip::table::{Cell, Record, Stamp};
 use crate::gossip::{Cx, Gossip};
 use crate::rules::{Outcome, Rules};
 
-pub(super) fn always(node: &Gossip, rules: &mut Rules<Gossip>) {
+pub(super) fn always(rules: &mut Rules<Gossip>) {
     rules.require("a node sends only to its neighbours", |after| {
-        after.sent().all(|(to, _)| {
-            let (distance, nodes) = (to.index().abs_diff(after.me.index()), after.config.nodes);
-            match after.config.topology {
-                Topology::Complete => distance > 0 && to.index() < nodes,
-                Topology::Line => distance == 1,
-                Topology::Ring => distance == 1 || distance == nodes - 1,
-            }
+        after
+            .sent()
+            .all(|(to, _)| are_neighbours(to, after.me, after.config))
+    });
+
+    rules.require("a round can draw each neighbour", |after| {
+        after.effects.iter().all(|effect| match *effect {
+            Effect::SetTimer {
+                timer: Timer::Gossip,
+                choices,
+                ..
+            } => choices.max(1) == neighbour_count(after.me, after.config).max(1),
+            _ => true,
         })
     });
-
-    let was_armed = node.rumour_armed;
-    rules.require(
-        "a new record becomes a rumour, and rumours have a timer",
-        move |after| {
-            let hot = || after.node.hot_now.iter().chain(&after.node.hot_next);
-            let is_hot = |record: &Record| {
-                let same = hot().filter(|rumour| rumour.cell == record.cell);
-                same.map(|rumour| rumour.stamp)
-                    .eq((after.config.rumours != Rumours::Off).then_some(record.stamp))
-            };
-
-            let has_rumours = hot().next().is_some();
-            stored(after).all(is_hot)
-                && after.node.rumour_armed == has_rumours
-                && (was_armed || after.has_armed(Timer::Rumour) == has_rumours)
-        },
-    );
 }
 
-pub(super) fn on_rumour_turn(rules: &mut Rules<Gossip>) {
-    rules.require("rumours that are still hot get another turn", |after| {
-        after.has_armed(Timer::Rumour) == after.node.rumour_armed
-    });
+pub(super) fn are_neighbours(one: NodeId, other: NodeId, config: &Config) -> bool {
+    let distance = one.index().abs_diff(other.index());
+    let is_near = match config.topology {
+        Topology::Complete => true,
+        Topology::Line => distance == 1,
+        Topology::Ring => distance == 1 || distance == config.nodes - 1,
+    };
+    is_near && distance > 0 && one.index() < config.nodes
+}
+
+pub(super) fn neighbour_count(me: NodeId, config: &Config) -> u64 {
+    let others = config.nodes as u64 - 1;
+    match config.topology {
+        Topology::Complete => others,
+        Topology::Ring => others.min(2),
+        Topology::Line => u64::from(me.index() > 0) + u64::from(me.index() + 1 < config.nodes),
+    }
 }
 
 pub(super) fn on_round(cx: &Cx<'_>, rules: &mut Rules<Gossip>) {
@@ -151,7 +153,7 @@ fn difference(stamps: &[(Cell, Stamp)], offer: bool, cx: &Cx<'_>) -> Option<Body
 }
 
 /// Returns the records that the step has put into the table.
-fn stored<'a>(after: &'a Outcome<'_, Gossip>) -> impl Iterator<Item = &'a Record> {
+pub(super) fn stored<'a>(after: &'a Outcome<'_, Gossip>) -> impl Iterator<Item = &'a Record> {
     after.writes().filter_map(|write| match write {
         Write::Put(record)
         | Write::Serve {

@@ -1,17 +1,19 @@
 //! The [step rules](crate::rules) of gossip.
 
 mod exchange;
+mod rumours;
 mod tombstones;
 
 use tribunal_histories::NodeId;
 
-use super::disk::{Change, Write};
-use super::message::{Message, Timer};
+use super::config::{Config, Mode};
+use super::disk::{Change, HardState, Write};
+use super::message::{Body, Message, Timer};
 use super::request::{Ask, Object, Request};
 use super::table::Cell;
 use super::{Cx, Gossip};
-use crate::contract::{ClientId, Input};
-use crate::rules::Rules;
+use crate::contract::Input;
+use crate::rules::{Operation, Rules};
 use crate::state_machine::{self, Output};
 
 pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mut Rules<Gossip>) {
@@ -28,12 +30,14 @@ pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mu
         } => exchange::on_round(cx, rules),
         Input::Timer {
             timer: Timer::Rumour,
-            ..
-        } => exchange::on_rumour_turn(rules),
+            choice,
+        } => rumours::on_turn(node, choice, cx, rules),
         Input::Synced => return,
     }
 
-    exchange::always(node, rules);
+    exchange::always(rules);
+    rumours::always(rules);
+    rules.keep_timers(node, input, cx, needed_timers);
     tombstones::always(rules);
 
     let (sent, clock) = (node.sent, cx.durable().clock);
@@ -55,6 +59,17 @@ pub(super) fn list(node: &Gossip, input: &Input<Gossip>, cx: &Cx<'_>, rules: &mu
         },
     );
 
+    let served = cx.durable().served;
+    rules.require(
+        "the writes that serve clients are numbered without gaps",
+        move |after| {
+            let new = after
+                .writes()
+                .filter(|write| matches!(write, Write::Serve { .. }));
+            after.durable.served == served + new.count() as u64
+        },
+    );
+
     rules.skip_dependent_write(|write, after| {
         matches!(write, Write::Serve { .. }) && after.durable.served > after.synced.served + 1
     });
@@ -65,6 +80,15 @@ pub(super) fn on_boot(rules: &mut Rules<Gossip>) {
         "a node counts its starts, and continues with the clock on its disk",
         |after| after.durable.boots > after.synced.boots && after.node.clock >= after.durable.clock,
     );
+    rules.start_timers(needed_timers);
+}
+
+fn needed_timers(node: &Gossip, _: &HardState, config: &Config) -> Vec<Timer> {
+    let timers = [
+        (config.mode != Mode::Off).then_some(Timer::Gossip),
+        rumours::hot(node).next().map(|_| Timer::Rumour),
+    ];
+    timers.into_iter().flatten().collect()
 }
 
 fn on_message(
@@ -84,11 +108,14 @@ fn on_message(
 
     exchange::on_message(from, &message.body, cx, rules);
     tombstones::on_message(message, rules);
+    if let Body::Known(cell, stamp) = message.body {
+        rumours::on_feedback(node, cell, stamp, rules);
+    }
 }
 
 fn on_request(
     node: &Gossip,
-    (client, sequence): (ClientId, u32),
+    (client, sequence): Operation,
     request: Request,
     cx: &Cx<'_>,
     rules: &mut Rules<Gossip>,
@@ -140,7 +167,10 @@ fn on_request(
                 } if after.durable.table.at(cell) == Some(record) => Some(record.value),
                 _ => None,
             });
-            after.has_replied(&output) && written == new
+            let is_remembered = matches!(output, Output::Value(_))
+                || after.durable.sessions.get(&client) == Some(&(sequence, output.clone()));
+
+            after.has_replied((client, sequence), &output) && written == new && is_remembered
         },
     );
 }

@@ -19,15 +19,16 @@ pub(super) fn always(rules: &mut Rules<Gossip>) {
     );
 
     rules.require(
-        "a collected tombstone fences off the earlier messages of all other nodes",
+        "a collected tombstone fences off earlier messages and earlier stamps",
         |after| {
             after.writes().all(|write| match write {
-                Write::Collect { floors, .. } => {
+                Write::Collect { floors, stamp, .. } => {
                     let mut others =
                         NodeId::all(after.config.nodes).filter(|node| *node != after.me);
                     let mut fences = floors.iter();
                     others.all(|other| floors.iter().any(|(node, _)| *node == other))
                         && fences.all(|(node, floor)| after.durable.floors.get(node) >= Some(floor))
+                        && after.synced_with(write).clock >= stamp.time
                 }
                 _ => true,
             })

@@ -2,11 +2,10 @@
 
 use tribunal_histories::{NodeId, NodeSet, Ownership};
 
-use super::is_present;
 use crate::membership::config::Style;
 use crate::membership::message::{Message, News, Response};
 use crate::membership::state::{Cx, Membership, Take};
-use crate::rules::Rules;
+use crate::rules::{Operation, Outcome, Rules};
 
 pub(super) fn on_boot(rules: &mut Rules<Membership>) {
     rules.require(
@@ -38,18 +37,37 @@ pub(super) fn on_boot(rules: &mut Rules<Membership>) {
     );
 }
 
-pub(super) fn on_take(node: &Membership, slot: u16, cx: &Cx<'_>, rules: &mut Rules<Membership>) {
-    let is_master = is_present(node, cx.me()) && cx.config().masters().contains(cx.me());
-    if usize::from(slot) >= node.slots.len() || !is_master {
-        return rules.ignore(node, "only a master takes a slot, and only one that exists");
+pub(super) fn on_take(
+    node: &Membership,
+    operation: Operation,
+    slot: u16,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Membership>,
+) {
+    let exists = usize::from(slot) < node.slots.len();
+    if !exists || !cx.config().masters().contains(cx.me()) {
+        let statement = "only a master takes a slot, and only one that exists";
+        let refusal = if exists {
+            Response::Elsewhere
+        } else {
+            Response::NoSuchObject
+        };
+        rules.ignore(node, statement);
+        return rules.reply(statement, operation, refusal);
     }
 
-    let old = node.epoch;
+    let ((client, sequence), epoch) = (operation, node.epoch + 1);
+    let take = Take {
+        client,
+        sequence,
+        slot,
+        epoch,
+        votes: NodeSet::EMPTY,
+    };
     rules.require(
         "a master asks all masters for votes in a new epoch",
         move |after| {
-            let epoch = after.node.epoch;
-            epoch > old
+            (after.node.epoch, after.node.take.as_ref()) == (epoch, Some(&take))
                 && after.receivers(|message| *message == Message::VoteRequest { epoch })
                     == after.config.masters()
         },
@@ -80,13 +98,20 @@ pub(super) fn on_news(node: &Membership, news: &News, rules: &mut Rules<Membersh
     );
 }
 
-pub(super) fn on_request(from: NodeId, epoch: u64, cx: &Cx<'_>, rules: &mut Rules<Membership>) {
+pub(super) fn on_request(
+    node: &Membership,
+    from: NodeId,
+    epoch: u64,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Membership>,
+) {
     let is_new = epoch > cx.durable().voted;
+    let latest = (epoch.max(cx.durable().voted), epoch.max(node.epoch));
     rules.require(
         "a master votes only for a later epoch than before",
         move |after| {
             let votes = after.sent().eq([(from, &Message::Vote { epoch })]);
-            after.durable.voted.min(after.node.epoch) >= epoch && votes == is_new
+            (after.durable.voted, after.node.epoch) == latest && votes == is_new
         },
     );
 }
@@ -106,17 +131,30 @@ pub(super) fn on_vote(
         };
         take.votes.or(new)
     };
-    let counted = node.take.as_ref().map(votes);
+    let (take, counted) = (node.take, node.take.as_ref().map(votes));
     let wins = counted.is_some_and(|votes| cx.config().masters().has_majority_in(votes));
 
     rules.require(
         "a slot is taken with the votes of a majority of the masters for that epoch",
         move |after| {
-            let is_done = after
-                .replies()
-                .any(|(_, response)| *response == Response::Done { number: epoch });
+            let is_done = take.as_ref().is_some_and(|take| has_taken(take, after));
             let pending = after.node.take.as_ref().map(|take| take.votes);
             is_done == wins && pending == counted.filter(|_| !wins)
         },
     );
+}
+
+/// Returns whether the client has its answer, and the slot belongs to this node or to a later claim.
+fn has_taken(take: &Take, after: &Outcome<'_, Membership>) -> bool {
+    let claim = after.node.slots[usize::from(take.slot)];
+    let own = Ownership {
+        epoch: take.epoch,
+        owner: after.me,
+    };
+    let is_stored = after.durable.slots.get(&take.slot) == Some(&claim);
+
+    after.has_replied(
+        (take.client, take.sequence),
+        &Response::Done { number: take.epoch },
+    ) && (claim == own && is_stored || claim.epoch > own.epoch && after.writes().next().is_none())
 }

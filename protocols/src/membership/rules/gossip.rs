@@ -32,7 +32,10 @@ pub(super) fn always(rules: &mut Rules<Membership>) {
                 let contact = node.contacts.contacts.get(member.index());
                 after.durable.lives.get(&member).copied() == node.table.find(member).map(Life::of)
                     && node.probing.target != Some(member)
-                    && contact.is_none_or(|contact| contact.unanswered_since.is_none())
+                    && contact.is_none_or(|contact| {
+                        contact.unanswered_since.is_none()
+                            && [contact.data_at, contact.pong_at] == [node.contacts.now; 2]
+                    })
                     && (life.removed
                         || node.joins.iter().all(|join| join.member != member)
                         || !node.table.has(member))

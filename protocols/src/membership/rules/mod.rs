@@ -1,5 +1,6 @@
 //! The [step rules](crate::rules) of membership.
 
+mod churn;
 mod epochs;
 mod gossip;
 mod majority;
@@ -8,9 +9,9 @@ mod probing;
 use tribunal_histories::{MemberStatus, NodeId, NodeSet};
 
 use super::config::{Config, Style};
-use super::message::{Message, Request, Timer};
+use super::message::{Message, Timer};
 use super::state::{Cx, Membership};
-use super::table::{Life, Write};
+use super::table::{Life, Roster, Write};
 use crate::contract::{Input, TimerRange};
 use crate::rules::{Outcome, Rules};
 
@@ -22,12 +23,12 @@ pub(super) fn list(
 ) {
     match *input {
         Input::Message { from, ref message } => on_message(node, from, message, cx, rules),
-        Input::Timer { timer, .. } => on_timer(node, timer, cx, rules),
+        Input::Timer { timer, choice } => on_timer(node, timer, choice, cx, rules),
         Input::Request {
-            request: Request::Take(slot),
-            ..
-        } => epochs::on_take(node, slot, cx, rules),
-        Input::Request { .. } => {}
+            client,
+            sequence,
+            request,
+        } => churn::on_request(node, (client, sequence), request, cx, rules),
         Input::Synced => return,
     }
 
@@ -51,6 +52,23 @@ pub(super) fn list(
             .all(|(timer, range)| range == duration(timer, after.config))
     });
     gossip::always(rules);
+    churn::always(node, input, rules);
+    rules.keep_timers(node, input, cx, needed_timers);
+}
+
+fn needed_timers(node: &Membership, _: &Roster, config: &Config) -> Vec<Timer> {
+    if config.style == Style::Redis {
+        return vec![Timer::Tick];
+    }
+
+    let suspected = node
+        .table
+        .members_where(|member| member.status == MemberStatus::Suspect);
+    suspected
+        .iter()
+        .map(Timer::Suspicion)
+        .chain([Timer::Period])
+        .collect()
 }
 
 pub(super) fn on_boot(rules: &mut Rules<Membership>) {
@@ -87,6 +105,7 @@ pub(super) fn on_boot(rules: &mut Rules<Membership>) {
         },
     );
     epochs::on_boot(rules);
+    rules.start_timers(needed_timers);
 }
 
 fn duration(timer: Timer, config: &Config) -> TimerRange {
@@ -119,27 +138,41 @@ fn on_message(
             probing::answers(from, number, behalf, rules);
             gossip::spreads_news(node, from, rules);
         }
+        Message::Meet {
+            generation,
+            ref news,
+        } => {
+            churn::on_invitation(node, generation, news, cx, rules);
+            probing::answers(from, 0, None, rules);
+        }
         Message::Leave { ref news } => {
             let generation = news.own.generation;
             rules.require("a node confirms that another one has left", move |after| {
                 after.has_sent(from, &Message::Heard { generation })
             });
         }
-        Message::VoteRequest { epoch } => epochs::on_request(from, epoch, cx, rules),
+        Message::Heard { generation } => churn::on_confirmation(node, generation, cx, rules),
+        Message::VoteRequest { epoch } => epochs::on_request(node, from, epoch, cx, rules),
         Message::Vote { epoch } => epochs::on_vote(node, from, epoch, cx, rules),
         _ => {}
     }
 }
 
-fn on_timer(node: &Membership, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Membership>) {
+fn on_timer(
+    node: &Membership,
+    timer: Timer,
+    choice: u64,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Membership>,
+) {
     match timer {
         Timer::Tick | Timer::Period if !is_present(node, cx.me()) => {
-            let announces = node.is_leaving && !peers(node, cx.me()).is_empty();
+            let peer = drawn(peers(node, cx.me()), choice).filter(|_| node.is_leaving);
             rules.require(
                 "a removed node sends nothing but its announcement",
                 move |after| {
                     let told = after.receivers(|message| matches!(message, Message::Leave { .. }));
-                    told == after.receivers(|_| true) && told.len() == usize::from(announces)
+                    told == after.receivers(|_| true) && told == peer.into_iter().collect()
                 },
             );
         }
@@ -169,4 +202,10 @@ fn peers(node: &Membership, me: NodeId) -> NodeSet {
 /// Returns whether a life has begun or ended in the step. That resets what failure detection knows of the member.
 fn has_new_life(after: &Outcome<'_, Membership>) -> bool {
     after.writes().any(|write| matches!(write, Write::Life(..)))
+}
+
+/// Returns the node that the choice of a timer stands for.
+fn drawn(nodes: NodeSet, choice: u64) -> Option<NodeId> {
+    let place = choice.checked_rem(nodes.len() as u64)?;
+    nodes.iter().nth(usize::try_from(place).ok()?)
 }

@@ -3,7 +3,7 @@
 use tribunal_histories::{NodeId, Role};
 
 use crate::multi_paxos::message::{Message, Promise, Timer};
-use crate::multi_paxos::stable::{Ballot, Slot, Vote, Write};
+use crate::multi_paxos::stable::{Ballot, Proposal, Slot, Stable, Vote, Write};
 use crate::multi_paxos::state::{Cx, MultiPaxos};
 use crate::rules::{Outcome, Rules};
 
@@ -63,7 +63,7 @@ pub(super) fn on_message(
             first,
             serial,
             ..
-        } => on_prepare(from, ballot, first, serial, rules),
+        } => on_prepare(from, ballot, first, serial, cx, rules),
         Message::Accept {
             ballot,
             ref proposals,
@@ -113,15 +113,11 @@ pub(super) fn on_message(
         }
         Message::Chosen { ballot, chosen } => learns(node, ballot, chosen, cx, rules),
         Message::Learn {
+            ballot,
             after: slot,
             ref values,
-            ..
         } if slot <= cx.durable().ledger.end() => {
-            let values = values.clone();
-            rules.require(
-                "a node learns the values that continue its ledger",
-                move |after| after.durable.ledger.after(slot, values.len()) == values,
-            );
+            catches_up(from, ballot, slot, values.clone(), cx, rules)
         }
         _ => {}
     }
@@ -132,8 +128,10 @@ fn on_prepare(
     ballot: Ballot,
     first: Slot,
     serial: u32,
+    cx: &Cx<'_>,
     rules: &mut Rules<MultiPaxos>,
 ) {
+    let newest = serial.max(disk_of(from, cx.durable()));
     rules.require(
         "an acceptor promises a higher ballot, and records the disk of its candidate",
         move |after| {
@@ -145,13 +143,18 @@ fn on_prepare(
             });
             promised.contains(from)
                 && after.node.role == Role::Follower
-                && after.durable.disks.get(&from).copied().unwrap_or(0) >= serial
+                && disk_of(from, after.durable) == newest
         },
     );
 }
 
 fn follows(node: &MultiPaxos, leader: NodeId, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
-    if node.role != Role::Recovering && leader != cx.me() {
+    if node.role == Role::Recovering {
+        rules.require(
+            "a node that has lost its disk remembers the leader for its clients",
+            move |after| after.node.leader == Some(leader),
+        );
+    } else if leader != cx.me() {
         rules.require(
             "a node follows a leader whose ballot it accepts, and grants it a lease",
             move |after| {
@@ -183,6 +186,77 @@ fn learns(
                     *slot <= after.durable.ledger.end() || after.node.learned.contains_key(slot);
                 is_learned == (known.contains(slot) || *slot <= chosen && vote.ballot == ballot)
             })
+        },
+    );
+}
+
+pub(super) fn promises_itself(first: Slot, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
+    let serial = cx.durable().serial;
+    let newest = serial.max(disk_of(cx.me(), cx.durable()));
+
+    rules.require("a candidate promises its own ballot", move |after| {
+        let expected = (after.node.candidacy.ballot, first, serial);
+        let promised = after.receivers(|message| {
+            matches!(message, Message::Promise(own) if (own.ballot, own.first, own.asked) == expected)
+        });
+        promised.contains(after.me) && after.node.role == Role::Candidate && disk_of(after.me, after.durable) == newest
+    });
+}
+
+pub(super) fn rejects_old_ballot(
+    node: &MultiPaxos,
+    from: NodeId,
+    message: &Message,
+    cx: &Cx<'_>,
+    rules: &mut Rules<MultiPaxos>,
+) {
+    let promised = cx.durable().promised;
+    let is_rejected = match *message {
+        Message::Prepare { ballot, .. } | Message::Accept { ballot, .. } => {
+            ballot < promised && node.role != Role::Recovering
+        }
+        Message::Heartbeat { ballot, .. } => ballot < promised,
+        _ => false,
+    };
+
+    let rejection = is_rejected.then_some(Message::Nack { promised });
+    rules.require(
+        "a ballot below the promise is rejected with that promise",
+        move |after| {
+            after
+                .sent()
+                .eq(rejection.iter().map(|rejection| (from, rejection)))
+        },
+    );
+}
+
+/// Returns the serial number of a node's newest known disk.
+fn disk_of(node: NodeId, disk: &Stable) -> u32 {
+    disk.disks.get(&node).copied().unwrap_or(0)
+}
+
+fn catches_up(
+    from: NodeId,
+    ballot: Ballot,
+    slot: Slot,
+    values: Vec<Proposal>,
+    cx: &Cx<'_>,
+    rules: &mut Rules<MultiPaxos>,
+) {
+    let old_end = cx.durable().ledger.end();
+
+    rules.require(
+        "a node learns the values that continue its ledger, and reports its progress",
+        move |after| {
+            let chosen = after.durable.ledger.end();
+            let report = Message::Alive {
+                ballot,
+                chosen,
+                round: 0,
+            };
+
+            after.durable.ledger.after(slot, values.len()) == values
+                && after.has_sent(from, &report) == (chosen > old_end)
         },
     );
 }

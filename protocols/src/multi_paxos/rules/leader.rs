@@ -1,13 +1,13 @@
 //! Rules for candidates and leaders.
 
-use tribunal_histories::{NodeId, NodeSet, Role};
+use tribunal_histories::{NodeId, NodeSet, Role, SortedMap, Unordered};
 
 use super::peers;
-use crate::contract::ClientId;
+
 use crate::multi_paxos::message::{Message, Promise};
 use crate::multi_paxos::stable::{Ballot, Proposal, Slot, Vote};
 use crate::multi_paxos::state::{Cx, MultiPaxos, Promised};
-use crate::rules::{Outcome, Rules};
+use crate::rules::{Operation, Outcome, Rules};
 use crate::state_machine::Response;
 
 pub(super) fn on_promise(
@@ -26,6 +26,7 @@ pub(super) fn on_promise(
     let is_outdated = promises
         .insert(from, new)
         .is_some_and(|old| old.serial > promise.serial);
+    records_promises(node.role, promises.clone(), rules);
 
     let disks: Vec<_> = promises
         .values()
@@ -63,16 +64,27 @@ pub(super) fn on_promise(
                     |(node, serial): &(NodeId, u32)| disk.disks.get(node) >= Some(serial);
                 disk.amnesic != is_done
                     && (!is_done
-                        || disk.promised >= ballot
+                        || (disk.promised, after.node.role) == (ballot, Role::Follower)
                             && votes.iter().all(has_vote)
-                            && disks.iter().all(has_disk))
+                            && disks.iter().all(has_disk)
+                            && disk
+                                .votes
+                                .iter()
+                                .all(|(slot, vote)| votes.contains(&(*slot, *vote)))
+                            && disk
+                                .disks
+                                .iter()
+                                .all(|(node, serial)| disks.contains(&(*node, *serial))))
             },
         );
     } else {
-        let wins = !is_outdated && all.has_majority_in(standing);
+        let (wins, ballot) = (
+            !is_outdated && all.has_majority_in(standing),
+            promise.ballot,
+        );
         rules.require(
             "a candidate leads with promises from a majority of current disks, and adopts their votes",
-            move |after| (after.node.role == Role::Leader) == wins && (!wins || adopts(&votes, after)),
+            move |after| (after.node.role == Role::Leader) == wins && (!wins || after.node.leadership.ballot == ballot && adopts(&votes, after)),
         );
     }
 }
@@ -95,8 +107,12 @@ fn adopts(votes: &[(Slot, Vote)], after: &Outcome<'_, MultiPaxos>) -> bool {
             .is_some_and(|(own, _)| *own == value)
     };
 
-    let last = votes.iter().map(|(slot, _)| *slot).fold(end, Slot::max);
-    leadership.inherited >= last
+    let slots = votes
+        .iter()
+        .map(|(slot, _)| slot)
+        .chain(after.node.learned.keys());
+
+    leadership.inherited == slots.copied().fold(end, Slot::max)
         && leadership.next_slot == leadership.inherited + 1
         && (end + 1..=leadership.inherited).all(is_proposed)
 }
@@ -105,15 +121,16 @@ pub(super) fn on_rejection(node: &MultiPaxos, promised: Ballot, rules: &mut Rule
     let is_beaten = promised > node.leadership.ballot.max(node.candidacy.ballot)
         && node.role != Role::Recovering;
     let role = if is_beaten { Role::Follower } else { node.role };
+    let highest = promised.max(node.refused_for);
     rules.require(
         "a leader or candidate steps down only for a higher ballot",
-        move |after| after.node.role == role && after.node.refused_for >= promised,
+        move |after| after.node.role == role && after.node.refused_for == highest,
     );
 }
 
 pub(super) fn on_command(
     node: &MultiPaxos,
-    (client, sequence): (ClientId, u32),
+    (client, sequence): Operation,
     rules: &mut Rules<MultiPaxos>,
 ) {
     let taken =
@@ -123,7 +140,10 @@ pub(super) fn on_command(
         "a leader takes a command, unless its session has the answer",
         move |after| {
             taken(after.node) == before + Slot::from(output.is_none())
-                && output.is_none_or(|output| after.has_replied(&Response::Answer(output)))
+                && output.map_or_else(
+                    || commands(after.node).contains(&(client, sequence)),
+                    |output| after.has_replied((client, sequence), &Response::Answer(output)),
+                )
         },
     );
 }
@@ -145,20 +165,83 @@ pub(super) fn fills_pipeline(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) {
 }
 
 pub(super) fn answers_clients(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) {
-    let (executed, waiting) = (
-        node.executed.len(),
-        node.leadership.waiting.len() + node.leadership.reads.len(),
-    );
+    let queued = node
+        .leadership
+        .waiting
+        .iter()
+        .map(|&(client, sequence, _)| (client, sequence));
+    let reads = node
+        .leadership
+        .reads
+        .iter()
+        .map(|read| (read.client, read.sequence));
+    let (executed, waiting): (_, Vec<_>) = (node.executed.len(), queued.chain(reads).collect());
 
     rules.require(
         "a leader answers what it executes, and all waiting clients when it steps down",
         move |after| {
-            let due = if after.node.role == Role::Leader {
-                after.node.executed.len() - executed
-            } else {
-                waiting
+            let node = after.node;
+            if node.role != Role::Leader {
+                return waiting
+                    .iter()
+                    .all(|operation| after.has_answered(*operation));
+            }
+
+            let is_kept = |operation: &Operation| {
+                after.has_answered(*operation)
+                    || commands(node).contains(operation)
+                    || node
+                        .leadership
+                        .reads
+                        .iter()
+                        .any(|read| (read.client, read.sequence) == *operation)
             };
-            after.replies().count() >= due
+            let mut executions = node.executed[executed..].iter();
+            executions.all(|done| after.has_answered((done.client, done.sequence)))
+                && waiting.iter().all(is_kept)
+        },
+    );
+}
+
+/// Returns the operations whose commands a leader has queued or proposed.
+fn commands(node: &MultiPaxos) -> Vec<Operation> {
+    let queued = node
+        .leadership
+        .waiting
+        .iter()
+        .map(|&(client, sequence, _)| (client, sequence));
+    let proposed = node
+        .leadership
+        .proposed
+        .values()
+        .filter_map(|(value, _)| match *value {
+            Proposal::Command {
+                client, sequence, ..
+            } => Some((client, sequence)),
+            Proposal::Noop => None,
+        });
+    queued.chain(proposed).collect()
+}
+
+pub(super) fn announces(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
+    let (old_end, has_led) = (cx.durable().ledger.end(), node.role == Role::Leader);
+
+    rules.require(
+        "a leader sends its own ballot, and tells the others how many slots are chosen",
+        move |after| {
+            let (own, end) = (after.node.leadership.ballot, after.durable.ledger.end());
+            let is_faithful = |message: &Message| match *message {
+                Message::Accept { ballot, chosen, .. }
+                | Message::Heartbeat { ballot, chosen, .. }
+                | Message::Chosen { ballot, chosen } => (ballot, chosen) == (own, end),
+                Message::Learn { ballot, .. } => ballot == own,
+                _ => true,
+            };
+            let has_news = has_led && after.node.role == Role::Leader && end > old_end;
+            let told = after.receivers(|message| matches!(message, Message::Chosen { .. }));
+
+            after.sent().all(|(_, message)| is_faithful(message))
+                && (!has_news || told == peers(after))
         },
     );
 }
@@ -220,5 +303,16 @@ pub(super) fn on_progress(from: NodeId, chosen: Slot, rules: &mut Rules<MultiPax
             );
             taught.contains(from) == (chosen < after.durable.ledger.end())
         },
+    );
+}
+
+fn records_promises(
+    role: Role,
+    promises: Unordered<SortedMap<NodeId, Promised>>,
+    rules: &mut Rules<MultiPaxos>,
+) {
+    rules.require(
+        "a candidate records a promise with the disk that made it",
+        move |after| after.node.role != role || after.node.candidacy.promises == promises,
     );
 }

@@ -6,12 +6,13 @@ mod reads;
 
 use tribunal_histories::{NodeId, NodeSet, Role};
 
-use super::config::Reads;
+use super::config::{Config, Reads};
 use super::message::{Message, Timer};
+use super::stable::Stable;
 use super::state::{Cx, MultiPaxos};
-use crate::contract::{ClientId, Input};
-use crate::rules::{Outcome, Rules};
-use crate::state_machine::{Action, Command, Response};
+use crate::contract::Input;
+use crate::rules::{Operation, Outcome, Rules};
+use crate::state_machine::{Action, Command, Output, Response};
 
 pub(super) fn list(
     node: &MultiPaxos,
@@ -31,11 +32,37 @@ pub(super) fn list(
     }
 
     acceptor::always(cx, rules);
+    leader::announces(node, cx, rules);
+    rules.keep_timers(node, input, cx, needed_timers);
     if node.role == Role::Leader {
         leader::fills_pipeline(node, rules);
         leader::answers_clients(node, rules);
         reads::confirms_reads(node, cx, rules);
     }
+}
+
+pub(super) fn on_boot(rules: &mut Rules<MultiPaxos>) {
+    rules.require(
+        "a node starts as a follower that grants a lease, unless it has lost its disk",
+        |after| {
+            let role = if after.durable.amnesic {
+                Role::Recovering
+            } else {
+                Role::Follower
+            };
+            after.node.role == role && after.node.lease_granted
+        },
+    );
+    rules.start_timers(needed_timers);
+}
+
+fn needed_timers(node: &MultiPaxos, _: &Stable, _: &Config) -> Vec<Timer> {
+    let leads = node.role == Role::Leader;
+    vec![if leads {
+        Timer::Heartbeat
+    } else {
+        Timer::Election
+    }]
 }
 
 fn on_message(
@@ -46,6 +73,8 @@ fn on_message(
     rules: &mut Rules<MultiPaxos>,
 ) {
     if let Some(statement) = why_ignored(node, message, cx) {
+        acceptor::rejects_old_ballot(node, from, message, cx, rules);
+
         return match message {
             Message::Prepare { .. } | Message::Accept { .. } | Message::Heartbeat { .. } => {
                 rules.ignore(node, statement)
@@ -137,10 +166,22 @@ fn on_timer(node: &MultiPaxos, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Mult
                     after.receivers(|message| *message == prepare) == peers(after)
                 },
             );
+
+            if recovers {
+                rules.require(
+                    "a node that has lost its disk promises nothing, even to itself",
+                    |after| after.node.role == Role::Recovering && after.writes().next().is_none(),
+                );
+            } else {
+                acceptor::promises_itself(first, cx, rules);
+            }
         }
-        Timer::Lease(round) => rules.require("a lease ends with its timer", move |after| {
-            after.node.lease_ended >= round
-        }),
+        Timer::Lease(round) => {
+            let ended = round.max(node.lease_ended);
+            rules.require("a lease ends with its timer", move |after| {
+                after.node.lease_ended == ended
+            });
+        }
         Timer::Heartbeat if node.role == Role::Leader => leader::on_heartbeat(rules),
         Timer::Election | Timer::Heartbeat => {}
     }
@@ -148,13 +189,19 @@ fn on_timer(node: &MultiPaxos, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Mult
 
 fn on_request(
     node: &MultiPaxos,
-    (client, sequence): (ClientId, u32),
+    (client, sequence): Operation,
     command: Command,
     cx: &Cx<'_>,
     rules: &mut Rules<MultiPaxos>,
 ) {
     if command.action == Action::LocalRead {
+        let value = Response::Answer(Output::Value(node.machine.read(command.key)));
         rules.ignore(node, "a local read changes nothing");
+        rules.reply(
+            "a local read returns what the node has applied",
+            (client, sequence),
+            value,
+        );
     } else if node.role != Role::Leader {
         let leader = node.leader;
         let target = leader.filter(|leader| cx.config().forward && *leader != cx.me());
@@ -169,11 +216,11 @@ fn on_request(
                         command,
                     },
                 ),
-                None => after.has_replied(&Response::NotLeader(leader)),
+                None => after.has_replied((client, sequence), &Response::NotLeader(leader)),
             },
         );
     } else if command.action == Action::Read && cx.config().reads != Reads::Log {
-        reads::on_read(node, cx, rules);
+        reads::on_read(node, (client, sequence), command.key, cx, rules);
     } else {
         leader::on_command(node, (client, sequence), rules);
     }

@@ -5,7 +5,8 @@ use tribunal_histories::{NodeId, NodeSet, Role};
 use crate::multi_paxos::config::Reads;
 use crate::multi_paxos::message::{Message, Timer};
 use crate::multi_paxos::state::{Cx, MultiPaxos, QuorumRead};
-use crate::rules::{Outcome, Rules};
+use crate::rules::{Operation, Outcome, Rules};
+use crate::state_machine::{Key, Output, Response};
 
 pub(super) fn on_answer(
     node: &MultiPaxos,
@@ -19,14 +20,23 @@ pub(super) fn on_answer(
     });
 }
 
-pub(super) fn on_read(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
+pub(super) fn on_read(
+    node: &MultiPaxos,
+    operation: Operation,
+    key: Key,
+    cx: &Cx<'_>,
+    rules: &mut Rules<MultiPaxos>,
+) {
     let has_lease = node.leadership.lease_round > node.lease_ended;
-    if cx.config().nodes > 1 && !has_lease {
-        let waiting = node.leadership.reads.len();
-        rules.require("a read without a lease waits", move |after| {
-            after.node.leadership.reads.len() > waiting
-        });
-    }
+    let may_answer = has_lease || cx.config().nodes == 1;
+
+    rules.require("a read without a lease waits", move |after| {
+        let value = Response::Answer(Output::Value(after.node.machine.read(key)));
+        let last = after.node.leadership.reads.back();
+
+        last.is_some_and(|read| ((read.client, read.sequence), read.key) == (operation, key))
+            || may_answer && after.has_replied(operation, &value)
+    });
 }
 
 pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {
@@ -38,7 +48,7 @@ pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<M
         "a read waits for the chosen and inherited slots and a new round of heartbeats, and for nothing else",
         move |after| {
             let now = &after.node.leadership.reads;
-            let is_sound = |read: &QuorumRead| read.slot >= slot && (has_lease || read.round > round);
+            let is_sound = |read: &QuorumRead| (read.slot, read.round) == (slot, if has_lease { 0 } else { round + 1 });
             let mut served = waiting.iter().filter(|read| !now.contains(read));
             let mut new = now.iter().filter(|read| !waiting.contains(read));
 
@@ -53,7 +63,7 @@ pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<M
         "a lease begins when a majority has answered its round",
         move |after| {
             let now = after.node.leadership.lease_round;
-            now <= lease_round || is_confirmed(now, after)
+            now <= lease_round || now <= after.node.round && is_confirmed(now, after)
         },
     );
 
@@ -64,6 +74,7 @@ pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<M
                 Message::Heartbeat { round: new, .. } => {
                     new > round
                         && new == after.node.round
+                        && after.node.leadership.answered_rounds[after.me.index()] == new
                         && after.has_armed(Timer::Lease(new))
                             == (after.config.reads == Reads::Lease)
                 }

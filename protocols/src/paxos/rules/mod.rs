@@ -3,11 +3,12 @@
 use tribunal_histories::{NodeId, NodeSet};
 
 use super::ballot::Ballot;
-use super::disk::Proposal;
+use super::config::Config;
+use super::disk::{HardState, Proposal};
 use super::message::{Message, Request, Response, Timer};
 use super::state::{Cx, Paxos, ProposerPhase, WaitingClient};
-use crate::contract::{ClientId, Input};
-use crate::rules::{Outcome, Rules};
+use crate::contract::Input;
+use crate::rules::{Operation, Outcome, Rules};
 
 pub(super) fn list(node: &Paxos, input: &Input<Paxos>, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {
     match *input {
@@ -55,34 +56,54 @@ pub(super) fn list(node: &Paxos, input: &Input<Paxos>, cx: &Cx<'_>, rules: &mut 
         },
     );
 
-    let was_idle = node.proposer.phase == ProposerPhase::Idle;
+    rules.require("a proposer sends its requests to all acceptors", |after| {
+        let asked = after
+            .receivers(|message| matches!(message, Message::Prepare { .. } | Message::Accept(_)));
+        asked.is_empty() || asked.len() == after.config.nodes
+    });
     rules.require(
-        "a proposer that backs off has a timer for its next ballot",
-        move |after| {
-            let backs_off =
-                after.node.proposer.phase == ProposerPhase::Idle && !after.node.waiting.is_empty();
-            was_idle || !backs_off || after.has_armed(Timer::Round)
+        "a node answers only with the value that it has learned",
+        |after| {
+            after.replies().all(|(_, response)| match *response {
+                Response::Chosen(value) => after.node.learner.value() == Some(value),
+                Response::Undecided => true,
+                Response::Rejected => false,
+            })
         },
     );
+
+    rules.keep_timers(node, input, cx, needed_timers);
+    rules.keep_clients(node, input, waiting_clients);
 }
 
 pub(super) fn on_boot(rules: &mut Rules<Paxos>) {
-    rules.require(
-        "a node that has voted goes on to learn the value",
-        |after| after.has_armed(Timer::Learn) == after.durable.accepted.is_some(),
-    );
+    rules.start_timers(needed_timers);
 }
 
-fn on_request(
-    node: &Paxos,
-    (client, sequence): (ClientId, u32),
-    cx: &Cx<'_>,
-    rules: &mut Rules<Paxos>,
-) {
+fn needed_timers(node: &Paxos, disk: &HardState, _: &Config) -> Vec<Timer> {
+    let proposes = !node.waiting.is_empty() || node.proposer.phase != ProposerPhase::Idle;
+    let learns = disk.accepted.is_some() && node.learner.learned.is_none();
+
+    let timers = [
+        proposes.then_some(Timer::Round),
+        learns.then_some(Timer::Learn),
+    ];
+    timers.into_iter().flatten().collect()
+}
+
+fn waiting_clients(node: &Paxos) -> Vec<Operation> {
+    let waiting = node.waiting.iter();
+    waiting
+        .map(|waiting| (waiting.client, waiting.sequence))
+        .collect()
+}
+
+fn on_request(node: &Paxos, (client, sequence): Operation, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {
     if let Some(value) = known(node, cx) {
-        return rules.require(
+        return rules.reply(
             "a node that knows the value answers at once",
-            move |after| after.has_replied(&Response::Chosen(value)),
+            (client, sequence),
+            Response::Chosen(value),
         );
     }
 
@@ -100,7 +121,7 @@ fn on_request(
                 && kept.all(|other| now.contains(other))
                 && now
                     .iter()
-                    .all(|other| other.since >= used || waiting.contains(other))
+                    .all(|other| other.since == used || waiting.contains(other))
         },
     );
 }
@@ -115,7 +136,12 @@ fn on_message(
     match *message {
         Message::Prepare { ballot } => on_prepare(node, from, ballot, cx, rules),
         Message::Accept(proposal) if proposal.ballot < cx.durable().promised() => {
+            let (ballot, promised) = (proposal.ballot, cx.durable().promised());
             rules.ignore(node, "an acceptor does not vote below its promise");
+            rules.require("a refusal names the ballot and the promise", move |after| {
+                after.has_sent(from, &Message::Refused { ballot, promised })
+                    == after.config.refusals
+            });
         }
         Message::Accept(proposal) => {
             rules.require("an acceptor votes, and tells the learners", move |after| {
@@ -133,20 +159,7 @@ fn on_message(
         Message::Promise { ballot, accepted } => {
             on_promise(node, from, ballot, accepted, cx, rules)
         }
-        Message::Refused { ballot, promised } => {
-            let phase = node.proposer.phase.clone();
-            let phase = if phase.ballot() == Some(ballot) {
-                ProposerPhase::Idle
-            } else {
-                phase
-            };
-            rules.require(
-                "a refusal ends only the ballot that it answers",
-                move |after| {
-                    after.node.proposer.phase == phase && after.node.proposer.heard_of >= promised
-                },
-            );
-        }
+        Message::Refused { ballot, promised } => on_refusal(node, ballot, promised, rules),
         Message::Accepted(vote) => on_vote(node, from, vote, cx, rules),
         Message::Chosen { value } => rules.require(
             "a learner takes the value from another, and answers its clients",
@@ -161,6 +174,23 @@ fn on_message(
             );
         }
     }
+}
+
+fn on_refusal(node: &Paxos, refused: Ballot, promised: Ballot, rules: &mut Rules<Paxos>) {
+    let phase = match node.proposer.phase {
+        ProposerPhase::Preparing { ballot, .. }
+        | ProposerPhase::Proposing(Proposal { ballot, .. })
+            if ballot == refused =>
+        {
+            ProposerPhase::Idle
+        }
+        ref other => other.clone(),
+    };
+
+    rules.require(
+        "a refusal ends only the ballot that it answers",
+        move |after| after.node.proposer.phase == phase && after.node.proposer.heard_of >= promised,
+    );
 }
 
 fn on_prepare(node: &Paxos, from: NodeId, ballot: Ballot, cx: &Cx<'_>, rules: &mut Rules<Paxos>) {

@@ -24,7 +24,17 @@ pub(super) fn on_stream(
         return rules.require(
             "a backup describes its log before it takes operations of a new view",
             move |after| {
-                let (log, ends) = (&after.durable.log, after.durable.log.ends());
+                let log = &after.durable.log;
+                let views = log
+                    .entries_after(0)
+                    .chunk_by(|one, other| one.view == other.view);
+                let ends = views
+                    .scan(0, |end, entries| {
+                        *end += entries.len() as Index;
+                        Some((entries[0].view, *end))
+                    })
+                    .collect();
+
                 let join = Message::Join { view, ends };
                 log.last_index() == last && after.sent().eq([(from, &join)])
             },

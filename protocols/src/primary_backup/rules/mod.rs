@@ -5,12 +5,13 @@ mod primary;
 
 use tribunal_histories::{NodeId, NodeSet, Role};
 
-use super::log::Write;
+use super::config::Config;
+use super::log::{Store, Write};
 use super::message::{Message, Response, Timer};
 use super::{Cx, PrimaryBackup};
 use crate::contract::Input;
-use crate::rules::{Outcome, Rules};
-use crate::state_machine::Action;
+use crate::rules::{Operation, Outcome, Rules};
+use crate::state_machine::{Action, Command, Output};
 
 pub(super) fn list(
     node: &PrimaryBackup,
@@ -20,25 +21,14 @@ pub(super) fn list(
 ) {
     match (input, node.role == Role::Leader) {
         (Input::Message { from, message }, _) => on_message(node, *from, message, cx, rules),
-        (Input::Request { request, .. }, _) if request.action == Action::LocalRead => {
-            rules.ignore(node, "a local read changes nothing");
-        }
         (
-            Input::Request {
+            &Input::Request {
                 client,
                 sequence,
                 request,
             },
-            true,
-        ) => {
-            primary::on_request(node, (*client, *sequence), request.action, cx, rules);
-        }
-        (Input::Request { .. }, false) => {
-            let hint = Response::NotPrimary(node.primary);
-            rules.require("only the primary serves clients", move |after| {
-                after.has_replied(&hint)
-            });
-        }
+            _,
+        ) => on_request(node, (client, sequence), request, cx, rules),
         (
             Input::Timer {
                 timer: Timer::View, ..
@@ -59,10 +49,22 @@ pub(super) fn list(
     if node.role == Role::Leader {
         primary::always(node, rules);
     }
+    rules.keep_timers(node, input, cx, needed_timers);
+    rules.keep_clients(node, input, waiting_clients);
     rules.require(
         "committed operations are applied, and a checkpoint covers no others",
         |after| {
             after.node.applied == after.node.commit && after.durable.checkpoint <= after.node.commit
+        },
+    );
+
+    rules.require(
+        "a disk that loses writes is in no later view than the node",
+        |after| {
+            after.writes().last().is_none_or(|write| {
+                let disk = after.synced_with(write);
+                (disk.synchronised..=after.durable.view).contains(&disk.view)
+            })
         },
     );
 
@@ -93,6 +95,49 @@ pub(super) fn on_boot(rules: &mut Rules<PrimaryBackup>) {
                 && (!is_primary || after.durable.synchronised == after.durable.view.max(1))
         },
     );
+    rules.start_timers(needed_timers);
+}
+
+fn needed_timers(node: &PrimaryBackup, _: &Store, config: &Config) -> Vec<Timer> {
+    if node.role == Role::Leader {
+        return vec![Timer::Heartbeat];
+    }
+    config
+        .view_change
+        .then_some(Timer::View)
+        .into_iter()
+        .collect()
+}
+
+fn waiting_clients(node: &PrimaryBackup) -> Vec<Operation> {
+    let reads = node.primary_state.reads.iter();
+    reads.map(|read| (read.client, read.sequence)).collect()
+}
+
+fn on_request(
+    node: &PrimaryBackup,
+    operation: Operation,
+    command: Command,
+    cx: &Cx<'_>,
+    rules: &mut Rules<PrimaryBackup>,
+) {
+    if command.action == Action::LocalRead {
+        let value = Response::Answer(Output::Value(node.machine.read(command.key)));
+        rules.ignore(node, "a local read changes nothing");
+        rules.reply(
+            "a local read returns what the node has applied",
+            operation,
+            value,
+        );
+    } else if node.role == Role::Leader {
+        primary::on_request(node, operation, command.action, cx, rules);
+    } else {
+        rules.reply(
+            "only the primary serves clients",
+            operation,
+            Response::NotPrimary(node.primary),
+        );
+    }
 }
 
 fn on_message(
@@ -104,11 +149,16 @@ fn on_message(
 ) {
     let view = message.view();
     if let Some(statement) = why_ignored(node, from, message, cx) {
-        return if view < cx.durable().view {
-            rules.ignore(node, statement)
-        } else {
-            rules.discard(node, statement)
-        };
+        let current = cx.durable().view;
+        if view == current || matches!(message, Message::Behind { .. } | Message::Accepted { .. }) {
+            return rules.discard(node, statement);
+        }
+
+        rules.ignore(node, statement);
+        return rules.require(
+            "a node in an earlier view learns the current one",
+            move |after| after.has_sent(from, &Message::Behind { view: current }),
+        );
     }
 
     let is_later = view > cx.durable().view;
@@ -199,6 +249,7 @@ fn asks_for_view(cx: &Cx<'_>, rules: &mut Rules<PrimaryBackup>) {
             };
             (after.durable.view, after.durable.voted_for) == (view, Some(after.me))
                 && after.receivers(|message| *message == request) == peers(after)
+                && (after.node.role == Role::Leader) == (after.config.nodes == 1)
         },
     );
 }

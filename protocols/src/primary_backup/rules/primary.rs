@@ -3,12 +3,12 @@
 use tribunal_histories::{NodeId, NodeSet, Role};
 
 use super::{asks_for_view, peers};
-use crate::contract::ClientId;
+
 use crate::primary_backup::clients::WaitingRead;
 use crate::primary_backup::log::{Index, ViewNumber};
 use crate::primary_backup::message::{Message, Replicate, Response};
 use crate::primary_backup::{Cx, PrimaryBackup};
-use crate::rules::{Outcome, Rules};
+use crate::rules::{Operation, Outcome, Rules};
 use crate::state_machine::Action;
 
 pub(super) fn always(node: &PrimaryBackup, rules: &mut Rules<PrimaryBackup>) {
@@ -31,7 +31,9 @@ pub(super) fn always(node: &PrimaryBackup, rules: &mut Rules<PrimaryBackup>) {
             after.node.role != Role::Leader
                 || entries.all(|entry| {
                     let output = after.node.machine.answered(entry.client, entry.sequence);
-                    output.is_none_or(|output| after.has_replied(&Response::Answer(output)))
+                    output.is_none_or(|output| {
+                        after.has_replied((entry.client, entry.sequence), &Response::Answer(output))
+                    })
                 })
         },
     );
@@ -57,6 +59,7 @@ fn is_faithful(stream: &Replicate, to: NodeId, after: &Outcome<'_, PrimaryBackup
         .iter()
         .take(after.config.entries_per_message);
     (stream.after, stream.commit, stream.round) == (matched, after.node.commit, state.round)
+        && stream.view == after.durable.view
         && lacking.eq(&stream.entries)
 }
 
@@ -74,7 +77,7 @@ fn is_ready(read: &WaitingRead, after: &Outcome<'_, PrimaryBackup>) -> bool {
 
 pub(super) fn on_request(
     node: &PrimaryBackup,
-    operation: (ClientId, u32),
+    operation: Operation,
     action: Action,
     cx: &Cx<'_>,
     rules: &mut Rules<PrimaryBackup>,
@@ -90,7 +93,8 @@ pub(super) fn on_request(
             "a read waits for a new round, and for the operations of earlier views",
             move |after| {
                 let last = after.node.primary_state.reads.back();
-                last.is_some_and(|read| read.round > round && read.index >= index) == waits
+                last.is_some_and(|read| (read.round, read.index) == (round + 1, index)) == waits
+                    && after.has_answered(operation) != waits
             },
         );
     }
@@ -103,7 +107,7 @@ pub(super) fn on_request(
     rules.require(
         "the primary appends an operation, unless its session has the answer",
         move |after| match (output, after.durable.log.entry(next)) {
-            (Some(output), None) => after.has_replied(&Response::Answer(output)),
+            (Some(output), None) => after.has_replied(operation, &Response::Answer(output)),
             (None, Some(entry)) => {
                 (entry.client, entry.sequence) == operation && entry.view == after.durable.view
             }
@@ -156,7 +160,9 @@ pub(super) fn on_join(
             let log = &after.durable.log;
             let told = after.receivers(|message| match message {
                 Message::Sync(missing) => {
-                    (missing.after, missing.commit) == (shared, after.node.commit)
+                    (missing.view, missing.after, missing.commit)
+                        == (after.durable.view, shared, after.node.commit)
+                        && log.record(shared) == Some(missing.follows)
                         && missing.entries == log.entries_after(shared)
                 }
                 _ => false,

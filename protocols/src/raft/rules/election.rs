@@ -3,24 +3,22 @@
 use tribunal_histories::{NodeId, NodeSet, Role};
 
 use super::voters;
+use crate::raft::log::Write;
 use crate::raft::message::{Campaign, Message, RequestVote, Timer};
 use crate::raft::state::{Cx, Leadership, Raft};
-use crate::rules::Rules;
+use crate::rules::{Outcome, Rules};
 
 pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
     if node.role == Role::Leader {
-        steps_down_cleanly(node, rules);
+        rules.require("a leader that steps down forgets its leadership", |after| {
+            after.node.role == Role::Leader || after.node.leadership == Leadership::default()
+        });
     } else if node.role == Role::Candidate {
-        rules.require(
-            "a new leader appends a no-op, and starts its timers (§6.4)",
-            |after| {
-                after.node.role != Role::Leader
-                    || after.durable.log.term_at(after.node.leadership.first_index)
-                        == Some(after.durable.term)
-                        && after.has_armed(Timer::Heartbeat)
-                        && after.has_armed(Timer::CheckQuorum) == after.config.check_quorum
-            },
-        );
+        rules.require("a new leader appends a no-op (§6.4)", |after| {
+            after.node.role != Role::Leader
+                || after.durable.log.term_at(after.node.leadership.first_index)
+                    == Some(after.durable.term)
+        });
     }
 
     rules.require(
@@ -41,18 +39,41 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
     );
 }
 
-fn steps_down_cleanly(node: &Raft, rules: &mut Rules<Raft>) {
-    let leadership = &node.leadership;
-    let waiting = leadership.reads.len()
-        + usize::from(leadership.change.is_some())
-        + usize::from(leadership.transfer.is_some());
+/// Returns the term of a message, or 0 for a pre-vote, whose term has not begun.
+pub(super) fn term_in_use(message: &Message) -> u64 {
+    match message {
+        Message::RequestVote(request) if request.campaign == Campaign::PreVote => 0,
+        Message::Vote {
+            pre: true,
+            granted: true,
+            ..
+        } => 0,
+        _ => message.term(),
+    }
+}
+
+pub(super) fn keeps_term(latest: u64, rules: &mut Rules<Raft>) {
     rules.require(
-        "a leader that steps down answers the clients that wait, and forgets its leadership",
+        "a node is in the latest term that it has heard of, or campaigns in the next (§3.3)",
         move |after| {
-            after.node.role == Role::Leader
-                || after.replies().count() >= waiting
-                    && after.node.leadership == Leadership::default()
-                    && after.has_armed(Timer::Election)
+            let own_vote = Write::Vote {
+                term: latest + 1,
+                voted_for: Some(after.me),
+            };
+            let campaigns = after.writes().any(|write| *write == own_vote);
+            after.durable.term == latest + u64::from(campaigns)
+        },
+    );
+}
+
+pub(super) fn on_quorum_check(node: &Raft, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
+    let heard = node.leadership.heard.or(NodeSet::of(cx.me()));
+    let stays = node.in_force.voters.has_quorum(heard);
+
+    rules.require(
+        "a leader stays if a quorum has answered since the last check (§6.2)",
+        move |after| {
+            (after.node.role == Role::Leader) == stays && after.node.leadership.heard.is_empty()
         },
     );
 }
@@ -62,7 +83,15 @@ pub(super) fn on_timeout(node: &Raft, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
     rules.require(
         "a node campaigns if it is a voter, or its removal is not committed (§4.2.2)",
         move |after| {
-            (after.node.role != Role::Follower) == may_lead && after.has_armed(Timer::Election)
+            let is_pre_candidate =
+                after.config.pre_vote && !voters(after).has_quorum(NodeSet::of(after.me));
+            let role = match (may_lead, is_pre_candidate) {
+                (false, _) => Role::Follower,
+                (true, true) => Role::PreCandidate,
+                (true, false) => Role::Candidate,
+            };
+            after.node.role == role
+                && campaigns(after).all(|campaign| campaign != Campaign::Transfer)
         },
     );
 }
@@ -71,7 +100,11 @@ pub(super) fn on_timeout_now(node: &Raft, cx: &Cx<'_>, rules: &mut Rules<Raft>) 
     let may_lead = may_lead(node, cx);
     rules.require(
         "the target of a transfer starts an election at once (§3.10)",
-        move |after| (after.node.role == Role::Candidate) == may_lead,
+        move |after| {
+            (after.node.role == Role::Candidate) == may_lead
+                && after.has_armed(Timer::Election) == may_lead
+                && campaigns(after).all(|campaign| campaign == Campaign::Transfer)
+        },
     );
 }
 
@@ -134,4 +167,11 @@ pub(super) fn on_synced(node: &Raft, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
         "a candidate's own vote counts once it is on disk",
         move |after| (after.node.role == Role::Leader) == wins,
     );
+}
+
+fn campaigns(after: &Outcome<'_, Raft>) -> impl Iterator<Item = Campaign> {
+    after.sent().filter_map(|(_, message)| match message {
+        Message::RequestVote(request) => Some(request.campaign),
+        _ => None,
+    })
 }

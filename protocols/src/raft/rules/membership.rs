@@ -1,6 +1,6 @@
 //! Rules for membership changes and transfers of the leadership.
 
-use tribunal_histories::{NodeSet, Role, Voters};
+use tribunal_histories::{NodeId, NodeSet, Role, Voters};
 
 use super::{Operation, voters};
 use crate::raft::config::MembershipChange;
@@ -18,17 +18,18 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
         answers_when_committed((change.client, change.sequence), change.target, rules);
     }
 
-    let was_busy = (
-        node.leadership.change.is_some(),
-        node.leadership.transfer.is_some(),
-    );
-
     rules.require(
-        "a change and a transfer each have a time limit (§3.10, §4.2.1)",
-        move |after| {
-            let leadership = &after.node.leadership;
-            (was_busy.0 || leadership.change.is_none() || after.has_armed(Timer::CatchUp))
-                && (was_busy.1 || leadership.transfer.is_none() || after.has_armed(Timer::Transfer))
+        "a change that may go on waits only for new voters that are behind (§4.2.1)",
+        |after| {
+            let (node, leadership) = (after.node, &after.node.leadership);
+            let may_go_on = node.role == Role::Leader
+                && node.commit >= node.in_force.index.max(leadership.first_index);
+            let is_behind =
+                |learner: NodeId| leadership.peers[learner.index()].match_index < node.commit;
+            let is_under_way = leadership.change.is_some() || voters(after).is_joint();
+
+            leadership.learners.and(voters(after).all()).is_empty()
+                && (!may_go_on || is_under_way == leadership.learners.iter().any(is_behind))
         },
     );
 
@@ -98,7 +99,7 @@ pub(super) fn on_change(
 ) {
     let voters = node.in_force.voters;
     let target = match change {
-        Change::Transfer(to) => return on_transfer(to == cx.me(), voters.contains(to), rules),
+        Change::Transfer(to) => return on_transfer(node, operation, to, cx, rules),
         Change::Reconfigure(nodes) => nodes,
         Change::Add(added) => voters.incoming.or(NodeSet::of(added)),
         Change::Remove(removed) => voters.incoming.without(NodeSet::of(removed)),
@@ -108,32 +109,71 @@ pub(super) fn on_change(
     let is_possible = !target.is_empty() && unknown.is_empty();
     rules.require(
         "a change is impossible only if it leaves no voter or names an unknown node",
-        move |after| is_possible != after.has_replied(&Response::Impossible),
+        move |after| is_possible != after.has_replied(operation, &Response::Impossible),
     );
 
     match node.leadership.change {
-        None => answers_when_committed(operation, target, rules),
+        None => {
+            rules.require(
+                "a leader takes on the change that was asked for",
+                move |after| {
+                    let pending = after.node.leadership.change;
+                    pending.map_or(after.has_answered(operation), |pending| {
+                        pending.target == target
+                    })
+                },
+            );
+            answers_when_committed(operation, target, rules);
+        }
         Some(pending) => {
             rules.require("a leader makes one change at a time (§4.1)", move |after| {
                 let is_another = is_possible && (pending.client, pending.sequence) != operation;
                 after.node.leadership.change == Some(pending)
-                    && after.has_replied(&Response::NotNow) == is_another
+                    && after.has_replied(operation, &Response::NotNow) == is_another
             })
         }
     }
 }
 
-fn on_transfer(is_to_self: bool, is_to_voter: bool, rules: &mut Rules<Raft>) {
+fn on_transfer(
+    node: &Raft,
+    operation: Operation,
+    to: NodeId,
+    cx: &Cx<'_>,
+    rules: &mut Rules<Raft>,
+) {
+    let statement = "a leader attempts one transfer at a time, to another voter (§3.10)";
+
+    if to == cx.me() {
+        rules.reply(statement, operation, Response::Changed);
+    } else if !node.in_force.voters.contains(to) {
+        rules.reply(statement, operation, Response::Impossible);
+    } else if node.leadership.transfer.is_some() {
+        rules.reply(statement, operation, Response::NotNow);
+    } else {
+        rules.require(statement, move |after| {
+            after
+                .node
+                .leadership
+                .transfer
+                .is_some_and(|transfer| transfer.to == to)
+        });
+    }
+}
+
+pub(super) fn on_time_limit(timer: Timer, rules: &mut Rules<Raft>) {
     rules.require(
-        "a transfer of the leadership to another voter is attempted (§3.10)",
+        "a change or transfer that takes too long is given up (§3.10, §4.2.1)",
         move |after| {
-            if is_to_self {
-                after.has_replied(&Response::Changed)
-            } else if is_to_voter {
-                after.node.leadership.transfer.is_some()
-            } else {
-                after.has_replied(&Response::Impossible)
-            }
+            let leadership = &after.node.leadership;
+            let has_ended = match timer {
+                Timer::CatchUp => leadership.change.is_none() && leadership.learners.is_empty(),
+                _ => leadership.transfer.is_none(),
+            };
+            has_ended
+                && after
+                    .replies()
+                    .all(|(_, response)| *response == Response::NotNow)
         },
     );
 }
@@ -142,8 +182,7 @@ fn answers_when_committed(operation: Operation, target: NodeSet, rules: &mut Rul
     rules.require(
         "a change succeeds only when its final configuration is committed (§4.1)",
         move |after| {
-            let mut replies = after.replies();
-            let has_succeeded = replies.any(|reply| reply == (operation, &Response::Changed));
+            let has_succeeded = after.has_replied(operation, &Response::Changed);
             let is_committed = after.node.in_force.index <= after.node.commit;
             !has_succeeded || is_committed && voters(after) == Voters::of(target)
         },

@@ -8,15 +8,14 @@ mod storage;
 
 use tribunal_histories::{NodeId, Role, Voters};
 
-use super::message::{Campaign, Message, Response, Timer};
+use super::config::Config;
+use super::log::HardState;
+use super::message::{Campaign, Message, Refused, Response, Timer};
 use super::request::Request;
 use super::state::{Cx, Raft};
-use crate::contract::{ClientId, Input};
-use crate::rules::{Outcome, Rules};
+use crate::contract::Input;
+use crate::rules::{Operation, Outcome, Rules};
 use crate::state_machine::Action;
-
-/// A client and its sequence number.
-type Operation = (ClientId, u32);
 
 pub(super) fn list(node: &Raft, input: &Input<Raft>, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
     match *input {
@@ -36,8 +35,57 @@ pub(super) fn list(node: &Raft, input: &Input<Raft>, cx: &Cx<'_>, rules: &mut Ru
     election::always(node, rules);
     membership::always(node, rules);
     reads::always(node, rules);
-    replication::always(node, rules);
+    replication::always(node, cx, rules);
     storage::always(node, cx, rules);
+
+    rules.keep_timers(node, input, cx, needed_timers);
+    rules.keep_clients(node, input, waiting_clients);
+    rules.require(
+        "a node reports no operation as abandoned, because it may still take effect",
+        |after| {
+            after
+                .replies()
+                .all(|(_, response)| *response != Response::Abandoned)
+        },
+    );
+
+    let heard_of = match *input {
+        Input::Message { from, ref message } if why_ignored(node, from, message, cx).is_none() => {
+            election::term_in_use(message)
+        }
+        _ => 0,
+    };
+    election::keeps_term(heard_of.max(cx.durable().term), rules);
+}
+
+fn needed_timers(node: &Raft, _: &HardState, config: &Config) -> Vec<Timer> {
+    let (leads, leadership) = (node.role == Role::Leader, &node.leadership);
+    let timers = [
+        (!leads).then_some(Timer::Election),
+        leads.then_some(Timer::Heartbeat),
+        (leads && config.check_quorum).then_some(Timer::CheckQuorum),
+        leadership.change.map(|_| Timer::CatchUp),
+        leadership.transfer.map(|_| Timer::Transfer),
+        (leadership.leases[0].round > 0).then_some(Timer::Lease(0)),
+        (leadership.leases[1].round > 0).then_some(Timer::Lease(1)),
+    ];
+    timers.into_iter().flatten().collect()
+}
+
+fn waiting_clients(node: &Raft) -> Vec<Operation> {
+    let leadership = &node.leadership;
+    let reads = leadership
+        .reads
+        .iter()
+        .map(|read| (read.client, read.sequence));
+    let change = leadership
+        .change
+        .map(|change| (change.client, change.sequence));
+    let transfer = leadership
+        .transfer
+        .map(|transfer| (transfer.client, transfer.sequence));
+
+    reads.chain(change).chain(transfer).collect()
 }
 
 pub(super) fn on_boot(rules: &mut Rules<Raft>) {
@@ -45,11 +93,14 @@ pub(super) fn on_boot(rules: &mut Rules<Raft>) {
         "with leases, a restarted node assumes that a leader holds one (§6.4.1)",
         |after| after.node.heard_leader || !after.config.lease_reads,
     );
+    rules.start_timers(needed_timers);
     storage::on_boot(rules);
 }
 
 fn on_message(node: &Raft, from: NodeId, message: &Message, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
     if let Some(statement) = why_ignored(node, from, message, cx) {
+        rejects_old_leader(from, message, cx, rules);
+
         // Any step may begin with a compaction.
         return match message {
             _ if storage::is_due(node, cx) => {}
@@ -136,21 +187,20 @@ fn on_request(
 ) {
     match request {
         Request::Command(command) if command.action == Action::LocalRead => {
-            reads::on_local_read(node, rules);
+            reads::on_local_read(node, operation, command.key, rules);
         }
         _ if node.role != Role::Leader => {
             let hint = Response::NotLeader(node.leader);
-            rules.require("only the leader serves clients (§6.2)", move |after| {
-                after.has_replied(&hint)
-            });
+            rules.reply("only the leader serves clients (§6.2)", operation, hint);
         }
         Request::Change(change) => membership::on_change(node, operation, change, cx, rules),
-        Request::Command(_) if node.leadership.transfer.is_some() => rules.require(
+        Request::Command(_) if node.leadership.transfer.is_some() => rules.reply(
             "a leader takes no commands during a transfer (§3.10)",
-            |after| after.has_replied(&Response::NotNow),
+            operation,
+            Response::NotNow,
         ),
         Request::Command(command) if command.action == Action::Read => {
-            reads::on_read(node, operation, rules);
+            reads::on_read(node, operation, command.key, rules);
         }
         Request::Command(_) => replication::on_command(node, operation, cx, rules),
     }
@@ -163,6 +213,8 @@ fn on_timer(node: &Raft, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
             replication::on_heartbeat(rules);
             reads::on_heartbeat(node, cx, rules);
         }
+        (Timer::CheckQuorum, true) => election::on_quorum_check(node, cx, rules),
+        (Timer::CatchUp | Timer::Transfer, true) => membership::on_time_limit(timer, rules),
         (Timer::Lease(number), true) => reads::on_lease_end(number, rules),
         _ => {}
     }
@@ -170,4 +222,26 @@ fn on_timer(node: &Raft, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
 
 fn voters(after: &Outcome<'_, Raft>) -> Voters {
     after.node.in_force.voters
+}
+
+fn rejects_old_leader(leader: NodeId, message: &Message, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
+    let (prev_index, round) = match message {
+        Message::Append(append) => (append.prev_index, append.round),
+        Message::Install {
+            snapshot, round, ..
+        } => (snapshot.index, *round),
+        _ => return,
+    };
+    let refusal = Refused {
+        term: cx.durable().term,
+        prev_index,
+        conflict_index: 0,
+        conflict_term: 0,
+        round,
+    };
+
+    rules.require(
+        "a leader of an earlier term learns the current one (§3.3)",
+        move |after| after.has_sent(leader, &Message::Refused(refusal)),
+    );
 }

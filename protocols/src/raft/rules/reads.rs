@@ -6,6 +6,7 @@ use super::{Operation, voters};
 use crate::raft::message::{Response, Timer};
 use crate::raft::state::{Cx, Raft};
 use crate::rules::{Outcome, Rules};
+use crate::state_machine::{Key, Output};
 
 pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
     if node.role != Role::Leader {
@@ -52,7 +53,8 @@ pub(super) fn on_answer(node: &Raft, from: NodeId, round: u64, rules: &mut Rules
     let highest = round.max(node.leadership.answered_rounds[from.index()]);
     rules.require("an answer confirms only its own round", move |after| {
         let answered = after.node.leadership.answered_rounds.get(from.index());
-        answered.is_none_or(|answered| *answered == highest)
+        let is_heard = round == 0 || after.node.leadership.heard.contains(from);
+        answered.is_none_or(|answered| *answered == highest && is_heard)
     });
 
     rules.require(
@@ -65,15 +67,21 @@ pub(super) fn on_answer(node: &Raft, from: NodeId, round: u64, rules: &mut Rules
     );
 }
 
-pub(super) fn on_local_read(node: &Raft, rules: &mut Rules<Raft>) {
-    let waits = node.applied < node.applied_before_start;
-    rules.require(
+pub(super) fn on_local_read(node: &Raft, operation: Operation, key: Key, rules: &mut Rules<Raft>) {
+    let response = if node.applied < node.applied_before_start {
+        Response::NotLeader(None)
+    } else {
+        Response::Answer(Output::Value(node.machine.read(key)))
+    };
+
+    rules.reply(
         "a restarted node serves local reads once it has applied its old log",
-        move |after| after.has_replied(&Response::NotLeader(None)) == waits,
+        operation,
+        response,
     );
 }
 
-pub(super) fn on_read(node: &Raft, operation: Operation, rules: &mut Rules<Raft>) {
+pub(super) fn on_read(node: &Raft, operation: Operation, key: Key, rules: &mut Rules<Raft>) {
     let (round, index) = (
         node.leadership.round,
         node.commit.max(node.leadership.first_index),
@@ -86,10 +94,10 @@ pub(super) fn on_read(node: &Raft, operation: Operation, rules: &mut Rules<Raft>
             let last = after.node.leadership.reads.last();
             let waits = last.is_some_and(|read| {
                 (read.client, read.sequence) == operation
-                    && read.round > round
-                    && read.index >= index
+                    && (read.key, read.round, read.index) == (key.0, round + 1, index)
             });
-            waits || has_lease || voters(after).has_quorum(NodeSet::of(after.me))
+            let may_answer = has_lease || voters(after).has_quorum(NodeSet::of(after.me));
+            waits || may_answer && after.has_replied(operation, &answer(key, index, after))
         },
     );
 
@@ -110,8 +118,7 @@ fn confirms_reads(node: &Raft, rules: &mut Rules<Raft>) {
                     // A lease may serve a copy of the request at once.
                     let has_lease = after.node.leadership.leases.iter().any(|lease| lease.held);
                     let mut either = [old_voters, voters(after)].into_iter();
-                    index <= after.node.applied
-                        && (has_lease || either.any(|voters| is_confirmed(read.round, voters, after)))
+                    index <= after.node.applied && (has_lease || either.any(|voters| is_confirmed(read.round, voters, after)))
                 })
             };
             after.node.role != Role::Leader || served_reads(after).all(is_ready)
@@ -134,4 +141,13 @@ fn served_reads(after: &Outcome<'_, Raft>) -> impl Iterator<Item = (Operation, u
             Response::Read { index, .. } => Some((operation, *index)),
             _ => None,
         })
+}
+
+/// Returns the answer to a read that has waited for `index`.
+fn answer(key: Key, index: u64, after: &Outcome<'_, Raft>) -> Response {
+    Response::Read {
+        object: after.node.machine.read(key),
+        term: after.durable.term,
+        index,
+    }
 }

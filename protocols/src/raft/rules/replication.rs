@@ -8,16 +8,19 @@ use crate::raft::message::{Append, Message, Refused, Response, Timer};
 use crate::raft::state::{Cx, Raft};
 use crate::rules::{Outcome, Rules};
 
-pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
+pub(super) fn always(node: &Raft, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
     if node.role == Role::Leader {
         answers_commands(node.applied, rules);
     }
 
+    let end = cx.durable().log.last_index();
     rules.require(
         "a leader sends its log, commit index and round as they are (§3.5)",
-        |after| {
+        move |after| {
             after.node.role != Role::Leader
-                || after.sent().all(|(_, message)| is_faithful(message, after))
+                || after
+                    .sent()
+                    .all(|(_, message)| is_faithful(message, end, after))
         },
     );
 
@@ -42,7 +45,9 @@ fn answers_commands(applied: Index, rules: &mut Rules<Raft>) {
                         client, sequence, ..
                     } => {
                         let output = after.node.machine.answered(client, sequence);
-                        output.is_none_or(|output| after.has_replied(&Response::Answer(output)))
+                        output.is_none_or(|output| {
+                            after.has_replied((client, sequence), &Response::Answer(output))
+                        })
                     }
                     Payload::Noop | Payload::Voters(_) => true,
                 })
@@ -50,15 +55,18 @@ fn answers_commands(applied: Index, rules: &mut Rules<Raft>) {
     );
 }
 
-fn is_faithful(message: &Message, after: &Outcome<'_, Raft>) -> bool {
+fn is_faithful(message: &Message, old_end: Index, after: &Outcome<'_, Raft>) -> bool {
     let (node, disk) = (after.node, after.durable);
     match message {
         Message::Append(append) => {
             let mut entries = (append.prev_index + 1..).zip(&append.entries);
+            let limit = after.config.entries_per_message as Index;
+            let counts = old_end.saturating_sub(append.prev_index).min(limit)..=limit;
+
             (append.term, append.commit, append.round)
                 == (disk.term, node.commit, node.leadership.round)
                 && disk.log.term_at(append.prev_index) == Some(append.prev_term)
-                && append.entries.len() <= after.config.entries_per_message
+                && counts.contains(&(append.entries.len() as Index))
                 && entries.all(|(index, entry)| disk.log.entry(index) == Some(entry))
         }
         Message::Install {
@@ -82,7 +90,7 @@ pub(super) fn on_command(node: &Raft, operation: Operation, cx: &Cx<'_>, rules: 
             output,
             after.durable.log.entry(next).map(|entry| entry.payload),
         ) {
-            (Some(output), None) => after.has_replied(&Response::Answer(output)),
+            (Some(output), None) => after.has_replied(operation, &Response::Answer(output)),
             (
                 None,
                 Some(Payload::Command {
@@ -100,7 +108,6 @@ pub(super) fn on_heartbeat(rules: &mut Rules<Raft>) {
         |after| {
             let members = voters(after).all().or(after.node.leadership.learners);
             after.receivers(|_| true) == members.without(NodeSet::of(after.me))
-                && after.has_armed(Timer::Heartbeat)
         },
     );
 }

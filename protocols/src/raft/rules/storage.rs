@@ -22,9 +22,11 @@ pub(super) fn on_boot(rules: &mut Rules<Raft>) {
 
 pub(super) fn always(node: &Raft, cx: &Cx<'_>, rules: &mut Rules<Raft>) {
     compacts(node, cx, rules);
-    if node.applied < node.applied_before_start {
-        remembers_old_log(node, rules);
-    }
+    remembers_old_log(node, rules);
+    rules.require(
+        "the log begins no later than the snapshot ends (§5.1)",
+        |after| after.durable.log.start() <= after.durable.snapshot.index,
+    );
 
     let end = cx.durable().log.last_index();
     rules.require(

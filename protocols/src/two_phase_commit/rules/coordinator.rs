@@ -44,11 +44,19 @@ pub(super) fn on_request(
         }
         Request::Read | Request::Transact(_) => true,
     };
-    if !is_valid || cx.config().coordinator(transaction) != cx.me() {
-        return rules.ignore(
-            node,
-            "only a valid request at its coordinator begins a transaction",
-        );
+    let (operation, home) = (
+        (transaction.client, transaction.sequence),
+        cx.config().coordinator(transaction),
+    );
+    if !is_valid || home != cx.me() {
+        let statement = "only a valid request at its coordinator begins a transaction";
+        let refusal = if home == cx.me() {
+            Response::Answer(Answer::Aborted)
+        } else {
+            Response::NotHere(home)
+        };
+        rules.ignore(node, statement);
+        return rules.reply(statement, operation, refusal);
     }
 
     let session = cx.durable().session(transaction.client);
@@ -70,7 +78,8 @@ pub(super) fn on_request(
         rules.require(
             "a request that has ended gets its answer again",
             move |after| {
-                after.has_replied(&Response::Answer(answer)) && after.writes().next().is_none()
+                after.has_replied(operation, &Response::Answer(answer))
+                    && after.writes().next().is_none()
             },
         );
     }
@@ -113,7 +122,6 @@ fn begins(transaction: TransactionId, request: Request, rules: &mut Rules<TwoPha
                 && asked == request.participants(after.config)
                 && after.durable.begun().contains_key(&transaction)
                     == (after.config.scheme != Scheme::PresumedAbort)
-                && after.has_armed(Timer::Votes(transaction))
         },
     );
 }
@@ -161,7 +169,6 @@ pub(super) fn on_vote(
                 after
                     .sent()
                     .eq([(after.config.arbiter(transaction), &record)])
-                    && after.has_armed(Timer::Resend)
             },
         );
     } else {
@@ -205,10 +212,10 @@ pub(super) fn decides(
         "the client hears the decision, except that an aborted read is tried again",
         move |after| {
             let is_retried = request == Request::Read && (!commit || is_recovered);
-            let told = after
-                .replies()
-                .map(|(_, response)| *response != Response::Answer(Answer::Aborted));
-            told.eq((!is_retried).then_some(commit))
+            let told = after.replies().map(|(operation, response)| {
+                (operation, *response != Response::Answer(Answer::Aborted))
+            });
+            told.eq((!is_retried).then_some(((transaction.client, transaction.sequence), commit)))
                 && after.has_armed(Timer::Again(transaction)) == is_retried
         },
     );

@@ -5,8 +5,8 @@ mod participant;
 
 use tribunal_histories::{NodeId, TransactionId};
 
-use super::config::Scheme;
-use super::ledger::Write;
+use super::config::{Config, Scheme};
+use super::ledger::{Ledger, Write};
 use super::message::{Message, Timer};
 use super::{Cx, TwoPhaseCommit};
 use crate::contract::Input;
@@ -42,10 +42,44 @@ pub(super) fn list(
     }
 
     coordinator::always(rules);
+    rules.keep_timers(node, input, cx, needed_timers);
     rules.skip_dependent_write(|write, after| {
         let lacks_outcomes = after.synced.outcomes().len() != after.durable.outcomes().len();
         matches!(write, Write::Prepare { .. }) && lacks_outcomes
     });
+}
+
+pub(super) fn on_boot(rules: &mut Rules<TwoPhaseCommit>) {
+    rules.require(
+        "a restarted coordinator aborts the transactions that it had not decided",
+        |after| {
+            let is_aborted = |transaction| {
+                after
+                    .node
+                    .open
+                    .get(transaction)
+                    .is_some_and(|open| open.proposed == Some(false))
+            };
+            after.durable.begun().keys().all(is_aborted)
+        },
+    );
+    rules.start_timers(needed_timers);
+}
+
+fn needed_timers(node: &TwoPhaseCommit, ledger: &Ledger, _: &Config) -> Vec<Timer> {
+    let open = node
+        .open
+        .iter()
+        .map(|(transaction, open)| match open.proposed {
+            None => Timer::Votes(*transaction),
+            Some(_) => Timer::Resend,
+        });
+    let resend = (!ledger.unacknowledged().is_empty()).then_some(Timer::Resend);
+    let doubts = ledger
+        .prepared()
+        .map(|(transaction, _)| Timer::Doubt(transaction));
+
+    open.chain(resend).chain(doubts).collect()
 }
 
 fn on_message(

@@ -5,7 +5,7 @@ use tribunal_histories::{NodeId, NodeSet, TransactionId};
 use crate::rules::{Outcome, Rules};
 use crate::two_phase_commit::config::{Config, Scheme};
 use crate::two_phase_commit::ledger::Ledger;
-use crate::two_phase_commit::message::{Message, Timer};
+use crate::two_phase_commit::message::Message;
 use crate::two_phase_commit::request::{Account, Request, holder};
 use crate::two_phase_commit::{Cx, TwoPhaseCommit};
 
@@ -51,9 +51,7 @@ fn votes(transaction: TransactionId, request: Request, rules: &mut Rules<TwoPhas
                     after.node.waiting.get(&transaction) == Some(&request)
                 }
                 None if !overdraws(request, ledger, after.me, after.config) => {
-                    ledger.is_prepared(transaction)
-                        && agreed.contains(coordinator)
-                        && after.has_armed(Timer::Doubt(transaction))
+                    ledger.is_prepared(transaction) && agreed.contains(coordinator)
                 }
                 _ => {
                     ledger.outcome(transaction) == Some(false)
@@ -165,7 +163,6 @@ pub(super) fn on_doubt(
         "a participant in doubt asks the coordinator, and from the second time on also the backup",
         move |after| {
             after.receivers(|message| *message == Message::Inquire { transaction }) == asked
-                && after.has_armed(Timer::Doubt(transaction))
         },
     );
 }

@@ -2,11 +2,10 @@
 
 use tribunal_histories::{NodeId, NodeSet, Phase};
 
-use super::{is_looking, leading, others};
-use crate::contract::ClientId;
-use crate::rules::{Outcome, Rules};
-use crate::state_machine::{Action, Response};
-use crate::zab::history::{Index, Write};
+use super::{following, is_looking, leading, others};
+use crate::rules::{Operation, Outcome, Rules};
+use crate::state_machine::{Action, Command, Key, Output, Response};
+use crate::zab::history::{Index, Transaction, Write};
 use crate::zab::message::{Message, Timer};
 use crate::zab::{Cx, Leading, Zab};
 
@@ -53,6 +52,8 @@ pub(super) fn always(node: &Zab, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
         },
     );
 
+    answers_commands(node.applied, rules);
+
     let start = cx.durable().history.start();
     rules.require(
         "compaction keeps the window and what followers lack, and at most one more window",
@@ -74,22 +75,27 @@ pub(super) fn always(node: &Zab, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
 
 pub(super) fn on_request(
     node: &Zab,
-    operation: (ClientId, u32),
-    action: Action,
+    operation: Operation,
+    command: Command,
     cx: &Cx<'_>,
     rules: &mut Rules<Zab>,
 ) {
-    if action == Action::LocalRead {
-        return on_local_read(node, rules);
+    if command.action == Action::LocalRead {
+        return on_local_read(node, operation, command.key, rules);
     }
 
     if !node.is_established() {
         rules.ignore(node, "only an established leader takes commands (l.3.1)");
+        rules.require("a node that does not lead names its leader", move |after| {
+            let leader = following(after).map(|following| following.leader);
+            after.has_replied(operation, &Response::NotLeader(leader))
+        });
     } else if let Some(output) = node.machine.answered(operation.0, operation.1) {
         rules.require(
             "a command that was delivered is answered from its session",
             move |after| {
-                after.has_replied(&Response::Answer(output)) && after.writes().next().is_none()
+                after.has_replied(operation, &Response::Answer(output))
+                    && after.writes().next().is_none()
             },
         );
     } else {
@@ -97,18 +103,41 @@ pub(super) fn on_request(
     }
 }
 
-fn on_local_read(node: &Zab, rules: &mut Rules<Zab>) {
-    let serves = node.phase() == Phase::Broadcast && node.applied >= node.recalled;
-    rules.require(
+fn on_local_read(node: &Zab, operation: Operation, key: Key, rules: &mut Rules<Zab>) {
+    let response = if node.phase() == Phase::Broadcast && node.applied >= node.recalled {
+        Response::Answer(Output::Value(node.machine.read(key)))
+    } else {
+        Response::NotLeader(None)
+    };
+
+    rules.reply(
         "a node serves local reads during broadcast, once it has delivered its old history",
+        operation,
+        response,
+    );
+}
+
+fn answers_commands(applied: Index, rules: &mut Rules<Zab>) {
+    rules.require(
+        "an established leader answers the commands that it delivers",
         move |after| {
-            let mut replies = after.replies();
-            replies.all(|(_, response)| matches!(response, Response::Answer(_)) == serves)
+            let history = &after.durable.history;
+            let mut delivered =
+                (applied + 1..=after.node.applied).filter_map(|index| history.transaction(index));
+            let is_answered = |transaction: &Transaction| {
+                let (client, sequence) = (transaction.client, transaction.sequence);
+                let output = after.node.machine.answered(client, sequence);
+                output.is_none_or(|output| {
+                    after.has_replied((client, sequence), &Response::Answer(output))
+                })
+            };
+
+            !after.node.is_established() || delivered.all(is_answered)
         },
     );
 }
 
-fn proposes(operation: (ClientId, u32), cx: &Cx<'_>, rules: &mut Rules<Zab>) {
+fn proposes(operation: Operation, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
     let (disk, last) = (cx.durable(), cx.durable().history.last_zxid());
     let (epoch, index) = (disk.current_epoch, disk.history.last_index() + 1);
     let counter = if last.epoch == epoch {
@@ -120,14 +149,16 @@ fn proposes(operation: (ClientId, u32), cx: &Cx<'_>, rules: &mut Rules<Zab>) {
     rules.require(
         "a leader proposes a command with the next zxid, or ends its epoch (l.3.1)",
         move |after| {
-            let (Some(leading), Some(proposed)) =
+            let (Some(leading), Some(new)) =
                 (leading(after), after.durable.history.transaction(index))
             else {
-                return is_looking(after) && counter > after.config.counter_max;
+                return is_looking(after)
+                    && counter > after.config.counter_max
+                    && after.has_replied(operation, &Response::NotLeader(None));
             };
-            (proposed.client, proposed.sequence) == operation
-                && (proposed.zxid.epoch, proposed.zxid.counter) == (epoch, counter)
-                && proposed_to(after) == followers(leading, after)
+            (new.client, new.sequence) == operation
+                && (new.zxid.epoch, new.zxid.counter) == (epoch, counter)
+                && proposed(after).eq(followers(leading, after).iter().map(|node| (node, index)))
         },
     );
 }
@@ -204,13 +235,12 @@ pub(super) fn on_ping(rules: &mut Rules<Zab>) {
         "a leader pings its followers, and repeats the proposals that they lack",
         |after| {
             leading(after).is_some_and(|leading| {
-                let behind = leading
-                    .stored
+                let lacking = followers(leading, after)
                     .iter()
-                    .filter(|(_, stored)| **stored < after.durable.history.last_index());
+                    .flat_map(|node| lacking(node, leading, after));
                 after.receivers(|message| matches!(message, Message::Ping { .. }))
                     == followers(leading, after)
-                    && proposed_to(after) == others(behind.map(|(node, _)| *node), after)
+                    && proposed(after).eq(lacking)
             })
         },
     );
@@ -234,6 +264,23 @@ fn followers(leading: &Leading, after: &Outcome<'_, Zab>) -> NodeSet {
     others(leading.stored.keys().copied(), after)
 }
 
-fn proposed_to(after: &Outcome<'_, Zab>) -> NodeSet {
-    after.receivers(|message| matches!(message, Message::Propose(_)))
+/// Returns the receiver and the index of each proposal that was sent.
+fn proposed(after: &Outcome<'_, Zab>) -> impl Iterator<Item = (NodeId, Index)> {
+    after.sent().filter_map(|(to, message)| match message {
+        Message::Propose(proposal) => Some((to, proposal.place.index)),
+        _ => None,
+    })
+}
+
+/// Returns the same for the proposals that a follower has not stored.
+fn lacking(
+    node: NodeId,
+    leading: &Leading,
+    after: &Outcome<'_, Zab>,
+) -> impl Iterator<Item = (NodeId, Index)> + use<> {
+    let (stored, last) = (
+        leading.stored.get(&node),
+        after.durable.history.last_index(),
+    );
+    (stored.map_or(last, |stored| *stored) + 1..=last).map(move |index| (node, index))
 }

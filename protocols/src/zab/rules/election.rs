@@ -1,6 +1,6 @@
 //! Rules for the election, which follows ZooKeeper's `FastLeaderElection`.
 
-use tribunal_histories::{NodeId, NodeSet};
+use tribunal_histories::{NodeId, NodeSet, Phase};
 
 use super::{following, is_looking, leading, others};
 use crate::contract::Effect;
@@ -132,13 +132,14 @@ pub(super) fn on_decision(leader: NodeId, rules: &mut Rules<Zab>) {
         "a node follows the node that it voted for, or leads (f.1.1)",
         move |after| {
             let has_role = if leader == after.me {
-                leading(after).is_some() && after.has_armed(Timer::Quorum)
+                leading(after).is_some()
             } else {
                 following(after).is_some_and(|following| following.leader == leader)
-                    && after.has_armed(Timer::Leader)
             };
             let accepted = after.durable.accepted_epoch;
-            has_role && after.has_sent(leader, &Message::FollowerInfo { accepted })
+            has_role
+                && after.node.phase() == Phase::Discovery
+                && after.has_sent(leader, &Message::FollowerInfo { accepted })
         },
     );
 }
@@ -151,7 +152,7 @@ fn own_vote(me: NodeId, disk: &HardState) -> Vote {
     }
 }
 
-fn tells_all(after: &Outcome<'_, Zab>) -> bool {
+pub(super) fn tells_all(after: &Outcome<'_, Zab>) -> bool {
     let told = after.receivers(|message| matches!(message, Message::Notification(_)));
     told == others(NodeId::all(after.config.nodes), after)
 }

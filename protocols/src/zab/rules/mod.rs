@@ -2,11 +2,13 @@
 
 mod broadcast;
 mod election;
+mod messages;
 mod recovery;
 
 use tribunal_histories::{NodeId, NodeSet, Phase};
 
-use super::history::Write;
+use super::config::Config;
+use super::history::{HardState, Write};
 use super::message::{Message, ServerState, Timer};
 use super::{Cx, Following, Leading, ServerPhase, Zab};
 use crate::contract::{Input, TimerRange};
@@ -20,7 +22,7 @@ pub(super) fn list(node: &Zab, input: &Input<Zab>, cx: &Cx<'_>, rules: &mut Rule
             sequence,
             request,
         } => {
-            broadcast::on_request(node, (client, sequence), request.action, cx, rules);
+            broadcast::on_request(node, (client, sequence), request, cx, rules);
         }
         Input::Timer { timer, .. } => on_timer(node, timer, cx, rules),
         Input::Synced => {}
@@ -29,6 +31,8 @@ pub(super) fn list(node: &Zab, input: &Input<Zab>, cx: &Cx<'_>, rules: &mut Rule
     election::always(node, rules);
     recovery::always(node, rules);
     broadcast::always(node, cx, rules);
+    messages::always(node, rules);
+    rules.keep_timers(node, input, cx, needed_timers);
     rules.require("timers last as long as configured", |after| {
         after
             .timers()
@@ -61,8 +65,21 @@ pub(super) fn on_boot(rules: &mut Rules<Zab>) {
             let (node, history) = (after.node, &after.durable.history);
             (node.applied, node.recalled, node.promised)
                 == (history.start(), history.last_index(), None)
+                && (node.committed, node.deliveries) == (node.applied, node.applied)
         },
     );
+
+    rules.start_timers(needed_timers);
+}
+
+fn needed_timers(node: &Zab, _: &HardState, _: &Config) -> Vec<Timer> {
+    let broadcasts = node.phase() == Phase::Broadcast;
+    let (always, also) = match &node.stage {
+        ServerPhase::Looking(election) => (Timer::Retry, election.agreed.then_some(Timer::Decide)),
+        ServerPhase::Following(_) => (Timer::Leader, (!broadcasts).then_some(Timer::Retry)),
+        ServerPhase::Leading(_) => (Timer::Quorum, broadcasts.then_some(Timer::Ping)),
+    };
+    [always].into_iter().chain(also).collect()
 }
 
 fn duration(timer: Timer, after: &Outcome<'_, Zab>) -> TimerRange {
@@ -134,6 +151,14 @@ fn answers_late_node(
 
 fn on_timer(node: &Zab, timer: Timer, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
     match (timer, &node.stage) {
+        (Timer::Retry, ServerPhase::Looking(_)) => rules.require(
+            "a node without a leader repeats its vote",
+            election::tells_all,
+        ),
+        (Timer::Retry, ServerPhase::Following(_)) => rules.require(
+            "a follower repeats its last message until it is up to date",
+            recovery::asks_leader,
+        ),
         (Timer::Decide, ServerPhase::Looking(_)) => election::on_decision(node.vote.leader, rules),
         (Timer::Leader, ServerPhase::Following(_)) => {
             rules.require("a follower leaves a leader that is silent", is_looking);

@@ -9,13 +9,11 @@ use crate::zab::message::{AckEpoch, Message, Sync};
 use crate::zab::{Cx, Leading, Zab};
 
 pub(super) fn always(node: &Zab, rules: &mut Rules<Zab>) {
-    if node.applied < node.recalled {
-        let old_end = node.recalled;
-        rules.require(
-            "a restarted node waits for all of its old history that was not cut off",
-            move |after| after.node.recalled == old_end.min(after.durable.history.last_index()),
-        );
-    }
+    let old_end = node.recalled;
+    rules.require(
+        "a restarted node waits for all of its old history that was not cut off",
+        move |after| after.node.recalled == old_end.min(after.durable.history.last_index()),
+    );
 
     rules.require(
         "a node reports its promise and its history as they are (f.1.1, f.1.2)",
@@ -90,14 +88,26 @@ pub(super) fn as_follower(
                     joined == (epoch >= accepted).then_some((epoch, Phase::Synchronization))
                         && (after.durable.accepted_epoch, after.node.promised)
                             == (accepted.max(epoch), promised)
+                        && (joined.is_none() || asks_leader(after))
                 },
             );
         }
         Message::Sync { ref how, .. } => {
             let end = end_after(how, &cx.durable().history);
+            let committed = match how {
+                Sync::Snap(snapshot, _) => snapshot.index.max(node.committed),
+                _ => node.committed,
+            };
+            let is_cut = matches!(how, Sync::Trunc(_));
             rules.require(
                 "a follower takes over the history of its leader (f.2.1)",
-                move |after| Some(after.durable.history.last_zxid()) == end,
+                move |after| {
+                    (
+                        Some(after.durable.history.last_zxid()),
+                        after.node.committed,
+                    ) == (end, committed)
+                        && (!is_cut || asks_leader(after))
+                },
             );
         }
         Message::NewLeader { epoch, last } => rules.require(
@@ -228,4 +238,19 @@ fn on_promise(
 
 fn synchronized(after: &Outcome<'_, Zab>) -> NodeSet {
     after.receivers(|message| matches!(message, Message::Sync { .. }))
+}
+
+/// Returns whether a follower has sent its leader the message that asks for the next step of the recovery.
+pub(super) fn asks_leader(after: &Outcome<'_, Zab>) -> bool {
+    following(after).is_some_and(|following| {
+        let asked = after.receivers(|message| match message {
+            Message::FollowerInfo { .. } => following.phase == Phase::Discovery,
+            Message::AckEpoch(_) => {
+                following.phase == Phase::Synchronization && !following.synchronized
+            }
+            Message::AckNewLeader { .. } => following.synchronized,
+            _ => false,
+        });
+        asked.contains(following.leader) == (following.phase != Phase::Broadcast)
+    })
 }
