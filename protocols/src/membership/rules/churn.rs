@@ -25,7 +25,7 @@ pub(super) fn always(node: &Membership, input: &Input<Membership>, rules: &mut R
                     let response = Response::Done {
                         number: life.generation,
                     };
-                    after.has_replied((join.client, join.sequence), &response)
+                    !life.removed && after.has_replied((join.client, join.sequence), &response)
                 };
 
                 let mut answers = after

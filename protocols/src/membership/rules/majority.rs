@@ -20,6 +20,7 @@ pub(super) fn on_tick(node: &Membership, cx: &Cx<'_>, rules: &mut Rules<Membersh
         now - last > config.timeout_ticks / 2
     };
     let due: NodeSet = peers.iter().filter(is_due).collect();
+    let before = node.contacts.contacts.clone();
     let drawn = match (now.is_multiple_of(config.ping_ticks), config.ping_everyone) {
         (false, _) => 0,
         (true, false) => peers.len().min(1),
@@ -31,7 +32,8 @@ pub(super) fn on_tick(node: &Membership, cx: &Cx<'_>, rules: &mut Rules<Membersh
             let pinged = after.receivers(|message| matches!(message, Message::Ping { .. }));
             let is_recorded = |peer: NodeId| {
                 let contact = &after.node.contacts.contacts[peer.index()];
-                contact.pinged_at == now && contact.unanswered_since.is_some()
+                let since = before[peer.index()].unanswered_since.unwrap_or(now);
+                (contact.pinged_at, contact.unanswered_since) == (now, Some(since))
             };
             due.without(pinged).or(pinged.without(peers)).is_empty()
                 && (drawn..=drawn + due.len()).contains(&pinged.len())

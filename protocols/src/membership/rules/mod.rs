@@ -51,6 +51,11 @@ pub(super) fn list(
             .timers()
             .all(|(timer, range)| range == duration(timer, after.config))
     });
+    let epoch = node.epoch;
+    rules.require("the epoch never decreases", move |after| {
+        after.node.epoch >= epoch
+    });
+
     gossip::always(rules);
     churn::always(node, input, rules);
     rules.keep_timers(node, input, cx, needed_timers);

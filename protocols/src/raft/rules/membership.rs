@@ -15,7 +15,12 @@ pub(super) fn always(node: &Raft, rules: &mut Rules<Raft>) {
     }
 
     if let Some(change) = node.leadership.change {
-        answers_when_committed((change.client, change.sequence), change.target, rules);
+        let operation = (change.client, change.sequence);
+        answers_when_committed(operation, change.target, rules);
+        rules.require(
+            "a change that is under way is not reported as impossible",
+            move |after| !after.has_replied(operation, &Response::Impossible),
+        );
     }
 
     rules.require(

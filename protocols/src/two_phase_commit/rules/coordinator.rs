@@ -212,13 +212,27 @@ pub(super) fn decides(
         "the client hears the decision, except that an aborted read is tried again",
         move |after| {
             let is_retried = request == Request::Read && (!commit || is_recovered);
-            let told = after.replies().map(|(operation, response)| {
-                (operation, *response != Response::Answer(Answer::Aborted))
-            });
-            told.eq((!is_retried).then_some(((transaction.client, transaction.sequence), commit)))
+            let told = after
+                .replies()
+                .map(|(operation, response)| (operation, fits(response, request, commit)));
+            told.eq((!is_retried).then_some(((transaction.client, transaction.sequence), true)))
                 && after.has_armed(Timer::Again(transaction)) == is_retried
         },
     );
+}
+
+/// Returns whether a response is of the kind that a request gets with this decision.
+fn fits(response: &Response, request: Request, commit: bool) -> bool {
+    let Response::Answer(answer) = response else {
+        return false;
+    };
+
+    match request {
+        _ if !commit => *answer == Answer::Aborted,
+        Request::Transfer { .. } => *answer == Answer::Moved,
+        Request::Read => matches!(answer, Answer::Balances(_)),
+        Request::Transact(_) => matches!(answer, Answer::Found(_) | Answer::Forgotten),
+    }
 }
 
 pub(super) fn on_inquiry(

@@ -53,6 +53,10 @@ pub(super) fn always(node: &Zab, cx: &Cx<'_>, rules: &mut Rules<Zab>) {
     );
 
     answers_commands(node.applied, rules);
+    rules.require(
+        "a snapshot is the result of the transactions that it replaces",
+        compacts_truly,
+    );
 
     let start = cx.durable().history.start();
     rules.require(
@@ -115,6 +119,23 @@ fn on_local_read(node: &Zab, operation: Operation, key: Key, rules: &mut Rules<Z
         operation,
         response,
     );
+}
+
+/// Replays the compacted transactions, if the synced history still has them.
+fn compacts_truly(after: &Outcome<'_, Zab>) -> bool {
+    let (old, new) = (&after.synced.history, after.durable.history.snapshot());
+    let compacts = after
+        .writes()
+        .any(|write| matches!(write, Write::Compact(_)));
+    if !compacts || old.view().at(new.index) != Some(new.record) {
+        return true;
+    }
+
+    let mut machine = old.snapshot().machine.clone();
+    for done in (old.start() + 1..=new.index).filter_map(|index| old.transaction(index)) {
+        machine.apply(done.client, done.sequence, done.command);
+    }
+    machine == new.machine && old.zxid_at(new.index) == Some(new.zxid)
 }
 
 fn answers_commands(applied: Index, rules: &mut Rules<Zab>) {

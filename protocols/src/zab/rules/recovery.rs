@@ -4,7 +4,7 @@ use tribunal_histories::{NodeId, NodeSet, Phase, Zxid};
 
 use super::{following, is_looking, leading, others};
 use crate::rules::{Outcome, Rules};
-use crate::zab::history::{Epoch, History};
+use crate::zab::history::{Epoch, History, Write};
 use crate::zab::message::{AckEpoch, Message, Sync};
 use crate::zab::{Cx, Leading, Zab};
 
@@ -18,6 +18,16 @@ pub(super) fn always(node: &Zab, rules: &mut Rules<Zab>) {
     rules.require(
         "a node reports its promise and its history as they are (f.1.1, f.1.2)",
         reports_truly,
+    );
+
+    rules.require(
+        "an epoch is recorded only together with its initial history (f.2.1)",
+        |after| {
+            after.writes().all(|write| match write {
+                Write::Current { follows, .. } => *follows == Some(after.durable.history.end()),
+                _ => true,
+            })
+        },
     );
 
     rules.require(
