@@ -377,6 +377,56 @@ mod tests {
     }
 
     #[test]
+    fn a_needed_timer_must_be_armed_when_the_need_begins() {
+        let right_timer = checks(&Config::of(3), |node, input, cx, rules| {
+            rules.keep_timers(node, input, cx, |_, disk, _| {
+                Vec::from_iter((disk.ballot > 0).then_some(Timer::Round))
+            });
+        });
+        // A proposer never arms the timer of the learner.
+        let wrong_timer = checks(&Config::of(3), |node, input, cx, rules| {
+            rules.keep_timers(node, input, cx, |_, disk, _| {
+                Vec::from_iter((disk.ballot > 0).then_some(Timer::Learn))
+            });
+        });
+
+        assert_eq!(right_timer, [Some(RuleCheck::Kept); 3]);
+        assert_eq!(
+            wrong_timer[0],
+            Some(RuleCheck::Broken(
+                "a node that waits for a timer has armed it"
+            ))
+        );
+    }
+
+    #[test]
+    fn an_operation_may_neither_appear_nor_vanish_by_itself() {
+        let check = |waiting: fn(&Paxos) -> Vec<Operation>| {
+            let checks = checks(&Config::of(3), |node, input, _, rules| {
+                rules.keep_clients(node, input, waiting)
+            });
+            checks[0] == Some(RuleCheck::Kept)
+        };
+
+        // The first step is request 1 of client 0, which gets no answer yet.
+        assert!(check(|node| if *node == started() {
+            vec![]
+        } else {
+            vec![(0, 1)]
+        }));
+        assert!(!check(|node| if *node == started() {
+            vec![]
+        } else {
+            vec![(0, 2)]
+        }));
+        assert!(!check(|node| if *node == started() {
+            vec![(5, 1)]
+        } else {
+            vec![]
+        }));
+    }
+
+    #[test]
     fn a_rejection_is_allowed_for_an_ignored_message_but_not_for_a_discarded_one() {
         let (config, node) = (Config::of(3), started());
         let disk = Disk::<Paxos>::default();
