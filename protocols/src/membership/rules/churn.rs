@@ -82,8 +82,17 @@ fn on_join(
     } else {
         let (client, sequence) = operation;
         rules.require(statement, move |after| {
-            let invited = after.receivers(|message| matches!(message, Message::Meet { generation, .. } if *generation == number + 1));
-            invited.contains(member) && after.node.joins.contains(&Join { client, sequence, member })
+            let invited = after.receivers(|message| match *message {
+                Message::Meet { generation, .. } => generation == number + 1,
+                _ => false,
+            });
+
+            invited.contains(member)
+                && after.node.joins.contains(&Join {
+                    client,
+                    sequence,
+                    member,
+                })
         });
     }
 }

@@ -196,10 +196,14 @@ pub(super) fn promises_itself(first: Slot, cx: &Cx<'_>, rules: &mut Rules<MultiP
 
     rules.require("a candidate promises its own ballot", move |after| {
         let expected = (after.node.candidacy.ballot, first, serial);
-        let promised = after.receivers(|message| {
-            matches!(message, Message::Promise(own) if (own.ballot, own.first, own.asked) == expected)
+        let promised = after.receivers(|message| match message {
+            Message::Promise(own) => (own.ballot, own.first, own.asked) == expected,
+            _ => false,
         });
-        promised.contains(after.me) && after.node.role == Role::Candidate && disk_of(after.me, after.durable) == newest
+
+        promised.contains(after.me)
+            && after.node.role == Role::Candidate
+            && disk_of(after.me, after.durable) == newest
     });
 }
 

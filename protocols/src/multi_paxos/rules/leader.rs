@@ -3,7 +3,6 @@
 use tribunal_histories::{NodeId, NodeSet, Role, SortedMap, Unordered};
 
 use super::peers;
-
 use crate::multi_paxos::message::{Message, Promise};
 use crate::multi_paxos::stable::{Ballot, Proposal, Slot, Vote};
 use crate::multi_paxos::state::{Cx, MultiPaxos, Promised};
@@ -83,8 +82,11 @@ pub(super) fn on_promise(
             promise.ballot,
         );
         rules.require(
-            "a candidate leads with promises from a majority of current disks, and adopts their votes",
-            move |after| (after.node.role == Role::Leader) == wins && (!wins || after.node.leadership.ballot == ballot && adopts(&votes, after)),
+            "a candidate leads with promises of a majority of current disks, and adopts votes",
+            move |after| {
+                (after.node.role == Role::Leader) == wins
+                    && (!wins || after.node.leadership.ballot == ballot && adopts(&votes, after))
+            },
         );
     }
 }
@@ -141,7 +143,7 @@ pub(super) fn on_command(
         move |after| {
             taken(after.node) == before + Slot::from(output.is_none())
                 && output.map_or_else(
-                    || commands(after.node).contains(&(client, sequence)),
+                    || has_operation(after.node, (client, sequence)),
                     |output| after.has_replied((client, sequence), &Response::Answer(output)),
                 )
         },
@@ -165,62 +167,44 @@ pub(super) fn fills_pipeline(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) {
 }
 
 pub(super) fn answers_clients(node: &MultiPaxos, rules: &mut Rules<MultiPaxos>) {
-    let queued = node
-        .leadership
-        .waiting
-        .iter()
-        .map(|&(client, sequence, _)| (client, sequence));
-    let reads = node
-        .leadership
-        .reads
-        .iter()
-        .map(|read| (read.client, read.sequence));
-    let (executed, waiting): (_, Vec<_>) = (node.executed.len(), queued.chain(reads).collect());
+    let executed = node.executed.len();
+    let before: Vec<_> = waiting(node).collect();
 
     rules.require(
         "a leader answers what it executes, and all waiting clients when it steps down",
         move |after| {
-            let node = after.node;
-            if node.role != Role::Leader {
-                return waiting
-                    .iter()
-                    .all(|operation| after.has_answered(*operation));
-            }
-
             let is_kept = |operation: &Operation| {
-                after.has_answered(*operation)
-                    || commands(node).contains(operation)
-                    || node
-                        .leadership
-                        .reads
-                        .iter()
-                        .any(|read| (read.client, read.sequence) == *operation)
+                has_operation(after.node, *operation) || after.has_answered(*operation)
             };
-            let mut executions = node.executed[executed..].iter();
-            executions.all(|done| after.has_answered((done.client, done.sequence)))
-                && waiting.iter().all(is_kept)
+            let mut executions = after.node.executed[executed..].iter();
+
+            before.iter().all(is_kept)
+                && (after.node.role != Role::Leader
+                    || executions.all(|done| after.has_answered((done.client, done.sequence))))
         },
     );
 }
 
-/// Returns the operations whose commands a leader has queued or proposed.
-fn commands(node: &MultiPaxos) -> Vec<Operation> {
-    let queued = node
-        .leadership
-        .waiting
-        .iter()
-        .map(|&(client, sequence, _)| (client, sequence));
-    let proposed = node
-        .leadership
-        .proposed
-        .values()
-        .filter_map(|(value, _)| match *value {
-            Proposal::Command {
-                client, sequence, ..
-            } => Some((client, sequence)),
-            Proposal::Noop => None,
-        });
-    queued.chain(proposed).collect()
+/// Returns the queued commands and the reads of a leader.
+fn waiting(node: &MultiPaxos) -> impl Iterator<Item = Operation> {
+    let (queued, reads) = (node.leadership.waiting.iter(), node.leadership.reads.iter());
+    let queued = queued.map(|&(client, sequence, _)| (client, sequence));
+
+    queued.chain(reads.map(|read| (read.client, read.sequence)))
+}
+
+/// Returns whether an operation waits at a leader, or has been proposed by it.
+fn has_operation(node: &MultiPaxos, operation: Operation) -> bool {
+    let mut proposed = node.leadership.proposed.values();
+    let is_its_command = |value: &Proposal| match *value {
+        Proposal::Command {
+            client, sequence, ..
+        } => (client, sequence) == operation,
+        Proposal::Noop => false,
+    };
+
+    waiting(node).any(|other| other == operation)
+        || proposed.any(|(value, _)| is_its_command(value))
 }
 
 pub(super) fn announces(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<MultiPaxos>) {

@@ -45,10 +45,12 @@ pub(super) fn confirms_reads(node: &MultiPaxos, cx: &Cx<'_>, rules: &mut Rules<M
     let slot = cx.durable().ledger.end().max(node.leadership.inherited);
 
     rules.require(
-        "a read waits for the chosen and inherited slots and a new round of heartbeats, and for nothing else",
+        "a read waits only for the chosen and inherited slots and a new round of heartbeats",
         move |after| {
             let now = &after.node.leadership.reads;
-            let is_sound = |read: &QuorumRead| (read.slot, read.round) == (slot, if has_lease { 0 } else { round + 1 });
+            let is_sound = |read: &QuorumRead| {
+                (read.slot, read.round) == (slot, if has_lease { 0 } else { round + 1 })
+            };
             let mut served = waiting.iter().filter(|read| !now.contains(read));
             let mut new = now.iter().filter(|read| !waiting.contains(read));
 

@@ -110,15 +110,19 @@ pub(super) fn on_read(node: &Raft, operation: Operation, key: Key, rules: &mut R
 fn confirms_reads(node: &Raft, rules: &mut Rules<Raft>) {
     let (reads, old_voters) = (node.leadership.reads.clone(), node.in_force.voters);
     rules.require(
-        "a waiting read is answered once a quorum has confirmed its round and its index is applied (§6.4)",
+        "a read is answered once its round is confirmed and its index is applied (§6.4)",
         move |after| {
             let is_ready = |(operation, index): (Operation, u64)| {
-                let mut same = reads.iter().filter(|read| (read.client, read.sequence) == operation);
+                let mut same = reads
+                    .iter()
+                    .filter(|read| (read.client, read.sequence) == operation);
                 same.next().is_none_or(|read| {
                     // A lease may serve a copy of the request at once.
                     let has_lease = after.node.leadership.leases.iter().any(|lease| lease.held);
                     let mut either = [old_voters, voters(after)].into_iter();
-                    index <= after.node.applied && (has_lease || either.any(|voters| is_confirmed(read.round, voters, after)))
+                    index <= after.node.applied
+                        && (has_lease
+                            || either.any(|voters| is_confirmed(read.round, voters, after)))
                 })
             };
             after.node.role != Role::Leader || served_reads(after).all(is_ready)
