@@ -31,6 +31,9 @@ pub type NeededTimers<N> =
 type Condition<N> = Box<dyn FnOnce(&Outcome<'_, N>) -> bool>;
 type Write<N> = <<N as Node>::Durable as Durable>::Write;
 
+/// Room for the rules of most steps. Growing the list would take a tenth of a simulation's time.
+const RULES_PER_STEP: usize = 24;
+
 /// The rules that apply to one step, each with its statement.
 pub struct Rules<N: Node>(Vec<(&'static str, Condition<N>)>);
 
@@ -54,6 +57,9 @@ impl<N: Node> Rules<N> {
         statement: &'static str,
         condition: impl FnOnce(&Outcome<'_, N>) -> bool + 'static,
     ) {
+        if self.0.is_empty() {
+            self.0.reserve(RULES_PER_STEP);
+        }
         self.0.push((statement, Box::new(condition)));
     }
 
