@@ -4,7 +4,7 @@ use tribunal_histories::{NodeId, NodeSet, Role, SortedMap, Unordered};
 
 use super::peers;
 use crate::multi_paxos::message::{Message, Promise};
-use crate::multi_paxos::stable::{Ballot, Proposal, Slot, Vote};
+use crate::multi_paxos::stable::{Ballot, Proposal, Slot, Stable, Vote};
 use crate::multi_paxos::state::{Cx, MultiPaxos, Promised};
 use crate::rules::{Operation, Outcome, Rules};
 use crate::state_machine::Response;
@@ -53,27 +53,10 @@ pub(super) fn on_promise(
         rules.require(
             "a recovery takes over the votes and disks of nodes that meet every majority",
             move |after| {
-                let disk = after.durable;
-                let has_vote = |(slot, vote): &(Slot, Vote)| {
-                    disk.votes
-                        .get(slot)
-                        .is_some_and(|own| own.ballot >= vote.ballot)
-                };
-                let has_disk =
-                    |(node, serial): &(NodeId, u32)| disk.disks.get(node) >= Some(serial);
-                disk.amnesic != is_done
+                after.durable.amnesic != is_done
                     && (!is_done
-                        || (disk.promised, after.node.role) == (ballot, Role::Follower)
-                            && votes.iter().all(has_vote)
-                            && disks.iter().all(has_disk)
-                            && disk
-                                .votes
-                                .iter()
-                                .all(|(slot, vote)| votes.contains(&(*slot, *vote)))
-                            && disk
-                                .disks
-                                .iter()
-                                .all(|(node, serial)| disks.contains(&(*node, *serial))))
+                        || (after.durable.promised, after.node.role) == (ballot, Role::Follower)
+                            && takes_over(&votes, &disks, after.durable))
             },
         );
     } else {
@@ -89,6 +72,22 @@ pub(super) fn on_promise(
             },
         );
     }
+}
+
+/// Returns whether a disk has the highest of these votes and the newest of these disks, and no others.
+fn takes_over(votes: &[(Slot, Vote)], disks: &[(NodeId, u32)], disk: &Stable) -> bool {
+    let has_vote = |(slot, vote): &(Slot, Vote)| {
+        disk.votes
+            .get(slot)
+            .is_some_and(|own| own.ballot >= vote.ballot)
+    };
+    let has_disk = |(node, serial): &(NodeId, u32)| disk.disks.get(node) >= Some(serial);
+    let (mut own_votes, mut own_disks) = (disk.votes.iter(), disk.disks.iter());
+
+    votes.iter().all(has_vote)
+        && disks.iter().all(has_disk)
+        && own_votes.all(|(slot, vote)| votes.contains(&(*slot, *vote)))
+        && own_disks.all(|(node, serial)| disks.contains(&(*node, *serial)))
 }
 
 /// Returns whether a new leader has proposed a value for each open slot up to the last vote.
