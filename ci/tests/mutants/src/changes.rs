@@ -83,7 +83,7 @@ pub(crate) struct Change {
     /// The expression that takes their place, or none if a statement is left out.
     pub(crate) instead: Option<String>,
     pub(crate) kind: Kind,
-    /// Whether the place is a field in shorthand, like `term` in `Vote { term }`.
+    /// True if the place is a field in shorthand, like `term` in `Vote { term }`.
     pub(crate) is_shorthand: bool,
 }
 

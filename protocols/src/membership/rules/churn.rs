@@ -52,6 +52,7 @@ pub(super) fn on_request(
                 members: node.table.members().to_vec(),
                 slots: node.slots.clone(),
             };
+
             rules.reply("a read returns the node's table", operation, table);
         }
         _ if !is_present(node, cx.me()) => rules.reply(
