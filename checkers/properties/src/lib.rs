@@ -42,7 +42,6 @@ mod script;
 mod sequence;
 pub mod settled;
 pub mod states;
-#[cfg(feature = "protocols")]
 pub mod step_rules;
 #[cfg(feature = "protocols")]
 pub mod two_phase_commit;

@@ -4,7 +4,7 @@ use tribunal_histories::{Cause, RuleCheck};
 
 use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 
-/// The rules need a node's private state, so they are in the `rules.rs` of each protocol, and its host checks them.
+/// The rules need a node's private state, so they are in the `rules` module of each protocol, and its host checks them.
 ///
 /// For example, a candidate counts a promise that answers a request from before it lost its disk. That breaks a rule at
 /// once, even if the promise does not complete a quorum.
