@@ -54,7 +54,6 @@ pub use committed::{Commit, Committed};
 pub use context::{PreviousView, StepContext};
 pub use diagnostic::DiagnosticOnly;
 pub use monitor::{Monitor, PropertyCoverage};
-#[cfg(feature = "protocols")]
 use property::Memoryless;
 pub use property::{Boxed, Property, PropertyInfo, Violation};
 pub use states::States;
