@@ -4,21 +4,21 @@
 //! verdict is unknown. A violation is always invalid, whatever else was not tested.
 
 mod doubt;
+mod omission;
 
 use std::time::Duration;
 
 use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_histories::SortedSet;
 
-pub use doubt::Doubt;
+pub use doubt::{Decision, Doubt, Pass, decide};
+pub use omission::Omission;
 
-use crate::assertions::Assertions;
 use crate::coverage::Topic;
 use crate::judge::{LINEARIZABILITY, violated_by};
 use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, runs_per_seed};
 use crate::totals::Totals;
-use crate::verdict::Status;
 
 /// From this many runs of each subject on, a probe that was never hit is worth mentioning.
 const MANY_RUNS: u64 = 50;
@@ -26,16 +26,12 @@ const MANY_RUNS: u64 = 50;
 /// The verdict on a sweep, and its evidence.
 #[derive(Clone, Debug)]
 pub struct Conclusion {
-    /// The verdict.
-    pub answer: Answer,
-    /// Why the verdict is not better.
-    pub doubts: Vec<Doubt>,
-    /// Missing coverage that does not affect the verdict, because it was not required or the user accepts it.
+    /// The verdict, and what limits it.
+    pub decision: Decision,
+    /// The properties and probes that no run exercised, whether or not that was required.
     pub untested: Vec<Doubt>,
     /// Operations that the system always rejected. The verdict says nothing about them.
     pub refused: SortedSet<&'static str>,
-    /// The topics of missing coverage that the user accepts.
-    pub accepted: SortedSet<Topic>,
     /// The subjects that every seed ran.
     pub subjects: Vec<Description>,
     /// True if a seed always gives the same run.
@@ -78,18 +74,14 @@ impl Conclusion {
         let mut doubts = Vec::from_iter(doubt::incomplete(&totals, finish, expected.runs));
         doubts.extend(doubt::undecided(&totals));
 
-        let mut accepted = Vec::new();
+        if totals.answer() != Answer::Invalid {
+            doubts.extend(doubt::omissions(&all, &totals));
+        }
         if totals.answer() == Answer::Valid {
-            for gap in doubt::gaps(subjects, &all, &totals) {
-                if gap
-                    .topic()
-                    .is_some_and(|topic| expected.accept_untested.contains(&topic))
-                {
-                    accepted.push(gap);
-                } else {
-                    doubts.push(gap);
-                }
-            }
+            doubts.extend(doubt::gaps(subjects, &all, &totals));
+        }
+        if totals.answer() != Answer::Invalid {
+            doubts.extend(totals.evidence.assertions.gap().map(Doubt::Gap));
         }
 
         let mut untested = Vec::new();
@@ -99,18 +91,11 @@ impl Conclusion {
         } else if totals.runs >= MANY_RUNS * fixed.len() as u64 {
             untested = doubt::untested(&fixed, &totals);
         }
-        let topics = accepted.iter().filter_map(Doubt::topic).collect();
-        untested.extend(accepted);
 
         Self {
-            answer: match totals.answer() {
-                Answer::Valid if !doubts.is_empty() => Answer::Unknown,
-                answer => answer,
-            },
-            doubts,
+            decision: decide(totals.answer(), doubts, expected.accept_untested),
             untested,
             refused: refused(&all, &totals),
-            accepted: topics,
             subjects: fixed,
             is_repeatable: subjects
                 .iter()
@@ -122,28 +107,9 @@ impl Conclusion {
         }
     }
 
-    /// Turns a valid verdict into an unknown one if an assertion that has to hold in some run never did.
-    #[doc(hidden)]
-    pub fn require(&mut self, assertions: &Assertions, expected: Expectations<'_>) {
-        let Some(gap) = assertions.gap().filter(|_| self.answer != Answer::Invalid) else {
-            return;
-        };
-        if expected.accept_untested.contains(&gap.topic) {
-            self.accepted.insert(gap.topic);
-            self.untested.push(Doubt::Gap(gap));
-        } else {
-            self.answer = Answer::Unknown;
-            self.doubts.push(Doubt::Gap(gap));
-        }
-    }
-
-    /// Returns how the sweep ended.
-    pub fn status(&self) -> Status {
-        if self.answer == Answer::Unknown && self.is_nondeterministic() {
-            Status::Nondeterministic
-        } else {
-            self.answer.into()
-        }
+    /// Returns the verdict as one of a checker's three answers.
+    pub fn answer(&self) -> Answer {
+        self.decision.status.answer()
     }
 
     /// Returns whether a seed gave two different runs.

@@ -25,6 +25,8 @@ pub mod disk;
 #[doc(hidden)]
 pub mod divergence;
 #[doc(hidden)]
+pub mod evidence;
+#[doc(hidden)]
 pub mod fault_spans;
 #[doc(hidden)]
 pub mod finding;

@@ -15,8 +15,9 @@ use tribunal_checkers::properties::PropertyInfo;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_histories::NodeId;
 
-use crate::assertions::Assertions;
+use crate::conclusion::Omission;
 use crate::coverage::Demands;
+use crate::evidence::Evidence;
 use crate::guide::{Corpus, Situations};
 use crate::judge::Outcomes;
 use crate::script::Scripted;
@@ -38,20 +39,18 @@ pub trait Subject: Send + Sync {
     /// Returns the command that runs a seed again.
     fn command(&self, seed: u64) -> String;
 
-    /// Runs a seed, and also returns the situations that it reached, as feedback for the [guide](crate::guide).
-    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
-        (self.run(seed, false, stop), Situations::default())
-    }
+    /// Runs a seed for a sweep. This has no default, so that each kind of subject must account for its evidence.
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed;
 
-    /// Like [`run_guided`](Self::run_guided), in a [search](Sampling::Search). The feedback may leave out the basic
-    /// blocks that are known, which are sorted.
-    fn run_searched(
+    /// Like [`observe`](Self::observe), in a [search](Sampling::Search). The feedback may leave out the basic blocks that
+    /// are known, which are sorted.
+    fn observe_in_search(
         &self,
         seed: u64,
         _known_blocks: &[u64],
         stop: &dyn Fn() -> bool,
-    ) -> (Outcomes, Situations) {
-        self.run_guided(seed, stop)
+    ) -> Observed {
+        self.observe(seed, stop)
     }
 
     /// Returns what earlier searches have learned.
@@ -75,12 +74,6 @@ pub trait Subject: Send + Sync {
         self.describe().affinity.map_or(0, |it| it.nodes)
     }
 
-    /// Returns the results of the assertions inside the system, for a run that has just ended.
-    #[doc(hidden)]
-    fn assertions(&self, _run: &Outcomes) -> Assertions {
-        Assertions::default()
-    }
-
     /// Returns what a run has left behind, apart from its outcomes. Once it was shrunk, this is about the shrunk run.
     fn artifacts(&self, _run: &Outcomes) -> Artifacts {
         Artifacts::default()
@@ -89,6 +82,28 @@ pub trait Subject: Send + Sync {
     /// Returns the events of the run that the [artifacts](Self::artifacts) belong to, if it is one of real programs.
     fn timeline(&self, _run: &Outcomes, _stop: &dyn Fn() -> bool) -> Option<Timeline> {
         None
+    }
+}
+
+/// A judged run, with everything else that a sweep learns from it.
+#[derive(Clone, Debug)]
+pub struct Observed {
+    /// The history and its verdict.
+    pub outcomes: Outcomes,
+    /// What the faults did, and what was left out.
+    pub evidence: Evidence,
+    /// The feedback for the [guide](crate::guide).
+    pub situations: Situations,
+}
+
+impl Observed {
+    /// Returns a run without feedback.
+    pub fn new(outcomes: Outcomes, evidence: Evidence) -> Self {
+        Self {
+            outcomes,
+            evidence,
+            situations: Situations::default(),
+        }
     }
 }
 
@@ -128,6 +143,8 @@ pub struct Description {
     pub has_faults: bool,
     /// The requested faults that are skipped because the system does not claim to survive them.
     pub skipped_faults: Option<String>,
+    /// What all runs leave out.
+    pub omissions: Vec<Omission>,
     /// Which seeds run this subject, if a sweep has several.
     pub sampling: Sampling,
     /// The flags that select this subject, if only some seeds run it: `--workload kv --nodes 3 `.
@@ -160,6 +177,7 @@ impl Description {
             demands,
             has_faults: true,
             skipped_faults: None,
+            omissions: Vec::new(),
             sampling: Sampling::Always,
             flags: String::new(),
             bugs: Vec::new(),

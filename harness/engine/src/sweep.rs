@@ -23,9 +23,10 @@ use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use crate::divergence::Divergence;
+use crate::evidence::Evidence;
 use crate::guide::{Guide, Searched, Situations, Turn};
 use crate::judge::Outcomes;
-use crate::subject::{Description, Sampling, Subject};
+use crate::subject::{Description, Observed, Sampling, Subject};
 pub use crate::totals::{Ended, Run};
 use crate::totals::{RepeatedRun, Totals};
 
@@ -264,8 +265,8 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
         let searching = turn.as_ref().filter(|_| shared.is_search);
         let number = searching.map(|turn| turn.number);
         let once = |subject: &dyn Subject| match searching {
-            Some(turn) => subject.run_searched(run.seed, &turn.known_blocks, &stop),
-            None => subject.run_guided(run.seed, &stop),
+            Some(turn) => subject.observe_in_search(run.seed, &turn.known_blocks, &stop),
+            None => subject.observe(run.seed, &stop),
         };
         let (ended, reached) = attempt(subject, run, shared.options.twice_every, &once, &stop);
         if let Some(turn) = turn {
@@ -289,16 +290,16 @@ fn attempt(
     subject: &dyn Subject,
     run: Run,
     twice_every: u64,
-    once: &dyn Fn(&dyn Subject) -> (Outcomes, Situations),
+    once: &dyn Fn(&dyn Subject) -> Observed,
     stop: &dyn Fn() -> bool,
 ) -> (Ended, Situations) {
     let once = |subject: &dyn Subject| {
         catch_unwind(AssertUnwindSafe(|| once(subject))).map_err(|payload| panic_message(&*payload))
     };
 
-    let (outcomes, reached) = match once(subject) {
-        Ok((outcomes, reached)) => (Ok(outcomes), reached),
-        Err(message) => (Err(message), Situations::default()),
+    let (outcomes, evidence, reached) = match once(subject) {
+        Ok(run) => (Ok(run.outcomes), run.evidence, run.situations),
+        Err(message) => (Err(message), Evidence::default(), Situations::default()),
     };
     let round = round_of(subject, run.seed, twice_every);
     let repeated = outcomes
@@ -307,7 +308,8 @@ fn attempt(
         .zip(round)
         .and_then(|(first, round)| {
             let other = other_runtime(subject, round);
-            let same = once(other.as_deref().unwrap_or(subject)).is_ok_and(|(second, _)| {
+            let same = once(other.as_deref().unwrap_or(subject)).is_ok_and(|second| {
+                let second = second.outcomes;
                 (second.digest, &second.violated) == (first.digest, &first.violated)
             });
             let on_other_runtime = other.is_some();
@@ -321,6 +323,7 @@ fn attempt(
     let ended = Ended {
         run,
         outcomes: outcomes.map(Box::new),
+        evidence,
         repeated,
     };
     (ended, reached)

@@ -1,21 +1,22 @@
 //! Adds up many runs. The result does not depend on the order in which they end.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tribunal_checkers::Answer;
 use tribunal_checkers::transactions::level::{Level, Precedence};
 use tribunal_checkers::verdict::Judgement;
 use tribunal_histories::{SortedMap, SortedSet};
 
 use crate::coverage::Coverage;
+use crate::evidence::Evidence;
 use crate::judge::{Operations, Outcomes, broken_isolation};
 use crate::nemesis::is_end;
-use crate::subject::Description;
+use crate::subject::{Description, Observed};
 
 /// The names of a workload and of one of its probes.
 type WorkloadProbe = (&'static str, &'static str);
 
 /// Identifies a run: a seed, and a subject by its index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Run {
     /// The seed.
     pub seed: u64,
@@ -30,6 +31,8 @@ pub struct Ended {
     pub run: Run,
     /// Its outcomes, or the message of its panic.
     pub outcomes: Result<Box<Outcomes>, String>,
+    /// What its faults did, and what it left out.
+    pub(crate) evidence: Evidence,
     /// The comparison with a second run, if there was one.
     pub(crate) repeated: Option<RepeatedRun>,
 }
@@ -68,6 +71,9 @@ pub struct Totals {
     pub simulated_us: u64,
     /// The faults and their ends, by kind.
     pub faults: SortedMap<&'static str, u64>,
+    /// What the faults did, and what the runs left out.
+    #[serde(skip)]
+    pub evidence: Evidence,
     /// What the runs of each workload covered.
     pub coverage: SortedMap<&'static str, Coverage>,
     /// How many runs hit each probe of a workload.
@@ -125,6 +131,23 @@ fn probes_as_list<S: serde::Serializer>(
 }
 
 impl Totals {
+    /// Returns the totals of a single run.
+    #[doc(hidden)]
+    pub fn of_run(subject: &Description, run: Observed) -> Self {
+        let ended = Ended {
+            run: Run {
+                seed: run.outcomes.seed,
+                plan: 0,
+            },
+            outcomes: Ok(Box::new(run.outcomes)),
+            evidence: run.evidence,
+            repeated: None,
+        };
+        let mut totals = Self::default();
+        totals.record(subject, &ended);
+        totals
+    }
+
     /// Adds a run.
     pub fn record(&mut self, subject: &Description, ended: &Ended) {
         self.runs += 1;
@@ -148,6 +171,7 @@ impl Totals {
             }
         };
         self.operations += outcomes.operations;
+        self.evidence.add_run(outcomes.seed, &ended.evidence);
         let workload = subject.workload();
         let coverage = self.coverage.entry(workload.name).or_default();
         coverage.add(outcomes.seed, &outcomes.faults);

@@ -4,11 +4,13 @@ use std::fmt;
 
 use tribunal_checkers::Answer;
 
+use crate::conclusion::Pass;
+
 /// How a test ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
     /// Everything that was checked holds.
-    Valid,
+    Valid(Pass),
     /// There is a counterexample.
     Invalid,
     /// No violation was found, but the evidence is not enough.
@@ -25,9 +27,7 @@ impl Status {
     /// Returns the word, in capitals.
     pub fn word(self) -> &'static str {
         match self {
-            Self::Valid => "VALID",
-            Self::Invalid => "INVALID",
-            Self::Unknown => "UNKNOWN",
+            Self::Valid(_) | Self::Invalid | Self::Unknown => word(self.answer()),
             Self::Nondeterministic => "NONDETERMINISTIC",
             Self::Stopped => "STOPPED",
             Self::Error => "ERROR",
@@ -37,7 +37,7 @@ impl Status {
     /// Returns the symbol that precedes the word.
     pub fn symbol(self) -> char {
         match self {
-            Self::Valid => '✓',
+            Self::Valid(_) => '✓',
             Self::Invalid => '✗',
             Self::Unknown => '?',
             Self::Nondeterministic | Self::Stopped | Self::Error => '!',
@@ -47,19 +47,9 @@ impl Status {
     /// Returns the nearest of a checker's three answers.
     pub fn answer(self) -> Answer {
         match self {
-            Self::Valid => Answer::Valid,
+            Self::Valid(_) => Answer::Valid,
             Self::Invalid => Answer::Invalid,
             _ => Answer::Unknown,
-        }
-    }
-}
-
-impl From<Answer> for Status {
-    fn from(answer: Answer) -> Self {
-        match answer {
-            Answer::Valid => Self::Valid,
-            Answer::Unknown => Self::Unknown,
-            Answer::Invalid => Self::Invalid,
         }
     }
 }
@@ -72,5 +62,9 @@ impl fmt::Display for Status {
 
 /// Returns the word for an answer, in capitals.
 pub fn word(answer: Answer) -> &'static str {
-    Status::from(answer).word()
+    match answer {
+        Answer::Valid => "VALID",
+        Answer::Invalid => "INVALID",
+        Answer::Unknown => "UNKNOWN",
+    }
 }

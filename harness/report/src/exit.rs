@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::sweep::Finish;
-use tribunal_engine::verdict::Status;
+use tribunal_engine::verdict::{Status, word};
 use tribunal_histories::LoadError;
 
 /// How the tool ended. The numbers are part of its interface.
@@ -55,23 +55,34 @@ impl Exit {
         self as u8
     }
 
-    /// Returns the verdict that it stands for.
+    /// Returns the nearest of a checker's three answers.
     #[doc(hidden)]
-    pub fn status(self) -> Status {
+    pub fn answer(self) -> Answer {
         match self {
-            Self::Valid => Status::Valid,
-            Self::Invalid => Status::Invalid,
-            Self::Unknown => Status::Unknown,
-            Self::Nondeterministic => Status::Nondeterministic,
-            Self::Interrupted => Status::Stopped,
-            _ => Status::Error,
+            Self::Valid => Answer::Valid,
+            Self::Invalid => Answer::Invalid,
+            _ => Answer::Unknown,
         }
     }
 
     /// Returns the word of its verdict.
     #[doc(hidden)]
     pub fn word(self) -> &'static str {
-        self.status().word()
+        match self {
+            Self::Valid | Self::Invalid | Self::Unknown => word(self.answer()),
+            Self::Nondeterministic => Status::Nondeterministic.word(),
+            Self::Interrupted => Status::Stopped.word(),
+            _ => Status::Error.word(),
+        }
+    }
+}
+
+impl From<Status> for Exit {
+    fn from(status: Status) -> Self {
+        match status {
+            Status::Nondeterministic => Self::Nondeterministic,
+            status => status.answer().into(),
+        }
     }
 }
 
@@ -88,7 +99,7 @@ impl From<Answer> for Exit {
 /// The exit code for a sweep, before `--expect` and `--fail-on` are applied.
 impl From<&Conclusion> for Exit {
     fn from(conclusion: &Conclusion) -> Self {
-        match conclusion.answer {
+        match conclusion.answer() {
             _ if conclusion.finish == Finish::Interrupted => Self::Interrupted,
             _ if conclusion.totals.runs == 0 && conclusion.finish == Finish::Complete => {
                 Self::NothingRan

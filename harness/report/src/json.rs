@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use tribunal_engine::anomaly::{decisive, involved};
-use tribunal_engine::conclusion::Conclusion;
+use tribunal_engine::conclusion::{Conclusion, Decision, Doubt, Omission};
 use tribunal_engine::finding::{Finding, Replay};
 
 use crate::explanation::{Explanation, replay_command};
@@ -12,17 +12,20 @@ use crate::summary;
 
 /// Renders the conclusion of a sweep. `what` describes its runs.
 pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
-    let subjects = &conclusion.subjects;
+    let (subjects, decision) = (&conclusion.subjects, &conclusion.decision);
+    let evidence = &conclusion.totals.evidence;
     let bugs = subjects.iter().take(1).flat_map(|subject| &subject.bugs);
     let mut json = json!({
-        "answer": conclusion.answer,
+        "answer": conclusion.answer(),
         "headline": summary::headline(conclusion),
         "nondeterministic": conclusion.is_nondeterministic(),
         "internal": conclusion.has_unexpected_panic(),
-        "reasons": Vec::from_iter(conclusion.doubts.iter().map(summary::reason)),
-        "untested": Vec::from_iter(conclusion.untested.iter().map(untested)),
+        "reasons": Vec::from_iter(decision.doubts.iter().map(summary::reason)),
+        "untested": Vec::from_iter(conclusion.untested.iter().chain(&decision.tolerated).map(untested)),
+        "omissions": omissions(decision),
+        "effects": evidence.effects,
         "refused": conclusion.refused,
-        "accepted": conclusion.accepted,
+        "accepted": decision.accepted(),
         "finish": conclusion.finish,
         "what": what,
         "plain_checkers": conclusion.plain_checkers(),
@@ -39,13 +42,25 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
     {
         json["left_out"] = skipped.into();
     }
+    if !evidence.assertions.is_empty() {
+        json["assertions"] = json!(evidence.assertions);
+    }
     json
 }
 
+fn omissions(decision: &Decision) -> Vec<&Omission> {
+    let all = decision.doubts.iter().chain(&decision.tolerated);
+    let omissions = all.filter_map(|doubt| match doubt {
+        Doubt::Omitted(omission) => Some(omission),
+        _ => None,
+    });
+    omissions.collect()
+}
+
 /// Programs identify a property by its code.
-fn untested(doubt: &tribunal_engine::conclusion::Doubt) -> String {
+fn untested(doubt: &Doubt) -> String {
     match doubt {
-        tribunal_engine::conclusion::Doubt::PropertyNotTested { id, .. } => (*id).to_owned(),
+        Doubt::PropertyNotTested { id, .. } => (*id).to_owned(),
         _ => summary::untested(doubt),
     }
 }

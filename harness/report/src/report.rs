@@ -92,14 +92,10 @@ pub struct Checked {
 
 impl<'a> Report<'a> {
     /// Returns a report with only a verdict and a headline.
-    pub fn new(
-        title: impl Into<String>,
-        status: impl Into<Status>,
-        headline: impl Into<String>,
-    ) -> Self {
+    pub fn new(title: impl Into<String>, status: Status, headline: impl Into<String>) -> Self {
         Self {
             title: title.into(),
-            status: status.into(),
+            status,
             headline: headline.into(),
             notes: Vec::new(),
             table: Vec::new(),

@@ -1,25 +1,67 @@
 //! Puts the conclusion of a sweep into words.
 
 mod doubts;
+mod effects;
+mod omissions;
 mod statistics;
 
 use std::cmp::Reverse;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::conclusion::{Conclusion, Doubt};
+use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::divergence::Divergence;
 use tribunal_engine::guide::Searched;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Finish;
-use tribunal_histories::SortByIndex;
+use tribunal_histories::{SortByIndex, SortedSet};
 
 pub use doubts::{reason, untested};
+pub use effects::effects;
 
 use crate::explanation::{Explanation, planted};
 use crate::report::{Checked, Fact, Report};
 
 impl<'a> Report<'a> {
+    /// Returns a report with a verdict and everything that limits it. If a doubt has decided the verdict, it replaces
+    /// the headline.
+    pub fn of_decision(
+        title: impl Into<String>,
+        decision: &Decision,
+        headline: impl Into<String>,
+    ) -> Self {
+        let mut report = Self::new(title, decision.status, headline);
+        let mut doubts = decision.doubts.iter().map(reason);
+        if decision.status.answer() == Answer::Unknown
+            && let Some(first) = doubts.next()
+        {
+            // Further lines may have a program's output, or advice.
+            let mut lines = first.lines().map(str::to_owned);
+            report.headline = lines.next().unwrap_or_default();
+            report.notes.extend(lines);
+        }
+
+        let tolerated = decision.tolerated.iter().map(untested);
+        report
+            .facts
+            .extend(doubts.map(|doubt| Fact::new("also", doubt)));
+        report
+            .facts
+            .extend(tolerated.map(|doubt| Fact::new("untested", doubt)));
+        report
+    }
+
+    /// Says how the user of a command can accept the doubts, if that is possible for all of them.
+    pub fn offer_to_accept(&mut self, decision: &Decision) {
+        let topics: Option<SortedSet<_>> = decision.doubts.iter().map(Doubt::topic).collect();
+        if let Some(mut topics) = topics.filter(|topics| !topics.is_empty()) {
+            topics.extend(decision.accepted());
+            let topics: Vec<_> = topics.iter().map(Topic::to_string).collect();
+            let flag = format!("--accept-untested {}", topics.join(","));
+            self.facts.push(Fact::new("to accept", flag));
+        }
+    }
+
     /// Returns the report on a sweep. `what` describes the runs: `raft, 5 nodes, register`.
     pub fn of_sweep(
         title: &str,
@@ -27,29 +69,28 @@ impl<'a> Report<'a> {
         conclusion: &Conclusion,
         failures: Vec<Explanation<'a>>,
     ) -> Self {
-        let mut report = Self::new(title, conclusion.status(), headline(conclusion));
-        let mut doubts = conclusion.doubts.iter().map(reason);
+        let mut report = Self::of_decision(title, &conclusion.decision, headline(conclusion));
         if let Some(first) = failures.first() {
             first.headline().clone_into(&mut report.headline);
-        } else if conclusion.answer == Answer::Unknown {
-            // The first line of the first doubt is the headline. The others may have a program's output, or advice.
-            let first = doubts.next().unwrap_or_default();
-            report
-                .notes
-                .extend(first.lines().skip(1).map(str::to_owned));
         }
-        if conclusion.finish == Finish::Interrupted && conclusion.answer == Answer::Invalid {
+        if conclusion.finish == Finish::Interrupted && conclusion.answer() == Answer::Invalid {
             report.mark_interrupted();
         }
 
+        let skipped = conclusion
+            .subjects
+            .iter()
+            .find_map(|it| it.skipped_faults.as_ref());
         report
             .facts
-            .extend(doubts.map(|doubt| Fact::new("also", doubt)));
-        report.facts.extend(limits(conclusion));
-        let evidence = [
+            .extend(skipped.map(|faults| Fact::new("skipped", faults)));
+
+        let mut evidence = vec![
             Fact::new("ran", ran(conclusion, what)),
             Fact::new("covered", covered(conclusion)),
         ];
+        evidence.extend(effects(&conclusion.totals.evidence));
+        evidence.extend(statistics::checks(conclusion));
         match failures.len() {
             0 => report.facts.extend(evidence),
             1 => report.statistics.extend(evidence),
@@ -108,7 +149,7 @@ impl Report<'_> {
 /// Returns the verdict in a sentence: what holds, why that is unknown, or how much fails.
 pub fn headline(conclusion: &Conclusion) -> String {
     let totals = &conclusion.totals;
-    match (conclusion.answer, conclusion.doubts.first()) {
+    match (conclusion.answer(), conclusion.decision.doubts.first()) {
         (Answer::Valid, _) => held(conclusion),
         (Answer::Unknown, None) => "nothing ran".to_owned(),
         (Answer::Unknown, Some(doubt)) => {
@@ -169,29 +210,12 @@ fn held(conclusion: &Conclusion) -> String {
         let refused: Vec<_> = conclusion.refused.iter().copied().collect();
         text += &format!(" without {}", refused.join(", "));
     }
-    if !conclusion.accepted.is_empty() {
-        let topics: Vec<_> = conclusion.accepted.iter().map(Topic::to_string).collect();
+    let accepted = conclusion.decision.accepted();
+    if !accepted.is_empty() {
+        let topics: Vec<_> = accepted.iter().map(Topic::to_string).collect();
         text += &format!("; accepted as untested: {}", topics.join(", "));
     }
     text
-}
-
-/// Lists the faults that were skipped, and the missing coverage that the user accepts.
-fn limits(conclusion: &Conclusion) -> Vec<Fact> {
-    let skipped = conclusion
-        .subjects
-        .iter()
-        .find_map(|subject| subject.skipped_faults.as_ref());
-    let accepted = conclusion
-        .untested
-        .iter()
-        .filter(|doubt| doubt.topic().is_some());
-    let accepted = accepted.map(|doubt: &Doubt| Fact::new("untested", untested(doubt)));
-    skipped
-        .map(|faults| Fact::new("skipped", faults))
-        .into_iter()
-        .chain(accepted)
-        .collect()
 }
 
 fn ran(conclusion: &Conclusion, what: &str) -> String {

@@ -177,7 +177,7 @@ impl Writer {
     /// Writes the line of a verdict: `✓ VALID  linearizable and live`.
     fn verdict(&mut self, status: Status, headline: &str) {
         let (color, reset) = self.colored(match status {
-            Status::Valid => "\x1b[1;32m",
+            Status::Valid(_) => "\x1b[1;32m",
             Status::Invalid | Status::Error => "\x1b[1;31m",
             Status::Unknown | Status::Stopped => "\x1b[1;33m",
             Status::Nondeterministic => "\x1b[1;35m",
@@ -319,6 +319,9 @@ impl Writer {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_checkers::Answer;
+    use tribunal_engine::conclusion::decide;
+
     use super::*;
     use crate::examples::stale_read;
 
@@ -326,7 +329,7 @@ mod tests {
     fn text_is_wrapped_and_links_are_not() {
         let mut report = Report::new(
             "",
-            Status::Valid,
+            decide(Answer::Valid, Vec::new(), &[]).status,
             "one two three four five six seven eight nine",
         );
         report.facts.push(Fact::new(

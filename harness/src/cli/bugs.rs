@@ -2,7 +2,9 @@
 
 use serde_json::json;
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::verdict::Status;
 use tribunal_exploration::Reductions;
 use tribunal_protocols::bugs::{Bug, FoundBy};
 use tribunal_protocols::registry::{PROTOCOLS, Protocol};
@@ -105,7 +107,11 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         test_case(
             &args.report,
             &labelled(one.bug.name, one.bug.id),
-            &Report::new("", verdict, rows(one).join("; ")),
+            &Report::new(
+                "",
+                decide(verdict, Vec::new(), &[]).status,
+                rows(one).join("; "),
+            ),
         )
     };
     publisher.runs = hunted.len() as u64;
@@ -209,7 +215,7 @@ fn report<'a>(hunted: &[HuntedBug], planted: usize) -> Report<'a> {
         } else {
             "these methods are not expected to find any of the bugs"
         };
-        return Report::new("bugs", Answer::Unknown, why);
+        return Report::new("bugs", Status::Unknown, why);
     }
     let (found, missed): (Vec<_>, Vec<_>) = hunted.iter().partition(|one| one.is_found());
     let verdict = if missed.is_empty() {
@@ -218,7 +224,8 @@ fn report<'a>(hunted: &[HuntedBug], planted: usize) -> Report<'a> {
         Answer::Invalid
     };
     let all = counted(hunted.len() as u64, "planted bug");
-    let mut report = Report::new("bugs", verdict, format!("{} of {all} found", found.len()));
+    let status = decide(verdict, Vec::new(), &[]).status;
+    let mut report = Report::new("bugs", status, format!("{} of {all} found", found.len()));
     if planted > hunted.len() {
         report.headline += &format!("; {} skipped", planted - hunted.len());
     }

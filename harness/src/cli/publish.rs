@@ -120,6 +120,12 @@ impl<'a> Publisher<'a> {
 
     /// Stores and prints the report. Returns the exit code, after `--expect` and `--fail-on`.
     pub(crate) fn finish(self, mut report: Report<'_>, exit: Exit) -> Exit {
+        // Only the report's status can make a command pass.
+        let exit = if exit == Exit::Valid {
+            report.status.into()
+        } else {
+            exit
+        };
         let (args, exit) = (self.args, self.args.exit_code(exit));
         self.store(&mut report, exit);
         show(args, &report);

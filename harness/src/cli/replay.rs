@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 
 use tribunal_audit::live::cross_replay::{CrossError, ReplayBackend, cross_replay};
 use tribunal_audit::timeline;
-use tribunal_audit::world::{self, Likeness};
+use tribunal_audit::world::{self, JudgedRun, Likeness};
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::command;
+use tribunal_engine::conclusion::{Decision, Doubt, Omission, decide};
+use tribunal_engine::coverage::Topic;
 use tribunal_engine::finding::fingerprint;
-use tribunal_engine::judge::{LIVENESS, Outcomes};
+use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::timeline::Timeline;
@@ -20,7 +22,7 @@ use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::progress::note;
-use tribunal_report::{Fact, Report, table};
+use tribunal_report::{Fact, Report, summary, table};
 
 use self::inspect::InspectArgs;
 use super::answer::ReportArgs;
@@ -103,6 +105,11 @@ pub(crate) struct Args {
     /// Replay an audit as it was before shrinking
     #[arg(long, conflicts_with_all = ["seed", "guided_seed"])]
     original: bool,
+
+    /// Pass even if the run did not exercise these (comma-separated): nodes, operations, faults, leaders
+    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
+    #[arg(env = "TRIBUNAL_ACCEPT_UNTESTED")]
+    accept_untested: Vec<Topic>,
 
     #[command(flatten)]
     plan: PlanArgs,
@@ -232,7 +239,7 @@ fn steps(args: &Args, resolved: &Resolved, trace: &Trace, source: Source) -> any
         if let Some(folder) = publisher.path() {
             kept(write_trace(&folder.join(TRACE_FILE), trace));
         }
-        let mut report = without_failure(name, &replay);
+        let mut report = without_failure(name, &replay, &args.accept_untested);
         report.table = if args.report.verbose {
             rows
         } else {
@@ -251,25 +258,28 @@ fn steps(args: &Args, resolved: &Resolved, trace: &Trace, source: Source) -> any
     {
         comparison.add_to(&mut report);
     }
-    let exit = exit_of(&report);
+    let exit = report.status.into();
     Ok(publisher.finish(report, exit))
 }
 
 /// Returns the report on steps that do not fail.
-fn without_failure<'a>(name: String, replay: &Replay<'_>) -> Report<'a> {
+fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) -> Report<'a> {
     let (trace, verdict) = (replay.trace, &replay.run.verdict);
-    let mut report = of_verdict(name, verdict);
-    if verdict.answer() == Answer::Valid && !is_audit(trace) {
+    let mut doubts = Vec::new();
+    if trace.end.violated == LIVENESS {
+        doubts.push(Doubt::Omitted(Omission::LivenessNotReplayed));
+    }
+
+    let mut report = of_verdict(name, verdict, &decide(verdict.answer(), doubts, accepted));
+    if report.status.answer() == Answer::Valid && !is_audit(trace) {
         "the history is linearizable and every cluster property holds"
             .clone_into(&mut report.headline);
     }
 
     if trace.end.violated == LIVENESS {
-        report.notes.push(format!(
-            "The recorded run violated liveness, which only its seed can show, because steps have no times. At the \
-             last step: {}",
-            replay.explain().headline()
-        ));
+        report
+            .notes
+            .push(format!("At the last step: {}", replay.explain().headline()));
         report.links.extend(
             trace
                 .header
@@ -282,12 +292,13 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>) -> Report<'a> {
 }
 
 /// Returns the report on a verdict that is not invalid.
-fn of_verdict<'a>(name: String, verdict: &Verdict) -> Report<'a> {
+fn of_verdict<'a>(name: String, verdict: &Verdict, decision: &Decision) -> Report<'a> {
     let mut sentences = verdict.sentences.iter().cloned();
-    let mut report = Report::new(name, verdict.answer(), sentences.next().unwrap_or_default());
-    if verdict.answer() == Answer::Unknown {
+    let mut report = Report::of_decision(name, decision, sentences.next().unwrap_or_default());
+    if verdict.answer() == Answer::Unknown && decision.doubts.is_empty() {
         report.notes.extend(sentences);
     }
+    report.offer_to_accept(decision);
     report
 }
 
@@ -308,13 +319,6 @@ impl Comparison {
                 report.facts.push(Fact::new("result", result));
             }
         }
-    }
-}
-
-fn exit_of(report: &Report<'_>) -> Exit {
-    match report.status {
-        Status::Nondeterministic => Exit::Nondeterministic,
-        status => status.answer().into(),
     }
 }
 
@@ -401,11 +405,12 @@ const AUDIT: &str = "replay-audit";
 /// Returns the report on the run of a world, and stores its failure. `folder` has the world's recipe.
 fn of_world<'a>(
     publisher: &mut Publisher<'_>,
-    outcomes: &'a Outcomes,
+    judged: &'a JudgedRun,
+    accepted: &[Topic],
     timeline: Option<&'a Timeline>,
     folder: &Path,
 ) -> Report<'a> {
-    let name = AUDIT.to_owned();
+    let (name, outcomes) = (AUDIT.to_owned(), &judged.run.outcomes);
     let mut kept_in = publisher.path().map(Path::to_owned);
     let report = if outcomes.verdict.answer() == Answer::Invalid {
         let mut failure = if before_shrinking(folder) == folder {
@@ -422,7 +427,9 @@ fn of_world<'a>(
         publisher.write_failure(&mut failure, Some(&outcomes.history), None);
         Report::of_failure(name, failure)
     } else {
-        of_verdict(name, &outcomes.verdict)
+        let mut report = of_verdict(name, &outcomes.verdict, &judged.decide(accepted));
+        report.facts.extend(summary::effects(&judged.run.evidence));
+        report
     };
     if let Some(copy) = kept_in.map(|kept_in| kept_in.join(WORLD_FILE)) {
         kept(
@@ -448,7 +455,7 @@ fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
         }
     })?;
 
-    let history = &variant.outcomes.history;
+    let history = &variant.judged.run.outcomes.history;
     let events = counted(history.len() as u64, "event");
     let likeness = match variant.likeness {
         Likeness::Same => format!("identical history: {events}, at the same times"),
@@ -467,7 +474,8 @@ fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
     let timeline = timeline::read(&variant.folder).ok();
     let mut report = of_world(
         &mut publisher,
-        &variant.outcomes,
+        &variant.judged,
+        &args.accept_untested,
         timeline.as_ref(),
         &variant.folder,
     );
@@ -480,7 +488,7 @@ fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
         "timeline",
         format!("{} logs {quoted}", command::program()),
     ));
-    let exit = unless_interrupted(exit_of(&report));
+    let exit = unless_interrupted(report.status);
     Ok(publisher.finish(report, exit))
 }
 
@@ -493,7 +501,13 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
     let timeline = timeline::read(&folder)
         .ok()
         .filter(|_| again.is_identical == Some(true));
-    let mut report = of_world(&mut publisher, &again.outcomes, timeline.as_ref(), &folder);
+    let mut report = of_world(
+        &mut publisher,
+        &again.judged,
+        &args.accept_untested,
+        timeline.as_ref(),
+        &folder,
+    );
 
     let calls = counted(again.calls, "system call");
     let comparison = match again.is_identical {
@@ -533,6 +547,6 @@ fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
             .map(|change| Fact::new("changed", change)),
     );
 
-    let exit = unless_interrupted(exit_of(&report));
+    let exit = unless_interrupted(report.status);
     Ok(publisher.finish(report, exit))
 }

@@ -148,19 +148,20 @@ impl<'a> SweepCommand<'a> {
             runs: requested,
             accept_untested: &self.answer.accept_untested,
         };
-        let mut conclusion = Conclusion::of(
+        let conclusion = Conclusion::of(
             subjects,
             swept.totals,
             swept.finish,
             swept.elapsed + self.earlier,
             expected,
         );
-        conclusion.require(&observer.assertions, expected);
         let (failures, findings) = self.explain(&found, conclusion.totals.runs);
 
         let mut report = Report::of_sweep(&self.name, what, &conclusion, failures);
-        report.checked.extend(observer.checked());
-        report.table = assertions::table(&observer.assertions);
+        let asserted = &conclusion.totals.evidence.assertions;
+        report.offer_to_accept(&conclusion.decision);
+        report.checked.extend(observer.checked(asserted));
+        report.table = assertions::table(asserted);
         report
             .facts
             .extend(self.divergence(subjects, options.twice_every, &conclusion));
@@ -189,9 +190,8 @@ impl<'a> SweepCommand<'a> {
         }
 
         let exit = self.answer.exit(&conclusion);
-        let mut verdict =
+        let verdict =
             json!({ "conclusion": json::conclusion(&conclusion, what), "findings": findings });
-        observer.add_assertions(&mut verdict["conclusion"]);
         let ending = Ending {
             verdict: &verdict,
             extra: observer.pictures(found.first().map(|(finding, _)| finding), options.run_limit),

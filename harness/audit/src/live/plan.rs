@@ -4,9 +4,12 @@ use std::path::PathBuf;
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::coverage::Demands;
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::{Judged, LIVENESS, Outcomes, history_of, holds, promised_model};
 use tribunal_engine::nemesis::{self, MissingCapability, Nemesis};
-use tribunal_engine::subject::{Artifacts, Description, HistoryCheck, Repeat, Sampling, Subject};
+use tribunal_engine::subject::{
+    Artifacts, Description, HistoryCheck, Observed, Repeat, Sampling, Subject,
+};
 use tribunal_engine::system::Kill;
 use tribunal_engine::system::drive::{Driven, End, Options, drive};
 use tribunal_histories::{Event, History, NodeId};
@@ -134,6 +137,10 @@ impl Subject for LivePlan {
                 levels: None,
             }),
         }
+    }
+
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        Observed::new(self.run(seed, false, stop), Evidence::default())
     }
 
     fn command(&self, seed: u64) -> String {

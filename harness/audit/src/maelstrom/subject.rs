@@ -5,11 +5,14 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use tribunal_checkers::Answer;
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::finding::{Replay, Shrinking};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
 use tribunal_engine::steps::{Effort, Narration, Steps};
-use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, Repeat, Subject};
+use tribunal_engine::subject::{
+    Affinity, Artifacts, Description, HistoryCheck, Observed, Repeat, Subject,
+};
 use tribunal_histories::{NodeId, Trace};
 
 use super::Faults;
@@ -50,6 +53,10 @@ impl Subject for Plan {
             self.kept().violated.insert(outcomes.violated.clone());
         }
         outcomes
+    }
+
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        Observed::new(self.run(seed, false, stop), Evidence::default())
     }
 
     fn command(&self, seed: u64) -> String {
@@ -116,8 +123,8 @@ impl JudgedApart for Plan {
         make(self, seed, stop)
     }
 
-    fn judge(&self, seed: u64, run: EndedRun, stop: &dyn Fn() -> bool) -> Outcomes {
-        run.judge(self, seed, stop)
+    fn judge(&self, seed: u64, run: EndedRun, stop: &dyn Fn() -> bool) -> Observed {
+        Observed::new(run.judge(self, seed, stop), Evidence::default())
     }
 }
 

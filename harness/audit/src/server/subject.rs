@@ -1,15 +1,16 @@
 //! A server as a subject of the engine.
 
 use tribunal_checkers::{CheckerEntry, Verdict};
-use tribunal_engine::assertions::{Assertions, VIOLATED};
+use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
-use tribunal_engine::subject::{Affinity, Artifacts, Description, HistoryCheck, Repeat, Subject};
+use tribunal_engine::subject::{
+    Affinity, Artifacts, Description, HistoryCheck, Observed, Repeat, Subject,
+};
 use tribunal_engine::timeline::Timeline;
 use tribunal_histories::NodeId;
 
-use super::assertions::stored;
 use super::judge::judge;
 use super::plan::Plan;
 use super::process::failure::PROCESSES;
@@ -60,6 +61,10 @@ impl Subject for Plan {
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+        self.observe(seed, stop).outcomes
+    }
+
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         self.judge(seed, self.make(seed, stop), stop)
     }
 
@@ -75,10 +80,6 @@ impl Subject for Plan {
 
     fn node_count(&self) -> usize {
         self.nodes
-    }
-
-    fn assertions(&self, run: &Outcomes) -> Assertions {
-        stored(&self.directory.join(run.seed.to_string()))
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
@@ -111,7 +112,7 @@ impl JudgedApart for Plan {
         make(self, seed, stop)
     }
 
-    fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Outcomes {
+    fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed {
         judge(self, seed, run, stop)
     }
 }

@@ -8,13 +8,17 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::judge::Outcomes;
-use tribunal_engine::subject::Subject;
+use tribunal_engine::conclusion::{Conclusion, Expectations};
+use tribunal_engine::coverage::Topic;
+use tribunal_engine::subject::{Observed, Subject};
+use tribunal_engine::sweep::Finish;
+use tribunal_engine::totals::Totals;
 use tribunal_virtual_time::journal;
 
-use super::outcomes;
+use super::outcomes::{self, JudgedRun};
 use crate::timeline;
 
 /// The variable that says which run this process makes or judges: the position of its plan and its seed. A process that
@@ -33,7 +37,7 @@ pub trait JudgedApart: Subject {
     fn make(&self, seed: u64, stop: &dyn Fn() -> bool) -> Self::Ended;
 
     /// Judges the run of a seed.
-    fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Outcomes;
+    fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed;
 }
 
 /// The run that [`INSIDE`] describes.
@@ -74,7 +78,8 @@ impl InnerRun {
     }
 
     /// Makes the run in a world and stores the results, or judges the stored results.
-    pub fn carry_out<E: JudgedApart>(&self, plans: &[E]) -> anyhow::Result<()> {
+    /// `accepted` has the topics that the user accepts as untested.
+    pub fn carry_out<E: JudgedApart>(&self, plans: &[E], accepted: &[Topic]) -> anyhow::Result<()> {
         let plan = &plans[self.plan];
         let Some(left) = &self.left else {
             let run = plan.make(self.seed, &|| false);
@@ -88,9 +93,19 @@ impl InnerRun {
         let run = plan.judge(self.seed, taken(left)?, &|| false);
         fs::create_dir_all(left)?;
         if let Ok(file) = journal {
-            timeline::write(left, plan, &run, &journal::read(&file), true)?;
+            timeline::write(left, plan, &run.outcomes, &journal::read(&file), true)?;
         }
-        Ok(outcomes::write(left, &run)?)
+
+        // A replay has no plan, so the doubts about this run alone are listed here.
+        let totals = Totals::of_run(&plan.describe(), run.clone());
+        let expected = Expectations::default();
+        let alone = Conclusion::of(&[plan], totals, Finish::Complete, Duration::ZERO, expected);
+        let judged = JudgedRun {
+            run,
+            doubts: [alone.decision.doubts, alone.decision.tolerated].concat(),
+            accepted: accepted.to_vec(),
+        };
+        Ok(outcomes::write(left, judged)?)
     }
 }
 

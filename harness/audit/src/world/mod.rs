@@ -27,11 +27,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
-use tribunal_engine::assertions::Assertions;
-use tribunal_engine::guide::{Corpus, Lineage, Situations, Timeline};
+use tribunal_engine::guide::{Corpus, Lineage};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::script::{Attempt, Script, Scripted};
-use tribunal_engine::subject::{Affinity, Artifacts, Description, Repeat, Sampling, Subject};
+use tribunal_engine::subject::{
+    Affinity, Artifacts, Description, Observed, Repeat, Sampling, Subject,
+};
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
@@ -41,6 +42,7 @@ use feedback::Blocks;
 pub(crate) use feedback::Feedback;
 pub use inner::{JudgedApart, inner_run, is_in_world};
 pub use inspect::{Inspected, Progress, Request, inspect};
+pub use outcomes::JudgedRun;
 pub(crate) use places::{host_of_clients, host_of_node, node_on};
 pub use processes::can_run_worlds;
 use processes::live;
@@ -68,7 +70,7 @@ pub struct InVirtualTime<E> {
     /// The virtual time after which a run is aborted.
     limit: Duration,
     /// The run that showed whether virtual time works for the subject, until the run of its seed is asked for.
-    tried: Arc<Mutex<Option<(Outcomes, Timeline)>>>,
+    tried: Arc<Mutex<Option<Observed>>>,
     /// The corpus of earlier searches, if this is a search.
     corpus: Option<Arc<Corpus>>,
     blocks: Arc<Blocks>,
@@ -165,7 +167,7 @@ impl<E: Subject> InVirtualTime<E> {
         extras: Extras<'_>,
         parent: &Path,
         stop: &dyn Fn() -> bool,
-    ) -> Result<(Outcomes, Timeline), String> {
+    ) -> Result<Observed, String> {
         let lineage = Lineage::of(seed);
         let root = lineage.root;
         let recipe = Recipe::of_this_command(format!("{}:{root}", self.place), root, self.limit);
@@ -198,24 +200,21 @@ impl<E: Subject> InVirtualTime<E> {
 
         let (timeline, decoded) = feedback::take(&folder);
         self.blocks.add(decoded);
-        Ok((Outcomes { seed, ..lived? }, timeline))
+        let mut run = lived?.run;
+        (run.outcomes.seed, run.situations) = (seed, timeline.into());
+        Ok(run)
     }
 
     /// Makes the run of a seed, unless it was made before the sweep.
-    fn run_with(
-        &self,
-        seed: u64,
-        extras: Extras<'_>,
-        stop: &dyn Fn() -> bool,
-    ) -> (Outcomes, Timeline) {
+    fn run_with(&self, seed: u64, extras: Extras<'_>, stop: &dyn Fn() -> bool) -> Observed {
         let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(run) = tried.take_if(|tried| tried.0.seed == seed) {
+        if let Some(run) = tried.take_if(|tried| tried.outcomes.seed == seed) {
             return run;
         }
         drop(tried);
 
         let lived = self.live(seed, extras, &self.folder, stop);
-        lived.unwrap_or_else(|why| (outcomes::none(seed, why), Timeline::default()))
+        lived.unwrap_or_else(|why| outcomes::none(seed, why).run)
     }
 }
 
@@ -237,22 +236,26 @@ impl<E: Subject> Subject for InVirtualTime<E> {
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
-        self.run_with(seed, Extras::default(), stop).0
+        self.observe(seed, stop).outcomes
     }
 
-    fn run_searched(
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        self.run_with(seed, Extras::default(), stop)
+    }
+
+    fn observe_in_search(
         &self,
         seed: u64,
         known_blocks: &[u64],
         stop: &dyn Fn() -> bool,
-    ) -> (Outcomes, Situations) {
+    ) -> Observed {
         let is_first = self
             .tried
             .lock()
-            .is_ok_and(|tried| tried.as_ref().is_some_and(|it| it.0.seed == seed));
+            .is_ok_and(|tried| tried.as_ref().is_some_and(|it| it.outcomes.seed == seed));
         let blocks = self.blocks.except(known_blocks).filter(|_| !is_first);
         let is_covered = blocks.is_some();
-        let (outcomes, timeline) = self.run_with(
+        let run = self.run_with(
             seed,
             Extras {
                 blocks,
@@ -260,13 +263,13 @@ impl<E: Subject> Subject for InVirtualTime<E> {
             },
             stop,
         );
-        if !is_covered || outcomes.verdict.answer() == Answer::Valid || stop() {
-            return (outcomes, timeline.into());
+        if !is_covered || run.outcomes.verdict.answer() == Answer::Valid || stop() {
+            return run;
         }
 
         // Coverage changes the programs' code. Only a failure of the unchanged programs counts.
         let _ = fs::remove_dir_all(self.folder.join(seed.to_string()));
-        let (confirmed, _) = self.run_with(
+        let confirmed = self.run_with(
             seed,
             Extras {
                 is_from_start: true,
@@ -274,12 +277,15 @@ impl<E: Subject> Subject for InVirtualTime<E> {
             },
             stop,
         );
-        if confirmed.digest != outcomes.digest && !stop() && self.blocks.switch_off() {
+        if confirmed.outcomes.digest != run.outcomes.digest && !stop() && self.blocks.switch_off() {
             note(&format!(
                 "note: seed {seed} ran differently with coverage, so the search continues without"
             ));
         }
-        (confirmed, timeline.into())
+        Observed {
+            situations: run.situations,
+            ..confirmed
+        }
     }
 
     fn corpus(&self) -> Corpus {
@@ -292,10 +298,6 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
     fn describe_node(&self, seed: u64, node: NodeId) -> (String, String) {
         self.plan.describe_node(seed, node)
-    }
-
-    fn assertions(&self, run: &Outcomes) -> Assertions {
-        self.plan.assertions(run)
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
@@ -339,7 +341,11 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
             script: Some((script, attempt)),
             ..Extras::default()
         };
-        Some(self.live(original.seed, extras, &parent, stop).ok()?.0)
+        Some(
+            self.live(original.seed, extras, &parent, stop)
+                .ok()?
+                .outcomes,
+        )
     }
 
     fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {

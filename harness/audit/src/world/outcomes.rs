@@ -6,9 +6,12 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
-use tribunal_engine::coverage::Coverage;
+use tribunal_engine::conclusion::{Decision, Doubt, decide};
+use tribunal_engine::coverage::{Coverage, Topic};
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Operations, Outcomes, history_of};
+use tribunal_engine::subject::Observed;
 use tribunal_histories::{Digest, EventRecord, History, SortedMap};
 
 use crate::ending::cut_short;
@@ -16,7 +19,38 @@ use crate::ending::cut_short;
 pub(super) const FILE: &str = "outcomes.json";
 const EVENTS: &str = "events.json";
 
-/// The [`Outcomes`] as they are in a file, without their history.
+/// A judged run of a world.
+#[derive(Debug)]
+pub struct JudgedRun {
+    pub run: Observed,
+    /// The doubts that an audit would have if this were its only run.
+    pub(super) doubts: Vec<Doubt>,
+    /// The topics that the audit accepts as untested.
+    pub(super) accepted: Vec<Topic>,
+}
+
+impl JudgedRun {
+    /// Decides the verdict of this run alone. The user may accept more than the audit did.
+    pub fn decide(&self, also_accepted: &[Topic]) -> Decision {
+        let accepted = [&self.accepted, also_accepted].concat();
+        decide(
+            self.run.outcomes.verdict.answer(),
+            self.doubts.clone(),
+            &accepted,
+        )
+    }
+
+    /// Drops the doubts about missing operations and faults, which a shrunk run leaves out on purpose.
+    pub(super) fn mark_shrunk(&mut self) {
+        self.doubts.retain(|doubt| match doubt {
+            Doubt::Gap(gap) => gap.topic == Topic::Nodes,
+            Doubt::NoFaults | Doubt::Unreached(_) => false,
+            _ => true,
+        });
+    }
+}
+
+/// A [`JudgedRun`] as it is in a file, without its history.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(bound(deserialize = "'de: 'static"))]
 struct SavedOutcomes {
@@ -29,19 +63,26 @@ struct SavedOutcomes {
     probes: SortedMap<&'static str, u64>,
     exercised: SortedMap<&'static str, u64>,
     simulated_us: u64,
+    evidence: Evidence,
+    doubts: Vec<Doubt>,
+    accepted: Vec<Topic>,
 }
 
-pub(super) fn write(folder: &Path, outcomes: &Outcomes) -> io::Result<()> {
+pub(super) fn write(folder: &Path, judged: JudgedRun) -> io::Result<()> {
+    let outcomes = judged.run.outcomes;
     let written = SavedOutcomes {
         seed: outcomes.seed,
         digest: outcomes.digest,
-        verdict: outcomes.verdict.clone(),
-        violated: outcomes.violated.clone(),
-        tally: outcomes.tally.clone(),
-        faults: outcomes.faults.clone(),
-        probes: outcomes.probes.clone(),
-        exercised: outcomes.exercised.clone(),
+        verdict: outcomes.verdict,
+        violated: outcomes.violated,
+        tally: outcomes.tally,
+        faults: outcomes.faults,
+        probes: outcomes.probes,
+        exercised: outcomes.exercised,
         simulated_us: outcomes.simulated_us,
+        evidence: judged.run.evidence,
+        doubts: judged.doubts,
+        accepted: judged.accepted,
     };
     fs::create_dir_all(folder)?;
     let events: Vec<EventRecord> = outcomes.history.records().collect();
@@ -50,7 +91,7 @@ pub(super) fn write(folder: &Path, outcomes: &Outcomes) -> io::Result<()> {
 }
 
 /// Reads the files and removes them.
-pub(super) fn take(folder: &Path) -> io::Result<Outcomes> {
+pub(super) fn take(folder: &Path) -> io::Result<JudgedRun> {
     let (path, events) = (folder.join(FILE), folder.join(EVENTS));
     // Probes and faults have static names, so the text from which they are read must never be freed.
     let text: &'static str = fs::read_to_string(&path)?.leak();
@@ -59,7 +100,7 @@ pub(super) fn take(folder: &Path) -> io::Result<Outcomes> {
     fs::remove_file(&path)?;
     fs::remove_file(&events)?;
 
-    Ok(Outcomes {
+    let outcomes = Outcomes {
         seed: read.seed,
         digest: read.digest,
         verdict: read.verdict,
@@ -72,23 +113,20 @@ pub(super) fn take(folder: &Path) -> io::Result<Outcomes> {
         exercised: read.exercised,
         simulated_us: read.simulated_us,
         trace: None,
+    };
+    Ok(JudgedRun {
+        run: Observed::new(outcomes, read.evidence),
+        doubts: read.doubts,
+        accepted: read.accepted,
     })
 }
 
-/// Returns the outcomes of a run that has no result, for this reason.
-pub(super) fn none(seed: u64, why: String) -> Outcomes {
-    Outcomes {
-        seed,
-        digest: Digest::default(),
-        verdict: cut_short(why),
-        violated: String::new(),
-        history: History::default(),
-        operations: Operations::default(),
-        tally: RunStats::default(),
-        faults: Coverage::default(),
-        probes: SortedMap::new(),
-        exercised: SortedMap::new(),
-        simulated_us: 0,
-        trace: None,
+/// Returns a run that has no result, for this reason.
+pub(super) fn none(seed: u64, why: String) -> JudgedRun {
+    let outcomes = Outcomes::new(seed, History::default(), cut_short(why));
+    JudgedRun {
+        run: Observed::new(outcomes, Evidence::default()),
+        doubts: Vec::new(),
+        accepted: Vec::new(),
     }
 }

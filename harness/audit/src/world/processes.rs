@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use tribunal_engine::judge::Outcomes;
 use tribunal_histories::Digest;
 use tribunal_virtual_time::{Ending, Outcome};
 
 use super::inner::INSIDE;
+use super::outcomes::JudgedRun;
 use super::recipe::Recipe;
 use super::script::second_part_after;
 use super::{outcomes, snapshots};
@@ -34,7 +34,7 @@ pub(super) fn live(
     recipe: &mut Recipe,
     folder: &Path,
     stop: &dyn Fn() -> bool,
-) -> Result<Outcomes, String> {
+) -> Result<JudgedRun, String> {
     let outcome = run_world(recipe, folder, stop)?;
     let (ending, digest) = (
         outcome.ending.clone(),
@@ -49,13 +49,16 @@ pub(super) fn live(
     }
 
     judge(recipe, folder, stop)?;
-    let mut outcomes = outcomes::take(folder).map_err(|error| error.to_string())?;
-    outcomes.digest = digest;
+    let mut judged = outcomes::take(folder).map_err(|error| error.to_string())?;
+    judged.run.outcomes.digest = digest;
+    if recipe.script.is_some() {
+        judged.mark_shrunk();
+    }
     if fs::metadata(folder.join(LOG)).is_ok_and(|log| log.len() == 0) {
         // If the file cannot be removed, that does no harm.
         let _ = fs::remove_file(folder.join(LOG));
     }
-    Ok(outcomes)
+    Ok(judged)
 }
 
 /// Runs a world, from a snapshot if it shares its beginning with others. If it is stopped, its logs are kept.

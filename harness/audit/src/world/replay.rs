@@ -4,13 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::command;
-use tribunal_engine::judge::Outcomes;
 use tribunal_engine::timeline::Timeline;
 use tribunal_histories::{EventRecord, History, NodeId};
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};
 
-use super::outcomes;
+use super::outcomes::{self, JudgedRun};
 use super::places::node_on;
 use super::processes::{LOG, live};
 use super::recipe::Recipe;
@@ -19,7 +18,7 @@ use crate::timeline;
 /// A run that was repeated.
 #[derive(Debug)]
 pub struct Replay {
-    pub outcomes: Outcomes,
+    pub judged: JudgedRun,
     pub calls: u64,
     /// Whether every system call was the same, at the same time and with the same result. `None` if the run was
     /// stopped.
@@ -42,8 +41,8 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
         let text = fs::read(scratch.with_file_name(FIRST_DIFFERENCE)).unwrap_or_default();
         (lived, serde_json::from_slice::<Difference>(&text).ok())
     });
-    let (outcomes, outcome) = match (lived, &again.outcome) {
-        (Ok(outcomes), Some(outcome)) => (outcomes, outcome),
+    let (judged, outcome) = match (lived, &again.outcome) {
+        (Ok(judged), Some(outcome)) => (judged, outcome),
         // The world did not reach its end, which may be just what the original run did.
         (Err(why), Some(outcome)) => (outcomes::none(recipe.seed, why), outcome),
         (Err(why), None) => return Err(Failure::unavailable(why)),
@@ -52,7 +51,7 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
     let then = recipe.outcome.as_ref();
     let is_identical = then.map(|then| then.digest == outcome.digest);
     Ok(Replay {
-        outcomes,
+        judged,
         calls: outcome.calls,
         is_identical,
         difference: difference.map(|difference| {
@@ -98,7 +97,7 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
 /// A run that was repeated with other parameters.
 #[derive(Debug)]
 pub struct Variant {
-    pub outcomes: Outcomes,
+    pub judged: JudgedRun,
     /// The folder with its recipe, its logs and the data of its nodes.
     pub folder: PathBuf,
     pub likeness: Likeness,
@@ -149,8 +148,8 @@ pub fn replay_with(
         recipe.hide_foreign_home(&scratch.with_file_name("home"));
         live(&mut recipe, &own, stop)
     });
-    let outcomes = match (lived, recipe.outcome.map(|outcome| outcome.ending)) {
-        (Ok(outcomes), _) => outcomes,
+    let judged = match (lived, recipe.outcome.map(|outcome| outcome.ending)) {
+        (Ok(judged), _) => judged,
         (Err(_), Some(Ending::Exited { code: 1.., .. })) => {
             return Err(refusal(&fs::read(own.join(LOG)).unwrap_or_default()));
         }
@@ -158,10 +157,10 @@ pub fn replay_with(
         (Err(why), None) => return Err(Failure::unavailable(why)),
     };
 
-    let recorded = replay(folder, stop)?.outcomes;
+    let recorded = replay(folder, stop)?.judged.run.outcomes;
     Ok(Variant {
-        likeness: Likeness::of(&recorded.history, &outcomes.history),
-        outcomes,
+        likeness: Likeness::of(&recorded.history, &judged.run.outcomes.history),
+        judged,
         folder: own,
     })
 }

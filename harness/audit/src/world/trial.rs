@@ -10,9 +10,8 @@ use std::time::Duration;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::coverage::Coverage;
-use tribunal_engine::guide::Timeline;
-use tribunal_engine::judge::{LIVENESS, Outcomes};
-use tribunal_engine::subject::Subject;
+use tribunal_engine::judge::LIVENESS;
+use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
 use tribunal_virtual_time::REFUSED_CALLS;
@@ -24,8 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The first run in virtual time.
 pub struct FirstRun {
-    outcomes: Outcomes,
-    timeline: Timeline,
+    observed: Observed,
     /// How long it took in real time.
     pub took: Duration,
 }
@@ -38,7 +36,7 @@ impl<E: Subject> InVirtualTime<E> {
         stop: &dyn Fn() -> bool,
     ) -> FirstRun {
         let began = now();
-        let (outcomes, timeline) = self.run_with(
+        let observed = self.run_with(
             seed,
             Extras {
                 patience,
@@ -47,8 +45,7 @@ impl<E: Subject> InVirtualTime<E> {
             stop,
         );
         FirstRun {
-            outcomes,
-            timeline,
+            observed,
             took: began.elapsed(),
         }
     }
@@ -60,8 +57,10 @@ impl<E: Subject> InVirtualTime<E> {
     /// If the run never began. The error says why.
     pub fn try_start(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
         let run = self.first_run(seed, None, stop);
-        match &run.outcomes.verdict.judgement {
-            Judgement::Unknown { why, .. } if !stop() && run.outcomes.simulated_us == 0 => {
+        match &run.observed.outcomes.verdict.judgement {
+            Judgement::Unknown { why, .. }
+                if !stop() && run.observed.outcomes.simulated_us == 0 =>
+            {
                 Err(why.clone())
             }
             _ => Ok(run),
@@ -75,7 +74,7 @@ impl<E: Subject> InVirtualTime<E> {
     /// If virtual time does not work for the subject. The error says why.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
         let run = self.first_run(seed, Some(PATIENCE), stop);
-        let outcomes = &run.outcomes;
+        let outcomes = &run.observed.outcomes;
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
@@ -99,8 +98,7 @@ impl<E: Subject> InVirtualTime<E> {
 
     /// Keeps a run until the run of its seed is asked for.
     pub fn keep(&self, run: FirstRun) {
-        *self.tried.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((run.outcomes, run.timeline));
+        *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.observed);
     }
 }
 

@@ -8,11 +8,12 @@ use tribunal_histories::NodeId;
 use super::finding::{Case, Finding, Investigation, RunRecord};
 use crate::coverage::Demands;
 pub use crate::divergence::Divergence;
+use crate::evidence::Evidence;
 use crate::finding::Shrinking;
 use crate::guide::Situations;
 use crate::judge::Outcomes;
 use crate::story::Story;
-use crate::subject::{Description, PlantedBug, Repeat, Sampling, Subject};
+use crate::subject::{Description, Observed, PlantedBug, Repeat, Sampling, Subject};
 use crate::{command, workload};
 
 /// How time passes in a run.
@@ -259,8 +260,14 @@ impl<E: Experiment> Subject for Adapter<E> {
         self.0.command(seed)
     }
 
-    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
-        self.0.run_guided(seed, stop)
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        let (outcomes, situations) = self.0.run_guided(seed, stop);
+        // An experiment has no way to report evidence.
+        Observed {
+            outcomes,
+            evidence: Evidence::default(),
+            situations,
+        }
     }
 
     fn on_other_runtime(&self) -> Option<Box<dyn Subject + '_>> {

@@ -1,18 +1,24 @@
-//! The reasons why a sweep without a violation may still not be valid.
+//! The reasons why a test without a violation may still not be valid, and the one function that can call it valid.
 
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::Answer;
 use tribunal_histories::SortedSet;
 
+use super::Omission;
 use crate::coverage::{Gap, Operations, Topic};
+use crate::evidence::Effect;
+use crate::nemesis::Capability;
 use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, Run};
 use crate::totals::Totals;
+use crate::verdict::Status;
 
 /// From this many runs on, a probe that was never hit is not just rare. The rarest probe of the built-in protocols is
 /// hit in about one run of 200.
 const THOROUGH_RUNS: u64 = 3_000;
 
-/// A reason not to call a sweep valid.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A reason not to call a test valid.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Doubt {
     /// The user interrupted the sweep.
     Interrupted {
@@ -50,6 +56,10 @@ pub enum Doubt {
     NoFaults,
     /// Some nodes, operations or faults were not covered.
     Gap(Gap),
+    /// Some layer has left something out.
+    Omitted(Omission),
+    /// A part of the test, such as a shard or a search, has no verdict for this reason.
+    Incomplete(String),
     /// No run hit these probes of the subject.
     Unreached(Vec<&'static str>),
     /// No run hit a probe of a workload.
@@ -75,9 +85,101 @@ impl Doubt {
             Self::NoSuccess(_) => Some(Topic::Operations),
             Self::NoFaults => Some(Topic::Faults),
             Self::Gap(gap) => Some(gap.topic),
+            Self::Omitted(omission) => omission.topic(),
             _ => None,
         }
     }
+
+    /// Returns whether it defeats nothing that the user asked for.
+    fn is_minor(&self) -> bool {
+        matches!(self, Self::Omitted(omission) if omission.topic().is_none())
+    }
+}
+
+/// Proof that [`decide`] has passed a test. No report can say VALID without one.
+///
+/// ```compile_fail
+/// let forged = tribunal_engine::conclusion::Pass(());
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Pass(());
+
+/// A verdict, and everything that limits it.
+#[derive(Clone, Debug)]
+pub struct Decision {
+    /// The verdict.
+    pub status: Status,
+    /// Why the verdict is not better.
+    pub doubts: Vec<Doubt>,
+    /// The doubts that are minor, or that the user accepts.
+    pub tolerated: Vec<Doubt>,
+}
+
+impl Decision {
+    /// Returns the topics under which the user has accepted a doubt.
+    pub fn accepted(&self) -> SortedSet<Topic> {
+        self.tolerated.iter().filter_map(Doubt::topic).collect()
+    }
+}
+
+/// Decides a verdict from what the checkers have `found`, and from the doubts about the test.
+pub fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision {
+    let is_tolerated = |doubt: &Doubt| {
+        doubt.is_minor() || doubt.topic().is_some_and(|topic| accepted.contains(&topic))
+    };
+    let (tolerated, doubts): (Vec<_>, Vec<_>) = doubts.into_iter().partition(is_tolerated);
+
+    let differs = |doubt: &Doubt| matches!(doubt, Doubt::Nondeterministic(_));
+    let status = match found {
+        Answer::Invalid => Status::Invalid,
+        Answer::Valid if doubts.is_empty() => Status::Valid(Pass(())),
+        _ if doubts.iter().any(differs) => Status::Nondeterministic,
+        _ => Status::Unknown,
+    };
+    Decision {
+        status,
+        doubts,
+        tolerated,
+    }
+}
+
+/// Lists what the subjects and their runs have left out.
+pub(super) fn omissions(described: &[Description], totals: &Totals) -> Vec<Doubt> {
+    let evidence = &totals.evidence;
+    let mut omissions = evidence.omissions.clone();
+    omissions.extend(described.iter().flat_map(|it| it.omissions.clone()));
+
+    if evidence.effect(Effect::PowerFailures) > Some(0)
+        && evidence.effect(Effect::ChangesSeen) == Some(0)
+    {
+        omissions.insert(Omission::DiskUnused);
+    }
+    omissions.into_iter().map(Doubt::Omitted).collect()
+}
+
+/// Returns the gaps if power failures or wipes were requested but never happened. Coverage counts both as kills.
+fn missing_disk_faults(subject: &Description, totals: &Totals) -> Vec<Doubt> {
+    let mut missing = SortedSet::new();
+    for family in &subject.demands.families {
+        let (effect, what) = if family.needs.contains(&Capability::Wipe) {
+            (Effect::DisksWiped, "no disk was wiped")
+        } else if family.has_power_failures() {
+            (Effect::PowerFailures, "no node lost power")
+        } else {
+            continue;
+        };
+        if totals.evidence.effect(effect) == Some(0) {
+            missing.insert(what);
+        }
+    }
+
+    let gap = |what| {
+        Gap::new(
+            Topic::Faults,
+            format!("{what}: run more seeds or longer runs"),
+        )
+    };
+    missing.into_iter().map(gap).map(Doubt::Gap).collect()
 }
 
 /// Returns why the sweep did less than was requested, if it did.
@@ -134,6 +236,9 @@ pub(super) fn gaps(
         }
     }
 
+    if let Some(subject) = described.first() {
+        doubts.extend(missing_disk_faults(subject, totals));
+    }
     if described.iter().any(|subject| subject.has_faults) && totals.injected_faults().is_empty() {
         doubts.retain(|doubt| doubt.topic() != Some(Topic::Faults));
         doubts.push(Doubt::NoFaults);
@@ -185,7 +290,48 @@ pub(super) fn untested(subjects: &[Description], totals: &Totals) -> Vec<Doubt> 
 mod tests {
     use super::*;
     use crate::coverage::Demands;
+    use crate::nemesis::Selection;
     use crate::workload::Entry;
+
+    #[test]
+    fn only_omissions_that_defeat_a_request_prevent_a_pass() {
+        let decided = |found, omission, accepted: &[Topic]| {
+            let decision = decide(found, vec![Doubt::Omitted(omission)], accepted);
+            (decision.status.answer(), decision.tolerated.len())
+        };
+        let (valid, unknown, invalid) = (Answer::Valid, Answer::Unknown, Answer::Invalid);
+        assert_eq!(decided(valid, Omission::WrittenBack, &[]), (valid, 1));
+        assert_eq!(
+            decided(valid, Omission::DiskUnused, &[Topic::Nodes]),
+            (unknown, 0)
+        );
+        assert_eq!(
+            decided(valid, Omission::DiskUnused, &[Topic::Faults]),
+            (valid, 1)
+        );
+        assert_eq!(
+            decided(unknown, Omission::DiskUnused, &Topic::ALL),
+            (unknown, 1)
+        );
+        assert_eq!(decided(invalid, Omission::DiskUnused, &[]), (invalid, 0));
+    }
+
+    #[test]
+    fn plain_kills_do_not_stand_for_power_failures_or_wipes() {
+        let missing = |faults: &str, count| {
+            let demands = Demands {
+                families: faults.parse::<Selection>().unwrap().families(),
+                ..Demands::of_simulation(Entry::find("register").unwrap())
+            };
+            let mut totals = Totals::default();
+            totals.evidence.count(Effect::PowerFailures, count);
+            totals.evidence.count(Effect::DisksWiped, count);
+            missing_disk_faults(&Description::new("test", demands), &totals).len()
+        };
+        assert_eq!(missing("kill,disk,wipe", 0), 2);
+        assert_eq!(missing("kill,disk,wipe", 1), 0);
+        assert_eq!(missing("kill,disk:slow", 0), 0);
+    }
 
     #[test]
     fn rare_probes_are_required_only_in_long_sweeps() {

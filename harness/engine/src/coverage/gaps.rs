@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeId;
 
 use super::{Coverage, Operations, Silence};
@@ -15,7 +15,7 @@ use crate::workload;
 pub const TRIES: u64 = 20;
 
 /// Something that runs did not cover.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gap {
     /// What kind of gap it is.
     pub topic: Topic,
@@ -30,7 +30,7 @@ impl Gap {
 }
 
 /// What a gap is about.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Topic {
     /// Some node does not serve its clients, or no longer does after the faults.

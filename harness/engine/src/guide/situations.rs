@@ -18,7 +18,7 @@ pub struct Situation {
 }
 
 /// The situations of a run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Situations {
     /// Each situation that a node was in.
     single: FxHashSet<u64>,
@@ -37,7 +37,7 @@ pub struct Situations {
 }
 
 /// The situations that a run of real programs has reached, with their times. Times are in microseconds.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Timeline {
     /// Digests of log lines, messages and their orders, each with the time at which it first appeared.
     pub situations: Vec<(u64, u64)>,

@@ -49,6 +49,13 @@ impl Family {
         self.strikes == ["partition"]
     }
 
+    /// Returns whether some of its variants are power failures.
+    pub(crate) fn has_power_failures(&self) -> bool {
+        self.needs.contains(&Capability::Disk)
+            && self.needs.contains(&Capability::Kill)
+            && self.variants.iter().any(|variant| variant.name != "slow")
+    }
+
     /// Returns whether it keeps nodes away from the others for a while.
     pub(super) fn takes_nodes_away(&self) -> bool {
         let away = ["partition", "kill", "pause", "full disk"];

@@ -2,6 +2,7 @@
 
 use maud::{Markup, display, html};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::story::Story;
 use tribunal_histories::{History, Trace};
 
@@ -122,7 +123,7 @@ pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict)
     };
     page(
         &trace.header.protocol,
-        verdict.answer().into(),
+        decide(verdict.answer(), Vec::new(), &[]).status,
         explanation.headline(),
         &context,
         &failure(&explanation),

@@ -6,6 +6,7 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Run;
 use tribunal_histories::SortedSet;
 
+use super::omissions;
 use crate::explain::labelled;
 
 /// Describes a doubt. Lines after the first have details.
@@ -27,6 +28,8 @@ pub fn reason(doubt: &Doubt) -> String {
             "faults were requested, but none was injected: run more seeds or longer runs, or set faults to `none`".to_owned()
         }
         Doubt::Gap(gap) => gap.text.clone(),
+        Doubt::Omitted(omission) => omissions::describe(omission),
+        Doubt::Incomplete(why) => why.clone(),
         Doubt::Unreached(probes) => {
             let probes: Vec<_> = probes.iter().map(|probe| format!("“{probe}”")).collect();
             format!("no run reached {}", probes.join(", "))

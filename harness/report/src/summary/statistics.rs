@@ -1,6 +1,7 @@
 //! The figures of a sweep.
 
 use tribunal_checkers::Answer;
+use tribunal_checkers::properties::property;
 use tribunal_engine::conclusion::Conclusion;
 use tribunal_engine::judge::Operations;
 use tribunal_engine::quantity::{counted, grouped};
@@ -23,17 +24,6 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
         .injected_faults()
         .into_iter()
         .chain(losses.into_iter().filter(|(_, count)| *count > 0));
-    let properties = conclusion
-        .subjects
-        .first()
-        .map_or(&[][..], |subject| subject.properties)
-        .iter();
-    let properties = properties.filter_map(|info| {
-        Some((
-            labelled(info.name, info.id),
-            *totals.exercised.get(info.id)?,
-        ))
-    });
     let probes = totals
         .probes
         .iter()
@@ -46,7 +36,7 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
         rows,
     };
     let mut tables = vec![
-        table("properties", "Property", "checks", properties.collect()),
+        table("properties", "Property", "checks", properties(conclusion)),
         table("operations", "Operations", "count", named(operations)),
         table("faults", "Fault", "injected", named(faults)),
         table(
@@ -64,6 +54,54 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
     ];
     tables.retain(|table| !table.rows.is_empty());
     tables
+}
+
+/// Returns how often each property had something to check.
+fn properties(conclusion: &Conclusion) -> Vec<(String, u64)> {
+    let known = conclusion
+        .subjects
+        .first()
+        .map_or(&[][..], |subject| subject.properties);
+    let exercised = &conclusion.totals.exercised;
+    if known.is_empty() {
+        // An audit learns its properties from the logs.
+        let name = |id: &str| property(id).map_or(id.to_owned(), |info| labelled(info.name, id));
+        return exercised
+            .iter()
+            .map(|(id, count)| (name(id), *count))
+            .collect();
+    }
+
+    let counts = known
+        .iter()
+        .filter_map(|info| Some((labelled(info.name, info.id), *exercised.get(info.id)?)));
+    counts.collect()
+}
+
+/// Says how often the properties had something to check. Of many, only the rarest are named.
+pub(super) fn checks(conclusion: &Conclusion) -> Option<Fact> {
+    const NAMED_MAX: usize = 2;
+
+    let mut counts = properties(conclusion);
+    counts.sort_by_key(|(_, count)| *count);
+    let (named, others) = counts.split_at(counts.len().min(NAMED_MAX));
+    let mut parts: Vec<_> = named
+        .iter()
+        .map(|(name, count)| format!("{name} {}", counted(*count, "time")))
+        .collect();
+
+    let (idle, used) = others.split_at(others.partition_point(|(_, count)| *count == 0));
+    if !idle.is_empty() {
+        parts.push(format!("{} more never", idle.len()));
+    }
+    if let Some((_, least)) = used.first() {
+        parts.push(format!(
+            "{} more at least {}",
+            used.len(),
+            counted(*least, "time")
+        ));
+    }
+    (!parts.is_empty()).then(|| Fact::new("checked", parts.join(", ")))
 }
 
 fn named<N: AsRef<str>>(counts: impl IntoIterator<Item = (N, u64)>) -> Vec<(String, u64)> {
@@ -90,7 +128,7 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
     let missing = conclusion
         .untested
         .iter()
-        .filter(|doubt| doubt.topic().is_none() && conclusion.answer != Answer::Invalid);
+        .filter(|_| conclusion.answer() != Answer::Invalid);
 
     let facts = [
         (

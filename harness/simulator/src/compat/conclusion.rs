@@ -67,10 +67,10 @@ impl Conclusion {
 
     pub(crate) fn wrap(inner: conclusion::Conclusion, what: String) -> Self {
         Self {
-            answer: inner.answer,
+            answer: inner.answer(),
             nondeterministic: inner.is_nondeterministic(),
             internal: inner.has_unexpected_panic(),
-            reasons: inner.doubts.iter().map(summary::reason).collect(),
+            reasons: inner.decision.doubts.iter().map(summary::reason).collect(),
             finish: inner.finish,
             what,
             elapsed_ms: u64::try_from(inner.elapsed.as_millis()).unwrap_or(u64::MAX),
@@ -110,7 +110,9 @@ impl Conclusion {
 
     fn facts(&self, is_evidence: bool) -> Vec<(&'static str, String)> {
         let facts = self.report().facts.into_iter();
-        let facts = facts.filter(|fact| ["ran", "covered"].contains(&fact.label) == is_evidence);
+        let facts = facts.filter(|fact| {
+            ["ran", "covered", "effects", "checked"].contains(&fact.label) == is_evidence
+        });
         facts.map(|fact| (fact.label, fact.text)).collect()
     }
 }

@@ -78,7 +78,8 @@ impl Experiment for Plan {
     }
 
     fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
-        Subject::run_guided(self, seed, stop)
+        let run = self.observe(seed, stop);
+        (run.outcomes, run.situations)
     }
 
     fn second(&self, seed: u64, every: u64) -> Option<DeterminismCheck<Self>> {

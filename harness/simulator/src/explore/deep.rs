@@ -12,11 +12,10 @@ use serde::Serialize;
 use tribunal_checkers::Answer;
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::finding::Finding;
-use tribunal_engine::guide::Situations;
 use tribunal_engine::investigate::{Effort, Investigator};
 use tribunal_engine::judge::{LIVENESS, Outcomes, judges_ends};
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_engine::subject::{Description, Repeat, Subject, erased};
+use tribunal_engine::subject::{Description, Observed, Repeat, Subject, erased};
 use tribunal_engine::sweep::{self, Run};
 use tribunal_exploration::{Cut, DeepState, Found, Neighbourhood, Surroundings};
 use tribunal_histories::{Kind, SortByIndex, SortedMap, SortedSet, Trace, TraceLine, Value};
@@ -143,10 +142,10 @@ impl Subject for Scout<'_> {
         self.plan.command(seed)
     }
 
-    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
-        let (outcomes, situations) = self.plan.run_guided(seed, stop);
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        let run = self.plan.observe(seed, stop);
         let mut reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        for (combination, events) in situations.firsts() {
+        for (combination, events) in run.situations.firsts() {
             let first = (
                 *events,
                 Run {
@@ -163,7 +162,7 @@ impl Subject for Scout<'_> {
             };
         }
         drop(reached);
-        (outcomes, situations)
+        run
     }
 }
 

@@ -2,10 +2,11 @@
 
 use tribunal_checkers::properties::properties_for;
 use tribunal_engine::coverage::{Demands, TRIES};
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::guide::Situations;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::{LeftOut, Selection};
-use tribunal_engine::subject::{Description, PlantedBug, Repeat, Sampling, Subject};
+use tribunal_engine::subject::{Description, Observed, PlantedBug, Repeat, Sampling, Subject};
 
 use super::{Driver, Plan, command};
 use crate::run;
@@ -62,15 +63,20 @@ impl Subject for Plan {
         runner(self.protocol).run(self, seed, record, stop)
     }
 
-    fn command(&self, seed: u64) -> String {
-        command::of_seed(self, seed)
-    }
-
-    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
-        match runner(self.protocol).protocol() {
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        let (outcomes, situations) = match runner(self.protocol).protocol() {
             Some(protocol) => run::run(protocol, self, seed, false, stop),
             None => (self.run(seed, false, stop), Situations::default()),
+        };
+        Observed {
+            outcomes,
+            evidence: Evidence::default(),
+            situations,
         }
+    }
+
+    fn command(&self, seed: u64) -> String {
+        command::of_seed(self, seed)
     }
 
     fn on_other_runtime(&self) -> Option<Box<dyn Subject + '_>> {

@@ -4,6 +4,7 @@ use std::fmt;
 
 use tribunal_checkers::Limits;
 use tribunal_checkers::explore::Progress;
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::verdict::Status;
 use tribunal_exploration::Cut;
@@ -52,7 +53,7 @@ impl fmt::Display for Visited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut report = Report::new(
             "",
-            Status::Valid,
+            decide(tribunal_checkers::Answer::Valid, Vec::new(), &[]).status,
             "complete: every state within the bounds was visited",
         );
         report.facts = evidence(&self.what, &self.progress);

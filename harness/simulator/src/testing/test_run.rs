@@ -101,7 +101,7 @@ impl TestRun<'_> {
             swept.elapsed,
             expected,
         );
-        if conclusion.answer == Answer::Valid {
+        if conclusion.answer() == Answer::Valid {
             return Ok(conclusion);
         }
         Err(Failure::of(

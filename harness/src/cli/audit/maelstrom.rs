@@ -196,7 +196,10 @@ type Worlds = Vec<InVirtualTime<Plan>>;
 impl Args {
     pub(super) fn run(&self, resolved: &Resolved) -> anyhow::Result<Exit> {
         if let Some(run) = inner_run() {
-            run.carry_out(&self.plans(&Clock::Virtual, run.folder())?)?;
+            run.carry_out(
+                &self.plans(&Clock::Virtual, run.folder())?,
+                &self.answer.accept_untested,
+            )?;
             return Ok(Exit::Valid);
         }
 

@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 use tribunal_engine::command::{of_trace, program};
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::verdict::Status;
 use tribunal_exploration::ShardSummary;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
@@ -245,7 +247,7 @@ impl Merged {
     /// Returns the content of `merged.json` on one line, with the verdict.
     pub(super) fn json(&self) -> String {
         let mut json = json!(self);
-        json["answer"] = self.exit().status().answer().name().into();
+        json["answer"] = self.exit().answer().name().into();
         if !self.searches.is_empty() {
             let counts =
                 |all: &ShardSummary| json!({"visited": all.states, "distinct": all.distinct()});
@@ -271,7 +273,11 @@ impl Merged {
             Exit::Nondeterministic => "two runs of the same seed differ".to_owned(),
             _ => format!("no violation in {done}"),
         };
-        let mut report = Report::new("campaign", self.exit().status(), headline);
+        let status = match self.exit() {
+            Exit::Nondeterministic => Status::Nondeterministic,
+            exit => decide(exit.answer(), Vec::new(), &[]).status,
+        };
+        let mut report = Report::new("campaign", status, headline);
 
         for (fingerprint, failure) in &self.failures {
             let finding = &failure.shortest.finding;

@@ -21,6 +21,7 @@ use std::path::Path;
 
 use maud::html;
 use tribunal_checkers::{Answer, CheckerEntry};
+use tribunal_engine::verdict::Status;
 use tribunal_histories::EqualTimes;
 use tribunal_report::directory::{kept, write_text};
 use tribunal_report::pages::picture::cycle::Cycles;
@@ -148,14 +149,14 @@ impl Checker<'_> {
         let (args, name) = (self.args, path.display().to_string());
         let outcome = match outcome {
             Err(failure) if failure.exit == Exit::Interrupted => {
-                return Report::new(name, Answer::Unknown, "the history was not read");
+                return Report::new(name, Status::Unknown, "the history was not read");
             }
             Err(failure) => {
                 self.write_json(path, outcome);
                 if args.report.message_format == MessageFormat::Human {
                     note(&format!("error: {}: {failure}", escape::line(&name)));
                 }
-                return Report::new(&name, failure.exit.status(), format!("{name}: {failure}"));
+                return Report::new(&name, Status::Error, format!("{name}: {failure}"));
             }
             Ok(judged) => {
                 self.write_json(path, outcome);

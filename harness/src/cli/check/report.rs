@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use tribunal_checkers::{Answer, Counterexample, Judgement, Violation};
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped, size};
+use tribunal_engine::verdict::Status;
 use tribunal_histories::Value;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::pages::picture::outcomes;
@@ -55,7 +57,7 @@ fn of_checked<'a>(
         Report::of_failure(name, failure)
     } else {
         let headline = verdict.sentences.first().cloned().unwrap_or_default();
-        let mut report = Report::new(name, verdict.answer(), headline);
+        let mut report = Report::new(name, status_of(verdict.answer()), headline);
         report.notes.push(format!("{name} · {operations}"));
         report
     };
@@ -104,7 +106,7 @@ fn of_followed<'a>(name: &str, followed: &Followed) -> Report<'a> {
         Ok(verdict) => {
             about += &format!(", {}", counted(verdict.statistics.operations, "operation"));
             let headline = verdict.sentences.first().cloned().unwrap_or_default();
-            let mut report = Report::new(name, verdict.answer(), headline);
+            let mut report = Report::new(name, status_of(verdict.answer()), headline);
             if let Judgement::Unknown { not_searched, .. } = &verdict.judgement {
                 report
                     .facts
@@ -113,7 +115,7 @@ fn of_followed<'a>(name: &str, followed: &Followed) -> Report<'a> {
             report
         }
         Err(violation) => {
-            let mut report = Report::new(name, Answer::Invalid, headline_of(violation));
+            let mut report = Report::new(name, Status::Invalid, headline_of(violation));
             report.facts.push(Fact::new(
                 "note",
                 "for a counterexample, check the history as a file",
@@ -259,14 +261,19 @@ fn prefix(checked: &Checked, counterexample: &Counterexample) -> Vec<String> {
     sentences
 }
 
+/// Returns the verdict on recorded histories. No run was made, so only the checker can have doubts.
+fn status_of(answer: Answer) -> Status {
+    decide(answer, Vec::new(), &[]).status
+}
+
 /// Returns the report on several files, given the exit code of each and the worst of them.
 pub(super) fn of_files<'a>(ended: &[(&Path, Exit)]) -> Report<'a> {
     let label = |exit: Exit| match exit {
-        Exit::Valid | Exit::Invalid | Exit::Unknown => exit.status().answer().name(),
+        Exit::Valid | Exit::Invalid | Exit::Unknown => exit.answer().name(),
         _ => "not checked",
     };
-    let verdict = ended.iter().map(|(_, exit)| exit.status().answer()).max();
-    let mut report = Report::new("", verdict.unwrap_or(Answer::Unknown), "");
+    let verdict = ended.iter().map(|(_, exit)| exit.answer()).max();
+    let mut report = Report::new("", status_of(verdict.unwrap_or(Answer::Unknown)), "");
 
     let mut counts = Vec::new();
     for exit in [Exit::Invalid, Exit::Usage, Exit::Unknown, Exit::Valid] {

@@ -1,6 +1,7 @@
 //! `--all-searches`: runs the large recommended searches one after another.
 
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::grouped;
 use tribunal_protocols::registry::PROTOCOLS;
 use tribunal_report::Report;
@@ -113,7 +114,7 @@ fn without_failures<'a>(title: &str, searches: &[FinishedSearch], all: usize) ->
         Answer::Unknown
     };
     let headline = format!("no violation found; searches completed: {complete} of {all}");
-    Report::new(title, verdict, headline)
+    Report::new(title, decide(verdict, Vec::new(), &[]).status, headline)
 }
 
 fn row(name: &str, searched: &FinishedSearch) -> String {

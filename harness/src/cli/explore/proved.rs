@@ -4,6 +4,7 @@ use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_engine::command::program;
 use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::verdict::Status;
 use tribunal_report::{Fact, Report};
 use tribunal_simulator::explore::deep::DeepEnd;
 
@@ -97,7 +98,7 @@ fn report<'a>(title: &str, rounds: &mut Rounds<'_>, stopped: Option<String>) -> 
             report
         }
         None => {
-            let mut report = Report::new(title, Answer::Unknown, "no violation found");
+            let mut report = Report::new(title, Status::Unknown, "no violation found");
             report.statistics.extend(not_reached(
                 rounds.protocol,
                 &Vec::from_iter(rounds.probes.iter().copied()),
@@ -106,7 +107,7 @@ fn report<'a>(title: &str, rounds: &mut Rounds<'_>, stopped: Option<String>) -> 
         }
     };
     if let Some(why) = doubt {
-        report.status = Answer::Unknown.into();
+        report.status = Status::Unknown;
         report.headline = format!("no violation found, but {why}");
     }
 

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::command::{self, program};
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::verdict::Status;
@@ -161,7 +162,11 @@ pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> 
             None => "complete: every state within the bounds was visited".to_owned(),
         },
     };
-    let mut report = Report::new(title, searched.answer(), headline);
+    let mut report = Report::new(
+        title,
+        decide(searched.answer(), Vec::new(), &[]).status,
+        headline,
+    );
     report.elapsed = searched.elapsed;
     report.checked = checked(searched);
 

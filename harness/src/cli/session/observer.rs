@@ -35,8 +35,6 @@ pub(super) struct Observer<'a> {
     checkers: SortedSet<String>,
     /// The run with the most successful operations. The page draws it if nothing fails.
     busiest: Option<(Run, Outcomes)>,
-    /// The assertions inside the system, over all runs.
-    pub(super) assertions: Assertions,
 }
 
 impl<'a> Observer<'a> {
@@ -48,7 +46,6 @@ impl<'a> Observer<'a> {
             verbose,
             checkers: SortedSet::new(),
             busiest: None,
-            assertions: Assertions::default(),
         }
     }
 
@@ -70,10 +67,6 @@ impl<'a> Observer<'a> {
         };
 
         self.add_checkers(&outcomes.verdict);
-        self.assertions.add_run(
-            outcomes.seed,
-            &self.subjects[ended.run.plan].assertions(outcomes),
-        );
         let is_busier = |(run, busiest): &(Run, Outcomes)| {
             (outcomes.operations.ok, *run) > (busiest.operations.ok, ended.run)
         };
@@ -104,16 +97,9 @@ impl<'a> Observer<'a> {
         ControlFlow::Continue(())
     }
 
-    /// Adds the results of the assertions to the JSON of a conclusion, if there are any.
-    pub(super) fn add_assertions(&self, conclusion: &mut serde_json::Value) {
-        if !self.assertions.is_empty() {
-            conclusion["assertions"] = serde_json::json!(self.assertions);
-        }
-    }
-
     /// Lists what was checked, apart from cluster properties.
-    pub(super) fn checked(&self) -> impl Iterator<Item = Checked> {
-        let assertions = self.assertions.iter().filter(|it| !it.is_missed());
+    pub(super) fn checked(&self, assertions: &Assertions) -> impl Iterator<Item = Checked> {
+        let assertions = assertions.iter().filter(|it| !it.is_missed());
         let assertions = assertions.map(|it| format!("{VIOLATED}{}", it.message));
         self.checkers
             .iter()

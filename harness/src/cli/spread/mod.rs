@@ -11,6 +11,7 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::counted;
 use tribunal_protocols::Bugs;
 use tribunal_report::progress::Progress;
@@ -138,7 +139,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let all = counted(cases.len() as u64, "case");
     let mut report = Report::new(
         "spread",
-        verdict,
+        decide(verdict, Vec::new(), &[]).status,
         format!("{within} of {all} within tolerance, {outside} outside"),
     );
     report.table.push(HEADING.to_owned());

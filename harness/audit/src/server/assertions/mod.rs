@@ -171,8 +171,3 @@ pub(super) fn store(folder: &Path, assertions: &Assertions) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     fs::write(folder.join(RESULTS), serde_json::to_vec(assertions)?)
 }
-
-pub(super) fn stored(folder: &Path) -> Assertions {
-    let text = fs::read(folder.join(RESULTS)).unwrap_or_default();
-    serde_json::from_slice(&text).unwrap_or_default()
-}

@@ -11,8 +11,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
+use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process, SortedMap};
 use tribunal_report::directory::kept;
 use tribunal_report::exit::Failure;
@@ -43,10 +45,13 @@ pub(super) fn judge(
     seed: u64,
     run: Result<EndedRun, Box<Verdict>>,
     stop: &dyn Fn() -> bool,
-) -> Outcomes {
+) -> Observed {
     let mut run = match run {
         Ok(run) => run,
-        Err(verdict) => return unjudged(plan, seed, *verdict, History::default()),
+        Err(verdict) => {
+            let outcomes = unjudged(plan, seed, *verdict, History::default());
+            return Observed::new(outcomes, Evidence::default());
+        }
     };
     if let Some(test) = embedded::host() {
         (test.restore)(&mut run.events);
@@ -97,7 +102,11 @@ pub(super) fn judge(
         // Without the file, the report only lacks its timeline.
         let _ = timeline::write(&folder, plan, &outcomes, &journal, false);
     }
-    outcomes
+    let evidence = Evidence {
+        assertions: run.received.assertions,
+        ..Evidence::default()
+    };
+    Observed::new(outcomes, evidence)
 }
 
 /// Removes the test commands from the events of a run, because the checker of the clients does not know them.

@@ -16,6 +16,7 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
+use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{
     History, Operation, OutcomeCounts, SortByIndex, SortedMap, Value, ValueId,
@@ -137,7 +138,7 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
     }
     pages::page(
         subject.name,
-        verdict.answer().into(),
+        decide(verdict.answer(), Vec::new(), &[]).status,
         headline,
         &html! { (facts) },
         &body,

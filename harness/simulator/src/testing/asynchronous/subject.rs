@@ -2,10 +2,11 @@
 
 use tribunal_checkers::Spec;
 use tribunal_engine::coverage::Demands;
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{Capability, Selection};
 use tribunal_engine::script::{Attempt, Script, Scripted};
-use tribunal_engine::subject::{Description, Repeat, Subject};
+use tribunal_engine::subject::{Description, Observed, Repeat, Subject};
 use tribunal_engine::workload::{self, Entry};
 
 use super::plan::{Plan, Rerun};
@@ -73,6 +74,10 @@ impl<S: Spec> Subject for Plan<S> {
 
     fn run(&self, seed: u64, _record: bool, _stop: &dyn Fn() -> bool) -> Outcomes {
         run(self, seed, None).0
+    }
+
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        Observed::new(self.run(seed, false, stop), Evidence::default())
     }
 
     fn command(&self, seed: u64) -> String {

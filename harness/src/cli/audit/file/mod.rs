@@ -198,7 +198,7 @@ impl Args {
         let audit = self.audit(resolved)?;
         if let Some(run) = inner_run() {
             let plans = self.plans(&audit, &Clock::Virtual, run.folder())?;
-            run.carry_out(&plans)?;
+            run.carry_out(&plans, &self.answer.accept_untested)?;
             return Ok(Exit::Valid);
         }
 

@@ -1,0 +1,94 @@
+//! The ways in which a layer between a subject and its verdict can test less than it seems to.
+
+use std::mem::discriminant;
+
+use serde::{Deserialize, Serialize};
+
+use crate::coverage::Topic;
+
+/// Something that was exempted, truncated, dropped, approximated, or replaced by a fallback.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Omission {
+    /// After a crash, a node read a file that it had written outside its disk.
+    DataOutsideDisk { node: String, file: String },
+    /// A node wrote a file outside its disk, but is not known to depend on it.
+    FileOutsideDisk { node: String, file: String },
+    /// There were power failures, but the disk model saw no change of a file.
+    DiskUnused,
+    /// The disk model could not follow a change, and made everything before it durable.
+    ChangeNotTracked { why: String },
+    /// There were so many unsynced changes that the oldest became durable.
+    WrittenBack,
+    /// In real time, the disk learns of `msync` as a sync of the whole file, and of `sync` without its caller.
+    CoarseSyncs,
+    /// In real time, the disk could not watch `sync` and `syncfs`.
+    SyncsNotSeen { why: String },
+    /// A node's changes to a shared file became durable because another node changed it too.
+    SharedFileSynced,
+    /// A file that one node has mapped, and another writes, is exempt from power failures.
+    SharedMapping,
+    /// A fault did not reach a shared volume that its node writes to.
+    SharedVolumeSpared { fault: String },
+
+    /// Faults that the subject claims to survive are not available. The user has not asked for those of a built-in one.
+    FaultsUnavailable {
+        faults: String,
+        why: String,
+        is_requested: bool,
+    },
+    /// A run had only some of the faults of its schedule.
+    ScheduleIncomplete { injected: usize, planned: usize },
+    /// The audit fell back from virtual time to real time.
+    RealTime { why: String },
+    /// The audit fell back from network namespaces to loopback.
+    Loopback { why: String },
+    /// An option does not apply to this test.
+    OptionUnused { option: String, why: String },
+
+    /// A run ended before all listed operations had begun.
+    OperationsLeft { begun: usize, listed: usize },
+    /// The program that lists the operations had not ended after this many lines.
+    OperationsUnread { read: usize },
+    /// A run began although no program had reported the end of the setup.
+    SetupNotReported { waited_s: u64 },
+    /// The assertions in the sources of a group of nodes could not be listed.
+    CatalogUnread { group: String },
+    /// A file with assertions was overwritten, perhaps before it was read.
+    AssertionsOverwritten,
+    /// The recorded run violated liveness, which its steps cannot show.
+    LivenessNotReplayed,
+}
+
+impl Omission {
+    /// Returns what it defeats, of the things that the user asked for. Without a topic, it is only reported.
+    pub fn topic(&self) -> Option<Topic> {
+        match self {
+            Self::DataOutsideDisk { .. }
+            | Self::DiskUnused
+            | Self::ChangeNotTracked { .. }
+            | Self::SharedMapping
+            | Self::SharedVolumeSpared { .. }
+            | Self::ScheduleIncomplete { .. } => Some(Topic::Faults),
+            Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
+            Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),
+            Self::LivenessNotReplayed => Some(Topic::Nodes),
+            Self::FileOutsideDisk { .. }
+            | Self::WrittenBack
+            | Self::CoarseSyncs
+            | Self::SyncsNotSeen { .. }
+            | Self::SharedFileSynced
+            | Self::RealTime { .. }
+            | Self::Loopback { .. }
+            | Self::OptionUnused { .. }
+            | Self::OperationsLeft { .. }
+            | Self::OperationsUnread { .. }
+            | Self::SetupNotReported { .. } => None,
+        }
+    }
+
+    /// Returns whether one of the two can stand for both in a report.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        discriminant(self) == discriminant(other) && self.topic() == other.topic()
+    }
+}

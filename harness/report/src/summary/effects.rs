@@ -1,0 +1,47 @@
+//! What the faults did, as one line.
+
+use tribunal_engine::evidence::{Effect, Evidence};
+use tribunal_engine::quantity::{counted, grouped};
+
+use crate::report::Fact;
+
+/// Describes the effects that occurred, if any did.
+pub fn effects(evidence: &Evidence) -> Option<Fact> {
+    let describe = |(effect, count): (&Effect, &u64)| {
+        let (noun, verb) = match effect {
+            _ if *count == 0 => return None,
+            Effect::PowerFailures => return Some(power_failures(evidence, *count)),
+            Effect::PowerFailuresWithLoss | Effect::ChangesLost | Effect::ChangesSeen => {
+                return None;
+            }
+            Effect::DisksWiped => ("disk", "wiped"),
+            Effect::WritesRefused => ("write", "refused"),
+            Effect::SyncsFailed => ("sync", "failed"),
+            Effect::SectorsCorrupted => ("sector", "corrupted"),
+            Effect::MessagesBlocked => ("message", "blocked by partitions"),
+            Effect::MessagesDisturbed => ("message", "hit by packet faults"),
+            Effect::OperationsSabotaged => ("operation", "sabotaged"),
+        };
+        Some(format!("{} {verb}", counted(*count, noun)))
+    };
+
+    let parts: Vec<_> = evidence.effects.iter().filter_map(describe).collect();
+    (!parts.is_empty()).then(|| Fact::new("effects", parts.join(", ")))
+}
+
+fn power_failures(evidence: &Evidence, all: u64) -> String {
+    let count = |effect| evidence.effect(effect).unwrap_or(0);
+    let lost = match evidence.effect(Effect::ChangesSeen) {
+        Some(seen) => format!(
+            "{} of {}",
+            grouped(count(Effect::ChangesLost)),
+            counted(seen, "write")
+        ),
+        None => counted(count(Effect::ChangesLost), "write"),
+    };
+    let with_loss = grouped(count(Effect::PowerFailuresWithLoss));
+    format!(
+        "{with_loss} of {} discarded data ({lost})",
+        counted(all, "power failure")
+    )
+}

@@ -1,0 +1,69 @@
+//! What a test has left out, as sentences.
+
+use tribunal_engine::conclusion::Omission;
+use tribunal_engine::quantity::{counted, grouped};
+
+/// Describes an omission on one line, with what the user can do about it.
+pub(super) fn describe(omission: &Omission) -> String {
+    match omission {
+        Omission::DataOutsideDisk { node, file } => {
+            format!("{node} keeps data in {file}, which disk faults do not reach: move it into {{data}}")
+        }
+        Omission::FileOutsideDisk { node, file } => {
+            format!("disk faults do not reach files outside {{data}}, such as {file} of {node}")
+        }
+        Omission::DiskUnused => {
+            "power failures tested nothing, because no node wrote to its folder: keep the data in {data}".to_owned()
+        }
+        Omission::ChangeNotTracked { why } => {
+            format!("the disk model could not follow a change, and treated all earlier ones as synced: {why}")
+        }
+        Omission::WrittenBack => {
+            "a node had thousands of unsynced writes, and the oldest were treated as synced".to_owned()
+        }
+        Omission::CoarseSyncs => {
+            "in real time, `msync` covers all earlier `write` calls on its file, and `sync` covers all nodes".to_owned()
+        }
+        Omission::SyncsNotSeen { why } => format!("the disks could not see `sync` and `syncfs`: {why}"),
+        Omission::SharedFileSynced => {
+            "writes to a shared file were treated as synced once another node changed it".to_owned()
+        }
+        Omission::SharedMapping => {
+            "power failures do not reach a shared file that one node maps and another writes".to_owned()
+        }
+        Omission::SharedVolumeSpared { fault } => {
+            format!("`{fault}` does not reach shared volumes: give the node a volume of its own")
+        }
+
+        Omission::FaultsUnavailable { faults, why, .. } => format!("{faults} were skipped: {why}"),
+        Omission::ScheduleIncomplete { injected, planned } => format!(
+            "a run had only {injected} of its {}: raise --time-limit or --ops, and check that they do not overlap",
+            counted(*planned as u64, "scheduled fault")
+        ),
+        Omission::RealTime { why } => format!("without virtual time, no fault was aimed at a system call ({why})"),
+        Omission::Loopback { why } => format!("without network namespaces, faults affect only TCP ({why})"),
+        Omission::OptionUnused { option, why } => format!("`{option}` had no effect: {why}"),
+
+        Omission::OperationsLeft { begun, listed } => format!(
+            "a run ended after {} of {}: raise --time-limit, --rate or --ops",
+            grouped(*begun as u64),
+            counted(*listed as u64, "listed operation")
+        ),
+        Omission::OperationsUnread { read } => format!(
+            "the workload's program was stopped after {}: any final operations must come before that",
+            counted(*read as u64, "line")
+        ),
+        Omission::SetupNotReported { waited_s } => format!(
+            "no program sent antithesis_setup within {waited_s} s, so runs began without it: set template.wait_for_setup"
+        ),
+        Omission::CatalogUnread { group } => {
+            format!("the Python assertions of {group} could not be listed, so unreached ones go unnoticed: see catalog.log")
+        }
+        Omission::AssertionsOverwritten => {
+            "a program overwrote sdk.jsonl, so assertions may be lost: append to it, or use virtual time".to_owned()
+        }
+        Omission::LivenessNotReplayed => {
+            "the recorded run violated liveness, which only its seed can show, because steps have no times".to_owned()
+        }
+    }
+}
