@@ -8,7 +8,7 @@
 //!
 //! | change | is durable after |
 //! |---|---|
-//! | a write, a new length | a sync of the file |
+//! | a write, a new length | a sync of the file, or of a range of its blocks |
 //! | a new file or folder | a sync of it, of its folder, or of something new in it |
 //! | a rename, a removal | a sync of the folder |
 //!
@@ -21,8 +21,10 @@ mod memory;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io;
+use std::ops::Range;
 
 use tribunal_protocols::draw::Draw;
 
@@ -93,6 +95,30 @@ impl Change {
         }
     }
 
+    /// Cuts a write in two at a position inside it, and returns the second part.
+    fn split_off(&mut self, at: u64) -> Option<Self> {
+        let Self::Write {
+            file,
+            offset,
+            count,
+            replaced,
+            length,
+        } = self
+        else {
+            return None;
+        };
+        let first = at
+            .checked_sub(*offset)
+            .filter(|it| (1..*count).contains(it))?;
+        Some(Self::Write {
+            file: *file,
+            offset: at,
+            count: std::mem::replace(count, first) - first,
+            replaced: replaced.split_off(replaced.len().min(first as usize)),
+            length: at.max(*length),
+        })
+    }
+
     /// Returns the file that gets a new name without losing one.
     fn created(&self) -> Option<FileId> {
         match self.entries() {
@@ -120,7 +146,7 @@ enum State {
     Dirty,
     /// Its sync has failed. Linux then forgets that it is dirty, so no later sync covers it.
     Failed,
-    /// It is durable, and must be made again when an earlier failed write is undone.
+    /// It is durable, and must be made again when an earlier write to its file is undone.
     Synced,
 }
 
@@ -138,6 +164,10 @@ pub struct Unsynced {
     sequence: Sequence,
     /// The changes that the last power failure undid, each with true if it was torn.
     pub lost: Vec<(Change, bool)>,
+    /// True if changes stay unsynced however many there are.
+    pub is_unbounded: bool,
+    /// True if changes have become durable only because there were too many.
+    pub has_written_back: bool,
 }
 
 impl Unsynced {
@@ -148,7 +178,8 @@ impl Unsynced {
             change,
             state: State::Dirty,
         });
-        if self.pending.len() > PENDING_MAX {
+        if self.pending.len() > PENDING_MAX && !self.is_unbounded {
+            self.has_written_back = true;
             self.sync_all(self.pending[PENDING_MAX / 2].sequence);
         }
     }
@@ -165,6 +196,37 @@ impl Unsynced {
                 || change.created() == Some(file)
                 || change.entries().iter().any(|entry| entry.folder == file)
         });
+    }
+
+    /// Like [`sync`](Self::sync), but only for the blocks that a range of bytes touches.
+    pub fn sync_range(&mut self, file: FileId, bytes: Range<u64>, last: Sequence) {
+        let blocks = whole_blocks(bytes);
+        for mut pending in std::mem::take(&mut self.pending) {
+            for at in [blocks.start, blocks.end] {
+                if pending.change.file() == Some(file)
+                    && let Some(rest) = pending.change.split_off(at)
+                {
+                    let change = std::mem::replace(&mut pending.change, rest);
+                    self.pending.push(Pending { change, ..pending });
+                }
+            }
+            self.pending.push(pending);
+        }
+
+        self.make_durable(last, &|change| match change {
+            Change::Write { offset, .. } if !blocks.contains(offset) => false,
+            _ => change.file() == Some(file) || change.created() == Some(file),
+        });
+    }
+
+    /// Makes the changes durable that somebody else's change of a name depends on.
+    pub fn sync_before(&mut self, entry: &Entry) {
+        self.make_durable(self.sequence, &|change| depends_on(entry, change));
+    }
+
+    /// Returns whether a power failure may change the content of a file.
+    pub fn is_dirty(&self, file: FileId) -> bool {
+        self.pending.iter().any(|it| it.change.file() == Some(file))
     }
 
     /// Makes all changes durable, up to `last`.
@@ -198,12 +260,10 @@ impl Unsynced {
     /// `log` cannot be on disk while the old one has not been renamed there.
     fn make_durable(&mut self, last: Sequence, is_selected: &dyn Fn(&Change) -> bool) {
         let mut later: Vec<Entry> = Vec::new();
-        let mut failed = Vec::new();
         for pending in self.pending.iter_mut().rev() {
             let change = &pending.change;
-            if pending.state == State::Failed {
-                failed.extend(change.file());
-            } else if pending.sequence <= last
+            if pending.state == State::Dirty
+                && pending.sequence <= last
                 && (is_selected(change) || later.iter().any(|entry| depends_on(entry, change)))
             {
                 later.extend_from_slice(change.entries());
@@ -211,9 +271,14 @@ impl Unsynced {
             }
         }
 
+        let mut unsynced = BTreeSet::new();
         self.pending.retain(|pending| {
             let file = pending.change.file();
-            pending.state != State::Synced || file.is_some_and(|file| failed.contains(&file))
+            if pending.state == State::Synced {
+                return file.is_some_and(|file| unsynced.contains(&file));
+            }
+            unsynced.extend(file);
+            true
         });
     }
 
@@ -253,6 +318,12 @@ impl Unsynced {
         }
         Ok(self.lost.len())
     }
+}
+
+/// Extends a range of bytes to the boundaries of blocks.
+pub fn whole_blocks(bytes: Range<u64>) -> Range<u64> {
+    let end = bytes.end.checked_next_multiple_of(BLOCK);
+    bytes.start / BLOCK * BLOCK..end.unwrap_or(u64::MAX)
 }
 
 /// Returns whether a change of a name needs an earlier change.
