@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
+use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::generator::Invocation;
 use tribunal_engine::nemesis::{Fault, Grudge, PacketRates};
 use tribunal_engine::system::Completion;
@@ -47,6 +48,7 @@ const TICK_NS: u64 = 50_000_000;
 #[derive(Debug)]
 pub(super) struct Cluster {
     pub(super) world: MaelstromWorld,
+    pub(super) evidence: Evidence,
     /// When the run began, if time is real.
     start: Option<Instant>,
     /// In a stepped run, the time of the current event, in nanoseconds.
@@ -92,6 +94,7 @@ impl Cluster {
             now_ns: 0,
             agenda: BTreeMap::new(),
             scheduled: 0,
+            evidence: Evidence::default(),
             doubled: BTreeSet::new(),
             held: SortedMap::new(),
             delivers_early: false,
@@ -153,6 +156,9 @@ impl Cluster {
     pub(super) fn send_all(&mut self) {
         for key in std::mem::take(&mut self.world.sent) {
             let arrivals_ns = self.network.arrivals_ns(key);
+            if self.network.is_disturbed(key, &arrivals_ns) {
+                self.evidence.count(Effect::MessagesDisturbed, 1);
+            }
             if arrivals_ns.is_empty() || self.network.is_cut(key.0, key.1) {
                 self.lose(&key);
                 continue;
@@ -176,6 +182,7 @@ impl Cluster {
     fn lose(&mut self, key: &MessageKey) {
         if let Some(message) = self.world.in_flight.get(key).cloned() {
             if self.network.is_cut(key.0, key.1) {
+                self.evidence.count(Effect::MessagesBlocked, 1);
                 self.world.record_in_journal(&message, true);
             }
             self.world.take(&Step::Lose(message));
@@ -204,6 +211,7 @@ impl Cluster {
         if let Endpoint::Node(node) = message.to {
             let is_cut = self.network.is_cut(message.from, message.to);
             if is_cut {
+                self.evidence.count(Effect::MessagesBlocked, 1);
                 self.world.record_in_journal(&message, true);
             }
             if is_cut || !self.world.is_up(node) {
@@ -386,6 +394,7 @@ impl Cut for Cluster {
         } else {
             Fault::Partition(grudge.clone())
         });
+        self.evidence.count(Effect::MessagesBlocked, 0);
         self.network.cut = grudge.links().map(|(at, from)| (from, at)).collect();
     }
 }

@@ -4,9 +4,11 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::coverage::Coverage;
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, Operations, Outcomes, history_of};
 use tribunal_engine::quantity::counted;
+use tribunal_engine::subject::Observed;
 use tribunal_engine::system::drive::Driven;
 use tribunal_histories::{Digest, EventRecord, History, Trace};
 
@@ -31,6 +33,7 @@ pub struct EndedRun {
     digest: Digest,
     tally: RunStats,
     faults: Coverage,
+    evidence: Evidence,
 }
 
 impl EndedRun {
@@ -57,11 +60,12 @@ impl EndedRun {
             digest: world.run_log.digest(),
             tally: std::mem::take(&mut world.tally),
             faults: driven.faults,
+            evidence: std::mem::take(&mut cluster.evidence),
         }
     }
 
     /// Judges the run of a seed that has no recorded steps.
-    pub(super) fn judge(self, plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Outcomes {
+    pub(super) fn judge(self, plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         let (events, violation) = (self.events.clone(), self.violation.clone());
         let (history, judged) = judge_events(&plan.world, events, violation, stop);
         self.outcomes(plan, seed, (history, judged), |_| None)
@@ -75,7 +79,7 @@ impl EndedRun {
         seed: u64,
         (history, mut judged): (History, Judged),
         trace: impl FnOnce(&Judged) -> Option<Trace>,
-    ) -> Outcomes {
+    ) -> Observed {
         if self.ending.answer() != Answer::Valid && self.violation.is_none() {
             // If a run was cut short, what is missing at its end is not lost.
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
@@ -86,7 +90,7 @@ impl EndedRun {
         judge_availability(plan.availability, &history, &mut judged);
         let probes = plan.world.codec.workload().probes.iter();
         let probes = probes.map(|probe| (probe.name, u64::from(probe.seen_in(&history))));
-        Outcomes {
+        let outcomes = Outcomes {
             seed,
             digest: self.digest,
             operations: Operations::of(&history),
@@ -99,7 +103,8 @@ impl EndedRun {
             faults: self.faults,
             exercised: Default::default(),
             simulated_us: self.took_us,
-        }
+        };
+        Observed::new(outcomes, self.evidence)
     }
 }
 

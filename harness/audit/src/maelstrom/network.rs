@@ -97,6 +97,16 @@ impl VirtualNetwork {
         }
     }
 
+    /// Returns whether a message would have had other arrivals without packet faults.
+    pub(super) fn is_disturbed(&self, message: MessageKey, arrivals_ns: &[u64]) -> bool {
+        let calm = Self {
+            rates: PacketRates::default(),
+            cut: Vec::new(),
+            ..*self
+        };
+        self.rates != calm.rates && calm.arrivals_ns(message) != arrivals_ns
+    }
+
     /// Returns the delays after which a message arrives, in nanoseconds. There is none if it is lost, and two if it
     /// arrives twice.
     pub(super) fn arrivals_ns(&self, (from, to, ordinal): MessageKey) -> Vec<u64> {

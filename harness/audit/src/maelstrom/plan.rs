@@ -6,10 +6,10 @@ use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_engine::coverage::Demands;
-use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::{
     FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection, WITHOUT_COPIES,
 };
+use tribunal_engine::subject::Observed;
 use tribunal_engine::workload;
 use tribunal_histories::NodeId;
 
@@ -85,7 +85,7 @@ pub struct Plan {
 #[derive(Debug, Default)]
 pub struct KeptRuns {
     /// The run that showed whether the program works, until the run of its seed is asked for.
-    pub(super) tried: Option<Outcomes>,
+    pub(super) tried: Option<Observed>,
     /// The properties that earlier runs have violated.
     pub(super) violated: BTreeSet<String>,
 }

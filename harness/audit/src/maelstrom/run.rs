@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::generator::{Call, once, phases};
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::subject::Observed;
 use tribunal_engine::system::drive::{Driven, Options, drive};
 use tribunal_engine::workload::Workload;
 use tribunal_histories::Value;
@@ -25,7 +25,7 @@ pub(super) fn run_from(
     plan: &Plan,
     setup: WorldSetup,
     stop: &dyn Fn() -> bool,
-) -> (Outcomes, MaelstromWorld) {
+) -> (Observed, MaelstromWorld) {
     let _pinned = setup.is_stepped().then(Pinned::to_one_processor);
     let (mut cluster, driven) = run_workload(plan, setup, stop);
     let outcomes = outcomes(plan, &mut cluster, driven, stop);
@@ -118,7 +118,7 @@ fn outcomes(
     cluster: &mut Cluster,
     driven: Driven,
     stop: &dyn Fn() -> bool,
-) -> Outcomes {
+) -> Observed {
     let ended = EndedRun::new(plan, cluster, driven);
     let world = &mut cluster.world;
     let (mut history, mut judged) = judge(world, stop);

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use tribunal_checkers::Answer;
-use tribunal_engine::evidence::Evidence;
 use tribunal_engine::finding::{Replay, Shrinking};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
@@ -47,16 +46,19 @@ impl Subject for Plan {
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
-        let tried = self.kept().tried.take_if(|tried| tried.seed == seed);
-        let outcomes = tried.unwrap_or_else(|| run_from(self, self.setup(seed), stop).0);
-        if outcomes.verdict.answer() == Answer::Invalid {
-            self.kept().violated.insert(outcomes.violated.clone());
-        }
-        outcomes
+        self.observe(seed, stop).outcomes
     }
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        Observed::new(self.run(seed, false, stop), Evidence::default())
+        let tried = self
+            .kept()
+            .tried
+            .take_if(|tried| tried.outcomes.seed == seed);
+        let run = tried.unwrap_or_else(|| run_from(self, self.setup(seed), stop).0);
+        if run.outcomes.verdict.answer() == Answer::Invalid {
+            self.kept().violated.insert(run.outcomes.violated.clone());
+        }
+        run
     }
 
     fn command(&self, seed: u64) -> String {
@@ -124,7 +126,7 @@ impl JudgedApart for Plan {
     }
 
     fn judge(&self, seed: u64, run: EndedRun, stop: &dyn Fn() -> bool) -> Observed {
-        Observed::new(run.judge(self, seed, stop), Evidence::default())
+        run.judge(self, seed, stop)
     }
 }
 
