@@ -74,10 +74,15 @@ impl Evidence {
 
     /// Adds the evidence of the run with this seed.
     pub(crate) fn add_run(&mut self, seed: u64, run: &Self) {
+        self.add(run);
+        self.assertions.add_run(seed, &run.assertions);
+    }
+
+    /// Adds the effects and omissions of a run, or of a part of one.
+    pub fn add(&mut self, run: &Self) {
         for (effect, count) in &run.effects {
             self.count(*effect, *count);
         }
-        self.assertions.add_run(seed, &run.assertions);
 
         // Each run may name other files or counts. The least example of each kind is the same in any order of runs.
         if !run.omissions.is_empty() {

@@ -12,6 +12,7 @@ use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::divergence::Divergence;
 use tribunal_engine::guide::Searched;
+use tribunal_engine::nemesis::{Fault, Grudge};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Finish;
 use tribunal_histories::{SortByIndex, SortedSet};
@@ -89,7 +90,11 @@ impl<'a> Report<'a> {
             Fact::new("ran", ran(conclusion, what)),
             Fact::new("covered", covered(conclusion)),
         ];
-        evidence.extend(effects(&conclusion.totals.evidence));
+        let partitions = conclusion
+            .totals
+            .faults
+            .get(Fault::Partition(Grudge::default()).kind());
+        evidence.extend(effects(&conclusion.totals.evidence, partitions.is_some()));
         evidence.extend(statistics::checks(conclusion));
         match failures.len() {
             0 => report.facts.extend(evidence),

@@ -428,7 +428,9 @@ fn of_world<'a>(
         Report::of_failure(name, failure)
     } else {
         let mut report = of_verdict(name, &outcomes.verdict, &judged.decide(accepted));
-        report.facts.extend(summary::effects(&judged.run.evidence));
+        report
+            .facts
+            .extend(summary::effects(&judged.run.evidence, false));
         report
     };
     if let Some(copy) = kept_in.map(|kept_in| kept_in.join(WORLD_FILE)) {

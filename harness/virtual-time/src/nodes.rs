@@ -57,9 +57,23 @@ pub enum DiskCall<'a> {
         paths: &'a [PathBuf],
         removes: bool,
     },
-    /// The file is mapped so that changes of memory change it.
+    /// The file is mapped so that changes of memory change it, now or after an `mprotect`.
     Map {
         file: &'a Path,
+    },
+}
+
+/// What a sync covers.
+#[derive(Clone, Copy, Debug)]
+pub enum SyncScope<'a> {
+    All,
+    /// A file or a folder.
+    File(&'a Path),
+    /// The bytes of a file from `start` to `end`.
+    Range {
+        file: &'a Path,
+        start: u64,
+        end: u64,
     },
 }
 
@@ -68,10 +82,17 @@ pub trait Disk: Debug {
     /// Prepares for a call. After an error, the call fails with it.
     fn before(&mut self, call: DiskCall<'_>) -> io::Result<()>;
 
-    /// Begins to sync a file or folder, or else everything. Returns the number of the last change that this covers.
-    fn begin_sync(&mut self, file: Option<&Path>) -> u64;
+    /// Begins a sync. Returns the number of the last change that this covers.
+    fn begin_sync(&mut self, scope: SyncScope<'_>) -> u64;
 
-    fn end_sync(&mut self, file: Option<&Path>, last: u64) -> io::Result<()>;
+    fn end_sync(&mut self, scope: SyncScope<'_>, last: u64) -> io::Result<()>;
+
+    /// Returns whether the disk finds the changes of a file by looking at it, so that a sync must come after a write.
+    fn is_mapped(&self, file: &Path) -> bool;
+
+    /// Prepares for another host's call on a [shared](Node::shared) folder. `is_running` says whether the disk's own node
+    /// has processes. Returns false if the changes of the two cannot be told apart, so that no disk may follow the call.
+    fn before_foreign(&mut self, call: DiskCall<'_>, is_running: bool) -> bool;
 
     /// Carries out an [order](order_disk) of the watching program, and returns the reply.
     fn obey(&mut self, order: &str) -> io::Result<String>;
@@ -92,7 +113,32 @@ pub enum Loss {
 }
 
 /// A function that returns the disk of a folder. It is called in the supervisor.
-pub type OpenDisk = fn(&Path) -> io::Result<Box<dyn Disk>>;
+pub type OpenDisk = fn(&DiskFolder) -> io::Result<Box<dyn Disk>>;
+
+/// A folder that gets a [`Disk`]. The paths have no links.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct DiskFolder {
+    pub root: PathBuf,
+    /// An empty folder on the same mount, in which the disk may keep removed files.
+    pub trash: PathBuf,
+}
+
+/// One of the two disks that a node can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DiskKind {
+    Own,
+    Shared,
+}
+
+/// How a node has used a file that none of its disks has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OutsideUse {
+    Written,
+    /// The node was killed since it wrote the file.
+    Survived,
+    /// After that, it opened the file for reading.
+    ReadBack,
+}
 
 /// A host that runs a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -100,8 +146,10 @@ pub struct Node {
     pub host: Host,
     /// The folder with its data, without links in its path.
     pub folder: PathBuf,
-    /// True if the folder gets a [`Disk`].
-    pub has_disk: bool,
+    /// The disk of that folder.
+    pub disk: Option<DiskFolder>,
+    /// A folder that all hosts share. The node gets a second disk, for the changes that it makes there.
+    pub shared: Option<DiskFolder>,
     /// The number of processors that its programs see.
     pub processors: u32,
 }
@@ -188,7 +236,8 @@ pub(crate) enum NodeOrder {
     Arm(Trap),
     Calm,
     Signal(Host, i32),
-    Disk(Host, String),
+    Disk(Host, DiskKind, String),
+    ListOutside(Host),
     Report(PathBuf),
 }
 
@@ -221,9 +270,15 @@ pub fn signal(host: Host, signal: i32) -> io::Result<()> {
 }
 
 /// Passes an order to the [`Disk`] of a node, and returns its reply.
-pub fn order_disk(host: Host, text: String) -> io::Result<String> {
-    order(NodeOrder::Disk(host, text))?;
+pub fn order_disk(host: Host, kind: DiskKind, text: String) -> io::Result<String> {
+    order(NodeOrder::Disk(host, kind, text))?;
     fs::read_to_string(REPLY)
+}
+
+/// Lists the files that a node with a disk has changed elsewhere during the test.
+pub fn files_outside(host: Host) -> io::Result<Vec<(String, OutsideUse)>> {
+    order(NodeOrder::ListOutside(host))?;
+    Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
 }
 
 /// Writes what the nodes have [`Reached`] to a file. The watching program must not read it, because the basic blocks in

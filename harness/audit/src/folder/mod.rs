@@ -5,28 +5,32 @@
 //! folder is synced, the link is removed.
 
 mod corruption;
+mod mapped;
 mod orders;
+#[cfg(test)]
+mod tests;
 mod tree;
 
 use std::fs::{self, File, Metadata};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
-use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Unsynced};
+use tribunal_engine::conclusion::Omission;
+use tribunal_engine::disk::{Change, Entry, FileId, Unsynced};
+use tribunal_engine::evidence::Effect;
 use tribunal_engine::nemesis::DiskLoss;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
-use tribunal_virtual_time::nodes::{Disk, DiskCall, Loss};
+use tribunal_virtual_time::nodes::{Disk, DiskCall, DiskFolder, Loss, SyncScope};
 
 use self::corruption::Corruption;
+use self::mapped::{MappedFile, WHOLE};
 pub(crate) use self::orders::{DiskOrder, DiskReport};
 pub(crate) use self::tree::read;
 use self::tree::{Ids, Tree, data_from};
-
-/// The length of the longest file whose changes through mapped memory can be lost. Each sync compares all of it.
-const MAPPED_MAX: u64 = 16 << 20;
 
 /// The folder of a node, and its changes that were not synced.
 #[derive(Debug)]
@@ -39,14 +43,18 @@ pub(crate) struct Folder {
     unsynced: Unsynced,
     /// The names that the last call may have changed, each with its entry as it was before.
     changing: Vec<(PathBuf, Entry)>,
-    /// For each file that is mapped into memory, its content when it was last looked at.
-    mapped: SortedMap<FileId, Vec<u8>>,
+    mapped: SortedMap<FileId, MappedFile>,
+    /// The mapped files that another host writes too. No power failure changes them.
+    exempt: Vec<FileId>,
     /// For each file, up to where it has reserved space beyond its end.
     reserved: SortedMap<FileId, u64>,
     pub(crate) is_full: bool,
     fails_next_sync: bool,
+    ignores_syncs: bool,
     corruption: Option<Corruption>,
     report: DiskReport,
+    /// The last change that the report has counted.
+    counted: u64,
     /// The losses of power failures that the journal does not have yet.
     losses: Vec<(Loss, u64, PathBuf)>,
 }
@@ -57,8 +65,11 @@ pub(crate) fn trash_of(folder: &Path) -> PathBuf {
 }
 
 /// Returns the disk of a node in a world.
-pub(crate) fn open_disk(folder: &Path) -> io::Result<Box<dyn Disk>> {
-    Ok(Box::new(Folder::new(folder.to_owned(), trash_of(folder))))
+pub(crate) fn open_disk(folder: &DiskFolder) -> io::Result<Box<dyn Disk>> {
+    Ok(Box::new(Folder::new(
+        folder.root.clone(),
+        folder.trash.clone(),
+    )))
 }
 
 impl Folder {
@@ -72,11 +83,14 @@ impl Folder {
             unsynced: Unsynced::default(),
             changing: Vec::new(),
             mapped: SortedMap::new(),
+            exempt: Vec::new(),
             reserved: SortedMap::new(),
             is_full: false,
             fails_next_sync: false,
+            ignores_syncs: false,
             corruption: None,
             report: DiskReport::default(),
+            counted: 0,
             losses: Vec::new(),
         }
     }
@@ -85,16 +99,28 @@ impl Folder {
         self.trash.join(file.to_string())
     }
 
-    /// Makes everything durable. That is always a possible behaviour, so it is also the way out after an error.
-    fn sync_all(&mut self) {
+    pub(crate) fn omit(&mut self, omission: Omission) {
+        self.report.evidence.omit(omission);
+    }
+
+    /// Makes everything durable after a change that cannot be undone. A real disk may do so at any time.
+    fn give_up(&mut self, why: impl ToString) {
+        self.changing.clear();
         self.unsynced.sync_all(self.unsynced.sequence());
+        self.omit(Omission::ChangeNotTracked {
+            why: why.to_string(),
+        });
+    }
+
+    fn id_of(&self, path: &Path) -> Option<FileId> {
+        Some(self.ids.of(&fs::metadata(path).ok()?))
     }
 
     fn ensure_space(&mut self, file: &Path, end: u64) -> io::Result<()> {
         if let Some(metadata) = self.is_full.then(|| fs::metadata(file).ok()).flatten() {
             let reserved = self.reserved.get(&self.ids.of(&metadata)).copied();
             if metadata.is_file() && end > metadata.len().max(reserved.unwrap_or(0)) {
-                self.report.has_refused = true;
+                self.report.evidence.count(Effect::WritesRefused, 1);
                 return Err(Errno::NOSPC.into());
             }
         }
@@ -111,7 +137,7 @@ impl Folder {
             | DiskCall::Map { file } => file,
         };
         let metadata = fs::metadata(path)?;
-        if !metadata.is_file() {
+        if !metadata.is_file() || self.exempt.contains(&self.ids.of(&metadata)) {
             return Ok(());
         }
 
@@ -134,7 +160,7 @@ impl Folder {
                 });
             }
             DiskCall::Resize { length: to, .. } => {
-                self.compare_mapped(file, path)?;
+                self.compare_mapped(file, path, to.min(length).saturating_sub(1)..WHOLE.end)?;
                 let removed = data_from(&File::open(path)?, to)?;
                 self.unsynced.record(Change::Resize {
                     file,
@@ -143,52 +169,63 @@ impl Folder {
                     length,
                 });
                 if let Some(known) = self.mapped.get_mut(&file) {
-                    known.resize(to.min(MAPPED_MAX) as usize, 0);
+                    known.resize(to);
                 }
             }
             DiskCall::Reserve { end, .. } => {
                 let reserved = self.reserved.entry(file).or_default();
                 *reserved = end.max(*reserved);
             }
-            DiskCall::Map { .. } if length <= MAPPED_MAX && !self.mapped.contains_key(&file) => {
-                self.mapped.insert(file, fs::read(path)?);
+            DiskCall::Map { .. } if !self.mapped.contains_key(&file) => {
+                self.mapped
+                    .insert(file, MappedFile::new(file, &File::open(path)?)?);
             }
             DiskCall::Map { .. } | DiskCall::Names { .. } => {}
         }
         Ok(())
     }
 
-    /// Records the blocks of a mapped file that have changed since it was last looked at.
-    fn compare_mapped(&mut self, file: FileId, path: &Path) -> io::Result<()> {
-        let Some(known) = self.mapped.remove(&file) else {
-            return Ok(());
+    /// Records the changes in a range of a file, if it is mapped.
+    fn compare_mapped(&mut self, file: FileId, path: &Path, bytes: Range<u64>) -> io::Result<()> {
+        match self.mapped.get_mut(&file) {
+            Some(mapped) => mapped.compare(&File::open(path)?, bytes, &mut |it| {
+                self.unsynced.record(it)
+            }),
+            None => Ok(()),
+        }
+    }
+
+    /// Gives up this node's changes to a file that another host is about to change, because undoing them would undo that
+    /// too. Returns false if the file is exempt.
+    fn release(&mut self, path: &Path, is_running: bool) -> bool {
+        let Some(file) = self.id_of(path) else {
+            return true;
         };
-        if fs::metadata(path)?.len() > MAPPED_MAX {
-            self.unsynced.sync(file, self.unsynced.sequence());
-            return Ok(());
+        let was_mapped = self.mapped.remove(&file).is_some();
+        if was_mapped && is_running {
+            self.exempt.push(file);
+        } else if was_mapped || self.unsynced.is_dirty(file) {
+            self.omit(Omission::SharedFileSynced);
         }
 
-        let content = fs::read(path)?;
-        let (mut old, mut length) = (known.chunks(BLOCK as usize), known.len() as u64);
-        for (block, offset) in content
-            .chunks(BLOCK as usize)
-            .zip((0..).step_by(BLOCK as usize))
-        {
-            let (replaced, count) = (old.next().unwrap_or_default(), block.len() as u64);
-            if block != replaced {
-                let replaced = replaced.to_vec();
-                self.unsynced.record(Change::Write {
-                    file,
-                    offset,
-                    count,
-                    replaced,
-                    length,
-                });
-                length = length.max(offset + count);
-            }
+        self.unsynced.sync(file, self.unsynced.sequence());
+        self.unsynced.forget(file);
+        !self.exempt.contains(&file)
+    }
+
+    /// Makes this node's changes durable that another host's change of a name builds on.
+    fn release_name(&mut self, path: &Path) {
+        let folder = path.parent().and_then(|parent| self.id_of(parent));
+        let file = fs::symlink_metadata(path).ok().map(|it| self.ids.of(&it));
+        if let Some((folder, name)) = folder.zip(path.file_name()) {
+            let name = name.to_owned();
+            self.unsynced.sync_before(&Entry {
+                folder,
+                name,
+                before: file,
+                after: file,
+            });
         }
-        self.mapped.insert(file, content);
-        Ok(())
     }
 
     fn prepare_names(&mut self, paths: &[PathBuf], removes: bool) -> io::Result<()> {
@@ -254,8 +291,9 @@ impl Folder {
             .filter_map(|entry| entry.before)
             .find(is_removed);
         match removed {
-            // It was moved out of the node's folder.
-            Some(file) if !self.in_trash.contains(&file) => return self.sync_all(),
+            Some(file) if !self.in_trash.contains(&file) => {
+                return self.give_up("a file was moved out of the node's folder");
+            }
             Some(file) if self.trashed(file).is_dir() => self.ids.retire(file),
             _ => {}
         }
@@ -300,8 +338,11 @@ impl Folder {
         if !self.mapped.is_empty() {
             let tree = self.tree()?;
             for file in self.mapped.keys().copied().collect::<Vec<_>>() {
-                // It may have been moved away.
-                let _ = self.compare_mapped(file, &tree.path(file));
+                let path = tree.path(file);
+                // A file without a name is gone after a power failure.
+                if path.exists() {
+                    self.compare_mapped(file, &path, WHOLE)?;
+                }
             }
         }
         Ok(())
@@ -315,9 +356,24 @@ impl Folder {
         self.report.lost = self.unsynced.power_failure(&mut tree, loss, &mut draw)?;
         self.losses = before.losses(&std::mem::take(&mut self.unsynced.lost));
 
+        (self.ignores_syncs, self.unsynced.is_unbounded) = (false, false);
         self.mapped.clear();
         self.in_trash.clear();
         clear(&self.trash)
+    }
+
+    /// Brings the report up to date.
+    fn complete_report(&mut self) {
+        let last = self.unsynced.sequence();
+        let seen = last - std::mem::replace(&mut self.counted, last);
+        self.report.evidence.count(Effect::ChangesSeen, seen);
+
+        if std::mem::take(&mut self.unsynced.has_written_back) {
+            self.omit(Omission::WrittenBack);
+        }
+        if !self.exempt.is_empty() {
+            self.omit(Omission::SharedMapping);
+        }
     }
 }
 
@@ -336,41 +392,69 @@ impl Disk for Folder {
             DiskCall::Names { .. } | DiskCall::Map { .. } => {}
         }
 
-        if self.prepare(call).is_err() {
-            self.changing.clear();
-            self.sync_all();
+        if let Err(error) = self.prepare(call) {
+            self.give_up(error);
         }
         Ok(())
     }
 
-    fn begin_sync(&mut self, file: Option<&Path>) -> u64 {
+    fn begin_sync(&mut self, scope: SyncScope<'_>) -> u64 {
         self.settle();
-        let compared = match file {
-            _ if self.mapped.is_empty() => Ok(()),
-            Some(path) => {
-                fs::metadata(path).and_then(|it| self.compare_mapped(self.ids.of(&it), path))
-            }
-            None => self.compare_all_mapped(),
-        };
-        if compared.is_err() {
-            self.sync_all();
+        if !self.mapped.is_empty() && !self.ignores_syncs {
+            let part =
+                part_of(scope).and_then(|(path, bytes)| Some((self.id_of(path)?, path, bytes)));
+            let compared = match part {
+                Some((file, path, bytes)) => self.compare_mapped(file, path, bytes),
+                None => self.compare_all_mapped(),
+            };
+            compared.unwrap_or_else(|error| self.give_up(error));
         }
         self.unsynced.sequence()
     }
 
-    fn end_sync(&mut self, file: Option<&Path>, last: u64) -> io::Result<()> {
+    fn end_sync(&mut self, scope: SyncScope<'_>, last: u64) -> io::Result<()> {
         self.settle();
-        match file.and_then(|path| fs::metadata(path).ok()) {
-            Some(metadata) if self.fails_next_sync && metadata.is_file() => {
+        match part_of(scope).map(|(path, bytes)| (fs::metadata(path), bytes)) {
+            _ if self.ignores_syncs => return Ok(()),
+            Some((Ok(file), _)) if self.fails_next_sync && file.is_file() => {
                 self.fails_next_sync = false;
-                self.unsynced.fail_sync(self.ids.of(&metadata));
+                self.report.evidence.count(Effect::SyncsFailed, 1);
+                self.unsynced.fail_sync(self.ids.of(&file));
                 return Err(Errno::IO.into());
             }
-            Some(metadata) => self.unsynced.sync(self.ids.of(&metadata), last),
+            Some((Ok(file), WHOLE)) => self.unsynced.sync(self.ids.of(&file), last),
+            Some((Ok(file), bytes)) => self.unsynced.sync_range(self.ids.of(&file), bytes, last),
+            // Only `msync` can name a file that was removed. It may live on under another name.
+            Some((Err(_), bytes)) => {
+                for file in self.mapped.keys() {
+                    self.unsynced.sync_range(*file, bytes.clone(), last);
+                }
+            }
             None => self.unsynced.sync_all(last),
         }
         self.empty_trash();
         Ok(())
+    }
+
+    fn is_mapped(&self, file: &Path) -> bool {
+        !self.mapped.is_empty()
+            && self
+                .id_of(file)
+                .is_some_and(|file| self.mapped.contains_key(&file))
+    }
+
+    fn before_foreign(&mut self, call: DiskCall<'_>, is_running: bool) -> bool {
+        self.settle();
+        match call {
+            DiskCall::Names { paths, .. } => {
+                paths.iter().for_each(|path| self.release_name(path));
+                true
+            }
+            DiskCall::Reserve { .. } => true,
+            DiskCall::Write { file, .. }
+            | DiskCall::Resize { file, .. }
+            | DiskCall::Map { file } => self.release(file, is_running),
+        }
     }
 
     fn obey(&mut self, order: &str) -> io::Result<String> {
@@ -378,26 +462,46 @@ impl Disk for Folder {
         match serde_json::from_str(order)? {
             DiskOrder::PowerFailure { loss, seed } => self.power_failure(loss, seed)?,
             DiskOrder::Sync => {
-                let last = self.begin_sync(None);
-                self.end_sync(None, last)?;
+                let last = self.begin_sync(SyncScope::All);
+                self.end_sync(SyncScope::All, last)?;
+            }
+            DiskOrder::IgnoreSyncs => {
+                (self.ignores_syncs, self.unsynced.is_unbounded) = (true, true)
             }
             DiskOrder::Full(is_full) => self.is_full = is_full,
             DiskOrder::FailSync(fails) => self.fails_next_sync = fails,
             DiskOrder::Corrupt { seed } => {
-                self.corruption = Corruption::inject(&self.tree()?, seed)?
+                self.corruption = Corruption::inject(&self.tree()?, seed)?;
+                let count = self.corruption.is_some().into();
+                self.report.evidence.count(Effect::SectorsCorrupted, count);
             }
             DiskOrder::Repair => {
                 if let Some(corruption) = self.corruption.take() {
                     corruption.repair(&mut self.tree()?)?;
                 }
             }
+            DiskOrder::Begin => {
+                self.complete_report();
+                self.report = DiskReport::default();
+            }
             DiskOrder::Report => {}
         }
+
+        self.complete_report();
         Ok(serde_json::to_string(&self.report)?)
     }
 
     fn take_losses(&mut self) -> Vec<(Loss, u64, PathBuf)> {
         std::mem::take(&mut self.losses)
+    }
+}
+
+/// Returns the file and the bytes that a sync covers, unless it covers everything.
+fn part_of(scope: SyncScope<'_>) -> Option<(&Path, Range<u64>)> {
+    match scope {
+        SyncScope::All => None,
+        SyncScope::File(file) => Some((file, WHOLE)),
+        SyncScope::Range { file, start, end } => Some((file, start..end)),
     }
 }
 
@@ -412,87 +516,4 @@ pub(crate) fn clear(folder: &Path) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Runs commands on a disk, and returns the files after a power failure.
-    fn left_after(commands: &str) -> String {
-        let place = tempfile::tempdir().unwrap();
-        let root = place.path().join("n1");
-        for folder in [&root, &trash_of(&root)] {
-            fs::create_dir(folder).unwrap();
-        }
-        let mut disk = open_disk(&root).unwrap();
-
-        for command in commands.split(", ") {
-            let words: Vec<_> = command.split(' ').collect();
-            let paths: Vec<_> = words[1..].iter().map(|name| root.join(name)).collect();
-            let mut names = |removes| {
-                disk.before(DiskCall::Names {
-                    paths: &paths,
-                    removes,
-                })
-            };
-            let file = &paths[0];
-            let done = match words[0] {
-                "create" => names(false).and_then(|()| fs::write(file, "")),
-                "mkdir" => names(false).and_then(|()| fs::create_dir(file)),
-                "rename" => names(true).and_then(|()| fs::rename(file, &paths[1])),
-                "remove" => names(true)
-                    .and_then(|()| fs::remove_file(file).or_else(|_| fs::remove_dir(file))),
-                "map" => disk.before(DiskCall::Map { file }),
-                "store" => fs::write(file, words[2]),
-                "write" => {
-                    let told = disk.before(DiskCall::Write {
-                        file,
-                        offset: 0,
-                        count: 1,
-                    });
-                    told.and_then(|()| fs::write(file, words[2]))
-                }
-                _ => {
-                    let last = disk.begin_sync(Some(file));
-                    disk.end_sync(Some(file), last)
-                }
-            };
-            done.unwrap();
-        }
-
-        let order = DiskOrder::PowerFailure {
-            loss: DiskLoss::All,
-            seed: 0,
-        };
-        disk.obey(&serde_json::to_string(&order).unwrap()).unwrap();
-        let tree = Tree::read(&root, &trash_of(&root), &Ids::default()).unwrap();
-        let files = tree.files().into_iter().map(|(path, _)| {
-            let name = path.strip_prefix(&root).unwrap().display();
-            format!("{name}={}", fs::read_to_string(&path).unwrap())
-        });
-        files.collect::<Vec<_>>().join(" ")
-    }
-
-    #[test]
-    fn a_power_failure_restores_names_and_content() {
-        let log = "mkdir d, create d/log, write d/log 1, sync d/log";
-        let replaced = "create d/new, write d/new 2, sync d/new, rename d/new d/log";
-        for (more, left) in [
-            ("write d/log 2", "d/log=1"),
-            (replaced, "d/log=1 d/new=2"),
-            (&format!("{replaced}, sync d"), "d/log=2"),
-            (
-                "write d/log 2, remove d/log, remove d, mkdir d, create d/log",
-                "d/log=1",
-            ),
-            ("rename d e, create e/more, sync e/more", "d/log=1 d/more="),
-            (
-                "map d/log, store d/log 2, sync d/log, store d/log 3",
-                "d/log=2",
-            ),
-        ] {
-            assert_eq!(left_after(&format!("{log}, {more}")), left, "{more}");
-        }
-    }
 }

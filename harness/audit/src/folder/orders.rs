@@ -1,6 +1,7 @@
 //! Orders that change how a disk behaves, and its reply. In a world they pass through the supervisor, as JSON.
 
 use serde::{Deserialize, Serialize};
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::nemesis::DiskLoss;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -12,6 +13,8 @@ pub(crate) enum DiskOrder {
     },
     /// Makes everything durable.
     Sync,
+    /// Makes syncs do nothing until the next power failure.
+    IgnoreSyncs,
     Full(bool),
     /// Makes the next sync of a file fail with `EIO`, or not.
     FailSync(bool),
@@ -20,15 +23,17 @@ pub(crate) enum DiskOrder {
     },
     /// Undoes the corruption.
     Repair,
+    /// Forgets the evidence so far, because the test begins.
+    Begin,
     /// Only asks for the reply.
     Report,
 }
 
 /// The effects of the orders.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct DiskReport {
     /// The number of changes that the last power failure undid.
     pub(crate) lost: usize,
-    /// True if a request failed because the disk was full.
-    pub(crate) has_refused: bool,
+    /// What the disk has seen, done and left out since the test began.
+    pub(crate) evidence: Evidence,
 }

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
@@ -179,15 +180,25 @@ pub(crate) fn read(file: &File, offset: u64, count: u64) -> io::Result<Vec<u8>> 
     Ok(bytes)
 }
 
-/// Returns the parts of a file between its holes, from an offset on.
-pub(crate) fn data_from(file: &File, mut offset: u64) -> io::Result<Vec<(u64, Vec<u8>)>> {
+/// Returns the parts of a range of a file that are not holes.
+pub(super) fn extents(file: &File, mut within: Range<u64>) -> io::Result<Vec<Range<u64>>> {
     let mut parts = Vec::new();
-    loop {
-        let start = match seek(file, SeekFrom::Data(offset)) {
-            Err(rustix::io::Errno::NXIO) => return Ok(parts),
+    while !within.is_empty() {
+        let start = match seek(file, SeekFrom::Data(within.start)) {
+            Err(rustix::io::Errno::NXIO) => break,
+            Ok(start) if start >= within.end => break,
             start => start?,
         };
-        offset = seek(file, SeekFrom::Hole(start))?;
-        parts.push((start, read(file, start, offset - start)?));
+        within.start = seek(file, SeekFrom::Hole(start))?.min(within.end);
+        parts.push(start..within.start);
     }
+    Ok(parts)
+}
+
+/// Returns the bytes of a file between its holes, from an offset on.
+pub(super) fn data_from(file: &File, offset: u64) -> io::Result<Vec<(u64, Vec<u8>)>> {
+    let parts = extents(file, offset..u64::MAX)?.into_iter();
+    parts
+        .map(|it| Ok((it.start, read(file, it.start, it.end - it.start)?)))
+        .collect()
 }

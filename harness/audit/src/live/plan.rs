@@ -83,6 +83,11 @@ impl Subject for LivePlan {
     }
 
     fn run(&self, seed: u64, _record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
+        self.observe(seed, stop).outcomes
+    }
+
+    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
+        let mut evidence = Evidence::default();
         let plan = &self.plan;
         let protocol = runner(plan.protocol).protocol();
         let protocol = protocol.expect("the plan was checked");
@@ -107,7 +112,7 @@ impl Subject for LivePlan {
                     parts: vec![cluster_failed(&error)],
                     violated: String::new(),
                 };
-                return self.outcomes(seed, History::default(), judged);
+                return Observed::new(self.outcomes(seed, History::default(), judged), evidence);
             }
         };
         let driven = drive(&mut cluster, options, stop);
@@ -125,7 +130,8 @@ impl Subject for LivePlan {
         let probes = plan.protocol.probes.iter();
         let noted = probes.filter_map(|probe| Some((*probe, *cluster.notes.get(*probe)?)));
         outcomes.probes.extend(noted);
-        outcomes
+        cluster.relay.count_effects(&mut evidence);
+        Observed::new(outcomes, evidence)
     }
 
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
@@ -137,10 +143,6 @@ impl Subject for LivePlan {
                 levels: None,
             }),
         }
-    }
-
-    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        Observed::new(self.run(seed, false, stop), Evidence::default())
     }
 
     fn command(&self, seed: u64) -> String {

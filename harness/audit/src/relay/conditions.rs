@@ -2,9 +2,10 @@
 //! effect.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::nemesis::{Fault, Grudge, PacketRates};
 use tribunal_histories::{NodeId, SortedSet};
 use tribunal_protocols::draw::{Domain, Draw};
@@ -27,7 +28,7 @@ impl Conditions {
     pub(crate) fn lets_pass(&self, link: LinkEnds) -> bool {
         let is_cut = self.cuts.now.contains(&link);
         if is_cut {
-            self.cuts.note_effect();
+            self.cuts.note_effect(1);
         }
         !is_cut
     }
@@ -56,9 +57,21 @@ impl Conditions {
         let copies: Vec<Duration> = (0..count).map(delay).collect();
         // The disturbance has changed something, so it counts as a fault.
         if copies != [Duration::ZERO] {
-            self.rates.note_effect();
+            self.rates.note_effect(1);
         }
         copies
+    }
+
+    /// Adds the messages that faults have hit so far to the evidence.
+    pub(crate) fn count_effects(&self, evidence: &mut Evidence) {
+        evidence.count(
+            Effect::MessagesBlocked,
+            self.cuts.hits.load(Ordering::Relaxed),
+        );
+        evidence.count(
+            Effect::MessagesDisturbed,
+            self.rates.hits.load(Ordering::Relaxed),
+        );
     }
 
     /// Returns how many faults had no effect, by kind.
@@ -74,6 +87,8 @@ impl Conditions {
 pub(crate) struct LinkCondition<T> {
     pub(crate) now: T,
     had_effect: Arc<AtomicBool>,
+    /// The number of messages that this and all earlier conditions have hit.
+    hits: Arc<AtomicU64>,
     /// The number of earlier conditions that had no effect.
     idle_before: u64,
 }
@@ -83,12 +98,15 @@ impl<T: Default + PartialEq> LinkCondition<T> {
         *self = Self {
             now,
             had_effect: Arc::default(),
+            hits: Arc::clone(&self.hits),
             idle_before: self.idle(),
         };
     }
 
-    pub(crate) fn note_effect(&self) {
-        self.had_effect.store(true, Ordering::Relaxed);
+    /// Records that the condition has hit this many messages.
+    pub(crate) fn note_effect(&self, messages: u64) {
+        self.had_effect.fetch_or(messages > 0, Ordering::Relaxed);
+        self.hits.fetch_add(messages, Ordering::Relaxed);
     }
 
     /// Returns how many conditions had no effect so far. The normal condition does not count.

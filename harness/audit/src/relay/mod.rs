@@ -15,6 +15,7 @@ use std::thread;
 use serde::Serialize;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tribunal_engine::evidence::Evidence;
 use tribunal_histories::SortedSet;
 
 pub use conditions::Conditions;
@@ -133,6 +134,11 @@ impl Relay {
     /// Returns how many faults had no effect, by kind.
     pub(crate) fn idle(&self) -> [(&'static str, u64); 2] {
         self.conditions.borrow().idle()
+    }
+
+    /// Adds the messages that faults have hit so far to the evidence.
+    pub(crate) fn count_effects(&self, evidence: &mut Evidence) {
+        self.conditions.borrow().count_effects(evidence);
     }
 
     /// Returns the traffic so far.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
 use tribunal_engine::coverage::Coverage;
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::{phases, sleep};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::drive::{Driven, Options, drive};
@@ -37,8 +38,6 @@ pub struct EndedRun {
     pub(super) ending: Verdict,
     /// The first node that exited unexpectedly, if any did.
     pub(super) crashed: Option<Crash>,
-    /// What the power failures of the run destroyed.
-    pub(super) damage: Option<String>,
     /// The finding about nodes that communicated in spite of cuts, if there were any.
     pub(super) bypass: Option<Verdict>,
     pub(super) traffic: RunStats,
@@ -53,7 +52,7 @@ pub struct EndedRun {
     pub(super) received: Received,
     /// The name of the violation, if the `ending` is an assertion or a test command that has failed.
     pub(super) violated: Option<String>,
-    pub(super) remarks: Vec<String>,
+    pub(super) evidence: Evidence,
 }
 
 /// Makes the run of a seed. What programs wrote remains in its folder.
@@ -89,7 +88,7 @@ pub(super) fn make(
         timeout_us: plan.settings.timeout_us(),
     };
 
-    let driven = drive(&mut cluster, as_scripted(plan.time, options), stop);
+    let mut driven = drive(&mut cluster, as_scripted(plan.time, options), stop);
     let folder = plan.directory.join(seed.to_string());
     earlier_faults::keep(&folder, cluster.run_log.faults());
     keep_script(
@@ -99,7 +98,7 @@ pub(super) fn make(
         &driven,
         plan.threads(),
     );
-    cluster.end();
+    cluster.end(&mut driven.faults);
     cluster.stop();
     Ok(EndedRun::new(cluster, driven))
 }
@@ -132,12 +131,12 @@ impl EndedRun {
             took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
             ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
             crashed: cluster.first_crash,
-            damage: cluster.damages.remark(),
+
             had_disk_errors: cluster.damages.had_errors,
             feedback: cluster.search.map(|search| search.feedback),
             received: cluster.channels.received,
             violated: cluster.violated,
-            remarks: cluster.remarks,
+            evidence: cluster.evidence,
             bypass,
             traffic: cluster.network.traffic().into(),
             faults: driven.faults,

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
-use tribunal_engine::conclusion::{Decision, Doubt, decide};
+use tribunal_engine::conclusion::{Decision, Doubt, Omission, decide};
 use tribunal_engine::coverage::{Coverage, Topic};
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::RunStats;
@@ -44,7 +44,9 @@ impl JudgedRun {
     pub(super) fn mark_shrunk(&mut self) {
         self.doubts.retain(|doubt| match doubt {
             Doubt::Gap(gap) => gap.topic == Topic::Nodes,
-            Doubt::NoFaults | Doubt::Unreached(_) => false,
+            Doubt::Omitted(Omission::ScheduleIncomplete { .. })
+            | Doubt::NoFaults
+            | Doubt::Unreached(_) => false,
             _ => true,
         });
     }

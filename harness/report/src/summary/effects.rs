@@ -5,20 +5,25 @@ use tribunal_engine::quantity::{counted, grouped};
 
 use crate::report::Fact;
 
-/// Describes the effects that occurred, if any did.
-pub fn effects(evidence: &Evidence) -> Option<Fact> {
+/// Describes the effects that occurred, if any did. If the runs `had_partitions`, their effect is given even if it is 0.
+pub fn effects(evidence: &Evidence, had_partitions: bool) -> Option<Fact> {
     let describe = |(effect, count): (&Effect, &u64)| {
         let (noun, verb) = match effect {
+            Effect::MessagesBlocked if had_partitions || *count > 0 => {
+                ("message", "blocked by partitions")
+            }
             _ if *count == 0 => return None,
             Effect::PowerFailures => return Some(power_failures(evidence, *count)),
-            Effect::PowerFailuresWithLoss | Effect::ChangesLost | Effect::ChangesSeen => {
+            Effect::MessagesBlocked
+            | Effect::PowerFailuresWithLoss
+            | Effect::ChangesLost
+            | Effect::ChangesSeen => {
                 return None;
             }
             Effect::DisksWiped => ("disk", "wiped"),
             Effect::WritesRefused => ("write", "refused"),
             Effect::SyncsFailed => ("sync", "failed"),
             Effect::SectorsCorrupted => ("sector", "corrupted"),
-            Effect::MessagesBlocked => ("message", "blocked by partitions"),
             Effect::MessagesDisturbed => ("message", "hit by packet faults"),
             Effect::OperationsSabotaged => ("operation", "sabotaged"),
         };

@@ -10,7 +10,7 @@ use nix::errno::Errno;
 use super::data::Buffers;
 use super::{Call, Reply, errno};
 use crate::kernel::{Kind, ObjectId};
-use crate::supervisor::{Awaited, SPARE, Supervisor, memory, system};
+use crate::supervisor::{Action, Awaited, DURABLE, SPARE, Supervisor, memory, system};
 
 /// The operations of an `iocb`.
 const READ: u16 = 0;
@@ -21,8 +21,6 @@ const READ_LIST: u16 = 7;
 const WRITE_LIST: u16 = 8;
 /// The flag that asks for a notification by an `eventfd`.
 const NOTIFIES: u64 = 1;
-/// `RWF_DSYNC` and `RWF_SYNC`.
-const DURABLE: u64 = 0x6;
 /// `RWF_HIPRI` and `RWF_NOWAIT`, which make no difference here.
 const HINTS: u64 = 0x9;
 
@@ -37,6 +35,66 @@ pub(crate) struct Context {
     capacity: usize,
     /// An object that changes with each completion, for which threads wait.
     pub(crate) signal: ObjectId,
+}
+
+/// An `iocb`.
+struct Request {
+    address: u64,
+    /// A value that its completion repeats.
+    tag: u64,
+    options: u64,
+    operation: u16,
+    descriptor: i32,
+    /// `None` if the operation is not supported.
+    buffers: Option<Buffers>,
+    offset: u64,
+    /// The `eventfd` that is notified of its completion.
+    notified: Option<u64>,
+}
+
+impl Request {
+    /// Reads one of the requests of an `io_submit`.
+    fn read(call: &Call, index: u64) -> Result<Self, Errno> {
+        let address = memory::read_u64(call.thread, call.arguments[2] + 8 * index)?;
+        let words = memory::read_words(call.thread, address, 8)?;
+        let operation = words[2] as u16;
+        Ok(Self {
+            address,
+            tag: words[0],
+            options: words[1] >> 32,
+            operation,
+            descriptor: (words[2] >> 32) as i32,
+            buffers: match operation {
+                READ | WRITE | SYNC | SYNC_DATA => Some(Buffers::one(words[3], words[4])),
+                READ_LIST | WRITE_LIST => Some(Buffers::listed(call, words[3], words[4])?),
+                _ => None,
+            },
+            offset: words[5],
+            notified: (words[7] & NOTIFIES != 0).then_some(words[7] >> 32),
+        })
+    }
+
+    /// Returns what it does to a disk, if anything.
+    fn action(&self) -> Option<Action> {
+        match self.operation {
+            WRITE | WRITE_LIST => Some(Action::Write {
+                descriptor: self.descriptor,
+                offset: Some(self.offset),
+                count: self.buffers.as_ref()?.length() as u64,
+                syncs: self.options & DURABLE != 0,
+            }),
+            SYNC | SYNC_DATA => Some(Action::Sync),
+            _ => None,
+        }
+    }
+}
+
+/// Returns the last write or sync among the requests of an `io_submit`, with its descriptor.
+pub(crate) fn last_change(call: &Call) -> Option<(i32, Action)> {
+    let requests = (0..call.arguments[1]).map_while(|index| Request::read(call, index).ok());
+    requests
+        .filter_map(|it| Some((it.descriptor, it.action()?)))
+        .last()
 }
 
 fn own<'a>(world: &'a mut Supervisor, call: &Call) -> Result<&'a mut Context, Errno> {
@@ -95,8 +153,8 @@ pub(super) fn submit(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno
     own(world, call)?;
     let count = i64::try_from(call.arguments[1]).or(Err(Errno::EINVAL))?;
     for index in 0..count {
-        let request = memory::read_u64(call.thread, call.arguments[2] + 8 * index as u64);
-        if let Err(error) = request.and_then(|request| submit_one(world, call, request)) {
+        let request = Request::read(call, index as u64);
+        if let Err(error) = request.and_then(|request| submit_one(world, call, &request)) {
             return if index == 0 {
                 Err(error)
             } else {
@@ -107,25 +165,24 @@ pub(super) fn submit(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno
     Ok(Reply::Result(count))
 }
 
-fn submit_one(world: &mut Supervisor, call: &Call, request: u64) -> Result<(), Errno> {
+fn submit_one(world: &mut Supervisor, call: &Call, request: &Request) -> Result<(), Errno> {
     let context = own(world, call)?;
     if context.completed.len() >= context.capacity {
         return Err(Errno::EAGAIN);
     }
-    let words = memory::read_words(call.thread, request, 8)?;
-    let (options, operation, descriptor) = (words[1] >> 32, words[2] as u16, words[2] >> 32);
-    let notified =
-        (words[7] & NOTIFIES != 0).then(|| world.object_or(call, words[7] >> 32, Errno::EINVAL));
-    let notified = notified.transpose()?;
-    let buffers = match operation {
-        _ if world.object_of(call, descriptor).is_some() || options & !(DURABLE | HINTS) != 0 => {
-            None
-        }
-        READ | WRITE | SYNC | SYNC_DATA => Some(Buffers::one(words[3], words[4])),
-        READ_LIST | WRITE_LIST => Some(Buffers::listed(call, words[3], words[4])?),
-        _ => None,
-    };
-    let Some(buffers) = buffers else {
+    let Request {
+        options,
+        operation,
+        descriptor,
+        ..
+    } = *request;
+    let notified = request
+        .notified
+        .map(|it| world.object_or(call, it, Errno::EINVAL))
+        .transpose()?;
+    let is_supported =
+        world.object_of(call, descriptor as u64).is_none() && options & !(DURABLE | HINTS) == 0;
+    let Some(buffers) = request.buffers.as_ref().filter(|_| is_supported) else {
         return Err(world.refuse(
             call,
             &format!("operation {operation}, flags {options:#x}"),
@@ -133,10 +190,14 @@ fn submit_one(world: &mut Supervisor, call: &Call, request: u64) -> Result<(), E
         ));
     };
 
-    let file = File::from(system::copy_descriptor(call.process, descriptor as i32)?);
-    let result = carry_out(call, &file, operation, &buffers, words[5]).and_then(|count| {
-        if options & DURABLE != 0 {
-            file.sync_data().map_err(errno)?;
+    let file = File::from(system::copy_descriptor(call.process, descriptor)?);
+    let told = request
+        .action()
+        .map(|action| world.before_request(call, descriptor, action));
+    let result = told.unwrap_or(Ok(None)).and_then(|late_sync| {
+        let count = carry_out(call, &file, operation, buffers, request.offset)?;
+        if let Some(sync) = late_sync {
+            world.sync_late(&sync)?;
         }
         Ok(count as i64)
     });
@@ -145,7 +206,7 @@ fn submit_one(world: &mut Supervisor, call: &Call, request: u64) -> Result<(), E
     let context = own(world, call)?;
     context
         .completed
-        .push_back([words[0], request, result as u64, 0]);
+        .push_back([request.tag, request.address, result as u64, 0]);
     for counter in [context.signal].into_iter().chain(notified) {
         world.kernel.write(counter, &1_u64.to_ne_bytes())?;
     }

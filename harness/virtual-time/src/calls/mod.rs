@@ -109,7 +109,7 @@ impl Supervisor {
         })
     }
 
-    fn host_of(&self, call: &Call) -> Host {
+    pub(crate) fn host_of(&self, call: &Call) -> Host {
         self.processes
             .get(&call.process)
             .map_or(NOWHERE, |process| process.host)

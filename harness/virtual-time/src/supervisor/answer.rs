@@ -44,10 +44,10 @@ impl Supervisor {
 
     fn answer(&mut self, call: Call, mut registers: Box<user_regs_struct>) -> Turn {
         // A call that has waited is looked at again. It was already counted when it was made.
-        let mut failure = None;
+        let (mut failure, mut late_sync) = (None, None);
         if call.again.is_none() {
             match self.intercept(&call) {
-                Intercept::Answer => {}
+                Intercept::Answer(sync) => late_sync = sync,
                 Intercept::Fail(error) => failure = Some(Reply::Result(-(error as i64))),
                 Intercept::Hold(until) => {
                     if let Some(thread) = self.threads.get_mut(&call.thread) {
@@ -68,6 +68,13 @@ impl Supervisor {
 
         let Some(reply) = failure.or_else(|| self.reply(&call)) else {
             return Turn::Ran;
+        };
+        let reply = match (reply, late_sync) {
+            (Reply::Kernel, Some(sync)) => Reply::KernelThen(After::Sync(sync.into())),
+            (reply, Some(sync)) => self
+                .sync_late(&sync)
+                .map_or_else(|error| Reply::Result(-(error as i64)), |()| reply),
+            (reply, None) => reply,
         };
         match reply {
             Reply::Wait(wait) => self.wait(call, registers, wait),
@@ -244,6 +251,12 @@ impl Supervisor {
                     .unwrap_or_else(|error| -(error as i64));
                 registers.rax = result as u64;
             }
+            After::Sync(sync) if result > 0 => {
+                if let Err(error) = self.sync_late(&sync) {
+                    result = -(error as i64);
+                    registers.rax = result as u64;
+                }
+            }
             // A name that remains is overwritten by the next text.
             After::TextOpened => drop(std::fs::remove_file(super::TEXT_FILE)),
             _ if result >= 0 => self.follow(&call, &after, result as i32),
@@ -299,6 +312,7 @@ impl Supervisor {
             After::SignalsRead => self.look_for_signals(call.process),
             After::Interrupted
             | After::Retry
+            | After::Sync(_)
             | After::TextOpened
             | After::Received(_)
             | After::Nothing => {}

@@ -102,7 +102,11 @@ impl Containers {
             return None;
         }
         let upper = match mount {
-            Mount::Bind { source, .. } => return Some(source.join(rest).components().collect()),
+            Mount::Bind { source, .. } => {
+                // The source of a shared volume is itself a mount.
+                let source: PathBuf = source.join(rest).components().collect();
+                return self.upper(&source, is_name).or(Some(source));
+            }
             Mount::Layers { upper, .. } => upper.join(rest).components().collect::<PathBuf>(),
         };
 

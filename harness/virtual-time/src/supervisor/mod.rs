@@ -41,6 +41,7 @@ use std::time::Duration;
 pub(crate) use clock_page::{SPARE, TEXT_FILE, TEXT_FILE_NAME};
 pub(crate) use debugger::inspect;
 pub(crate) use launch::{USER, run};
+pub(crate) use nodes::{Action, DURABLE};
 pub(crate) use process::{After, Awaited, Descriptor, Process, Stopped, Thread, Wait};
 pub(crate) use snapshot::Holder;
 pub(crate) use start::program as program_name;

@@ -2,6 +2,7 @@
 
 use nix::libc::user_regs_struct;
 
+use super::nodes::LateSync;
 use crate::calls::{Arrival, Call, Refusal, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
@@ -59,6 +60,8 @@ pub(crate) enum Stopped {
 /// What the supervisor does after the kernel has made a call.
 #[derive(Clone, Debug)]
 pub(crate) enum After {
+    /// The bytes that were written become durable.
+    Sync(Box<LateSync>),
     /// The new descriptor stands for an object.
     Descriptor {
         object: ObjectId,

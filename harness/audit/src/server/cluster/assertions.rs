@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::assertions::{AssertionKind, VIOLATED};
+use tribunal_engine::conclusion::Omission;
 use tribunal_engine::nemesis::Fault;
 use tribunal_engine::system::SystemUnderTest;
 use tribunal_histories::NodeId;
@@ -112,7 +113,8 @@ impl Cluster {
                         "{what}; if it needs longer, raise template.timeout_ms"
                     )));
                 }
-                self.remarks.push(format!("{what}, so the run began without; set template.wait_for_setup to false to skip the wait"));
+                let waited_s = patience.as_secs();
+                self.evidence.omit(Omission::SetupNotReported { waited_s });
                 return;
             }
             std::thread::sleep(TICK);
@@ -153,8 +155,8 @@ impl Cluster {
             // Folders may be those of another language, so then a failure means nothing.
             let has_failed = has_sources && start.run(SETUP_PATIENCE).is_err();
             if has_failed && names.iter().any(|name| name.ends_with(".py")) {
-                let name = &group.name;
-                self.remarks.push(format!("the Python assertions of {name} that no run reached are not listed; see catalog.log"));
+                let group = group.name.clone();
+                self.evidence.omit(Omission::CatalogUnread { group });
             }
         }
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
+use tribunal_engine::evidence::Effect;
 use tribunal_engine::nemesis::{DiskLoss, Fault, Grudge, OwnFault};
 use tribunal_engine::system::{Cut, Damage, Kill, Pause, RunOwnFault, SetClock};
 use tribunal_histories::{NodeId, SortedMap};
@@ -14,6 +15,7 @@ use tribunal_protocols::draw::{Domain, Draw};
 
 use super::Cluster;
 use crate::server::config::claims::{CORRUPTION, SYNC_ERROR};
+use crate::server::container::refresh_shared_volumes;
 use crate::server::disk::{DiskOrder, NodeDisk, clear};
 use crate::server::plugins::fault::Order;
 use crate::server::process::clock::ClockState;
@@ -23,11 +25,15 @@ use crate::server::process::program::TICK;
 /// The only file in a node's folder after the node has lost its disk.
 const REPLACED: &str = "replaced";
 
+/// How long a node may take to exit because its disk was full.
+const FULL_DISK_GRACE: Duration = Duration::from_secs(5);
+
 impl Kill for Cluster {
     fn kill(&mut self, node: NodeId) {
         // If a node has just exited unexpectedly, that is a finding, and must not be taken for a kill.
         self.poll_nodes();
         self.nodes[node.index()].kill();
+        self.damages.was_full.remove(&node);
         self.disturb_starts();
     }
 
@@ -84,6 +90,8 @@ impl Damage for Cluster {
     fn lose(&mut self, node: NodeId, loss: DiskLoss) {
         if loss == DiskLoss::Disk {
             self.damages.recovering.insert(node);
+            self.evidence.count(Effect::DisksWiped, 1);
+            self.spare_shared_volumes(node, "wipe");
             let folder = self.data(node);
             let wiped = match &self.nodes[node.index()].container {
                 Some(container) => container.wipe(),
@@ -94,9 +102,16 @@ impl Damage for Cluster {
             return;
         }
 
-        let seed = self.disk_seed(node, self.damages.power_failures);
-        self.damages.power_failures += 1;
-        self.damages.lost_writes += self.order_disk(node, &DiskOrder::PowerFailure { loss, seed });
+        if !self.damages.disks.iter().any(|(owner, _)| *owner == node) {
+            return self.damaged(
+                node,
+                Err(io::Error::other("it has no disk that can lose writes")),
+            );
+        }
+        let earlier = self.evidence.effect(Effect::PowerFailures).unwrap_or(0);
+        let seed = self.disk_seed(node, earlier);
+        let lost = self.order_disk(node, &DiskOrder::PowerFailure { loss, seed });
+        self.evidence.count_power_failure(lost as u64);
     }
 
     fn slow(&mut self, nodes: &BTreeSet<NodeId>, delay_us: u64) {
@@ -113,10 +128,16 @@ impl Damage for Cluster {
         });
         self.damages.had_errors = true;
         let before = std::mem::replace(&mut self.damages.full, nodes.clone());
-        // A node whose disk was full is started again, as an operator would do. It may have ended, or be about to.
+
+        // Only a node that has exited is started again. Any other has to recover by itself.
         for node in before.difference(nodes) {
-            self.nodes[node.index()].kill();
-            self.restart(*node);
+            if self.damages.awaiting_space.remove(node) && !self.nodes[node.index()].is_up() {
+                self.restart(*node);
+            } else {
+                self.damages
+                    .was_full
+                    .insert(*node, Instant::now() + FULL_DISK_GRACE);
+            }
         }
     }
 }
@@ -139,18 +160,26 @@ impl Cluster {
         Draw::keyed(self.seed, Domain::Disk, node.index() as u64, number).next_u64()
     }
 
-    /// Gives an order to the disk of a node, if it has one. Returns the number of changes that it has lost last.
+    /// Gives an order to the disks of a node. Returns the number of changes that they have lost last.
     pub(super) fn order_disk(&mut self, node: NodeId, order: &DiskOrder) -> usize {
-        let report = self
+        let mut lost = 0;
+        let mut disks = self
             .damages
             .disks
-            .get(node.index())
-            .map(|disk| disk.order(order))
-            .transpose();
-        let lost = report
-            .as_ref()
-            .map_or(0, |report| report.map_or(0, |report| report.lost));
-        self.damaged(node, report.map(drop));
+            .iter()
+            .filter(|(owner, _)| *owner == node);
+        let done = disks.try_for_each(|(_, disk)| {
+            // The files of a shared volume may be those of other nodes.
+            if disk.is_shared() && matches!(order, DiskOrder::Corrupt { .. }) {
+                return Ok(());
+            }
+            lost += disk.order(order)?.lost;
+            if disk.is_shared() && matches!(order, DiskOrder::PowerFailure { .. }) {
+                refresh_shared_volumes()?;
+            }
+            Ok(())
+        });
+        self.damaged(node, done);
         lost
     }
 
@@ -169,6 +198,7 @@ impl Cluster {
         self.kill(node);
         let orders = match (name, is_end) {
             (CORRUPTION, false) => {
+                self.spare_shared_volumes(node, CORRUPTION);
                 let seed = self.disk_seed(node, self.run_log.faults().len() as u64);
                 [DiskOrder::Sync, DiskOrder::Corrupt { seed }]
             }
@@ -192,8 +222,11 @@ impl Cluster {
 
     /// Changes the disk of each node.
     fn change_disks(&mut self, change: impl Fn(NodeId, &NodeDisk) -> io::Result<()>) {
-        let disks = NodeId::all(self.nodes.len()).zip(&self.damages.disks);
-        let changed = disks.map(|(node, disk)| (node, change(node, disk)));
+        let changed = self
+            .damages
+            .disks
+            .iter()
+            .map(|(node, disk)| (*node, change(*node, disk)));
         for (node, changed) in changed.collect::<Vec<_>>() {
             self.damaged(node, changed);
         }

@@ -5,15 +5,17 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use tribunal_engine::nemesis::Capability;
 use tribunal_histories::NodeId;
-use tribunal_virtual_time::nodes;
+use tribunal_virtual_time::nodes::{self, DiskFolder, DiskKind};
 
 use super::Cluster;
 use crate::Time;
+use crate::folder::trash_of;
 use crate::server::assertions::{CHANNEL_IN_CONTAINER, variables};
 use crate::server::config::claims::needs_disks;
 use crate::server::config::group::Probe;
-use crate::server::container::{Builder, Container};
+use crate::server::container::{Builder, Container, SHARED_VOLUMES};
 use crate::server::disk::NodeDisk;
 use crate::server::process::node::{HealthCheck, ServerNode, accepts};
 use crate::server::process::owner::ProcessOwner;
@@ -28,8 +30,10 @@ impl Cluster {
             move |error| format!("cannot set up the {what} of {name}: {error}")
         };
 
-        let disk = self.machine(id).map_err(cannot("disk"))?;
-        self.damages.disks.extend(disk);
+        let disks = self.machine(id).map_err(cannot("disk"))?;
+        self.damages
+            .disks
+            .extend(disks.into_iter().map(|disk| (id, disk)));
         self.channels
             .open(Some(id))
             .map_err(cannot("file for assertions"))?;
@@ -45,31 +49,52 @@ impl Cluster {
         Ok(())
     }
 
-    /// Prepares the machine of a node. Returns its disk, if any fault needs one.
-    fn machine(&self, node: NodeId) -> io::Result<Option<NodeDisk>> {
-        // Only a schedule can hit the other nodes. They come last, so the disks are still in the order of the nodes.
+    /// Prepares the machine of a node. Returns its disks, if any fault needs them.
+    fn machine(&self, node: NodeId) -> io::Result<Vec<NodeDisk>> {
+        // Only a schedule can hit the other nodes.
         let is_scheduled = !self.plan.schedule.is_empty() || self.plan.repeated.is_some();
         if node.index() >= self.plan.settings.exposed_nodes() && !is_scheduled {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let (folder, has_disk) = (self.data(node), needs_disks(&self.plan.claimed));
         if self.plan.time != Time::Virtual {
-            return has_disk.then(|| NodeDisk::mount(&folder)).transpose();
+            return has_disk
+                .then(|| NodeDisk::mount(&folder))
+                .into_iter()
+                .collect();
         }
 
         let host = ProcessOwner::Node(node).host();
         fs::create_dir_all(&folder)?;
-        let disk = has_disk
-            .then(|| NodeDisk::in_world(&folder, host))
-            .transpose()?;
+        let disk = has_disk.then(|| DiskFolder {
+            root: folder.clone(),
+            trash: trash_of(&folder),
+        });
+        // For a wipe, this disk only tells whether the node writes to the volumes that are spared.
+        let is_needed = has_disk || self.plan.claimed.contains(&Capability::Wipe);
+        let shares = self.plan.settings.writes_shared_volume(node);
+        let shared = (is_needed && shares).then(|| DiskFolder {
+            root: self.folder.join(SHARED_VOLUMES),
+            trash: trash_of(&self.folder.join(format!("{node}-shared"))),
+        });
+
+        let disks = [
+            (disk.clone(), DiskKind::Own),
+            (shared.clone(), DiskKind::Shared),
+        ]
+        .into_iter();
+        let disks = disks
+            .filter_map(|(folder, kind)| Some(NodeDisk::in_world(folder?, host, kind)))
+            .collect();
         let processors = self.plan.processors(self.seed);
         nodes::add(nodes::Node {
             host,
             folder,
-            has_disk,
+            disk,
+            shared,
             processors,
         })?;
-        Ok(disk)
+        disks
     }
 
     fn container(&self, node: NodeId) -> io::Result<Option<Container>> {

@@ -5,6 +5,7 @@ pub(super) mod client;
 pub(super) mod codec;
 mod commands;
 mod damages;
+mod evidence;
 mod faults;
 mod machines;
 mod operations;
@@ -22,6 +23,8 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_checkers::Verdict;
+use tribunal_engine::coverage::Coverage;
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::seq;
 use tribunal_engine::system::{RunLog, SystemUnderTest};
 use tribunal_engine::workload::Workload;
@@ -96,8 +99,7 @@ pub(super) struct Cluster {
     commands: Commands,
     /// The name of the violation, if an assertion or a test command has failed.
     pub(super) violated: Option<String>,
-    /// Sentences for the verdict.
-    pub(super) remarks: Vec<String>,
+    pub(super) evidence: Evidence,
     /// The end of the last time without faults for which the current faults were ended.
     calmed_until_us: u64,
 }
@@ -183,7 +185,7 @@ impl Cluster {
             channels: Channels::new(&folder, plan.time),
             commands: Commands::new(plan.turns(seed)),
             violated: None,
-            remarks: Vec::new(),
+            evidence: Evidence::default(),
             calmed_until_us: 0,
             folder,
             processes,
@@ -350,11 +352,12 @@ impl Cluster {
     /// Begins the run.
     pub(super) fn begin(&mut self) {
         self.has_begun = true;
-        if self.has_commands_or_containers() {
+        for node in NodeId::all(self.nodes.len()) {
             // Few entry points and `first_` commands sync what they install.
-            for node in NodeId::all(self.nodes.len()) {
+            if self.has_commands_or_containers() {
                 self.order_disk(node, &DiskOrder::Sync);
             }
+            self.order_disk(node, &DiskOrder::Begin);
         }
         if self.plan.time == Time::Virtual {
             // From here on, the world records messages if it was asked to.
@@ -369,8 +372,9 @@ impl Cluster {
     }
 
     /// Ends the run. What the nodes do while they are stopped is not part of it.
-    pub(super) fn end(&mut self) {
+    pub(super) fn end(&mut self, coverage: &mut Coverage) {
         self.poll_assertions();
+        self.collect_evidence(coverage);
         self.log_lengths.note(self.now_us());
         if self.search.is_some() {
             let asked = Feedback::ask_supervisor(&self.folder);

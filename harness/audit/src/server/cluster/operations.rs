@@ -334,7 +334,7 @@ impl SystemUnderTest for Cluster {
     }
 
     fn idle_faults(&self) -> SortedMap<&'static str, u64> {
-        let mut idle = self.damages.idle();
+        let mut idle = self.damages.idle.clone();
         idle.extend(self.network.idle());
         idle
     }

@@ -162,9 +162,15 @@ impl Cluster {
         for index in (0..self.nodes.len()).filter(|_| may_have_ended) {
             let node = &mut self.nodes[index];
             let (id, served) = (node.id, node.is_healthy());
-            if let Some(end) = node.poll_exit()
-                && !self.damages.excuses(id)
-            {
+            let Some(end) = node.poll_exit() else {
+                continue;
+            };
+            let grace = self.damages.was_full.remove(&id);
+            if self.damages.full.contains(&id) {
+                self.damages.awaiting_space.insert(id);
+            } else if grace.is_some_and(|until| Instant::now() < until) {
+                self.restart(id);
+            } else if !self.damages.has_failing_disk(id) {
                 self.handle_exit(id, served, &end);
             }
         }

@@ -7,7 +7,7 @@
 //! | the image | never changed |
 //!
 //! The changes of a volume are in `n1/volumes/` if only this node has it. Those of a shared one are in `volumes/`,
-//! where no fault hits them.
+//! where a power failure loses what its own node wrote.
 
 mod voidstar;
 
@@ -30,6 +30,9 @@ const MEMORY: &str = "/dev/shm/world-roots";
 
 /// The folder in that of the run which Linux needs for its work on layers.
 const WORK: &str = "layers";
+
+/// The folder in that of the run with the changes of shared volumes.
+pub(super) const SHARED_VOLUMES: &str = "volumes";
 
 const DEVICES: [&str; 6] = ["full", "null", "random", "tty", "urandom", "zero"];
 const DEVICE_LINKS: [(&str, &str); 4] = [
@@ -266,15 +269,6 @@ impl Builder<'_> {
         Ok(Mount::Layers { lower, upper, work })
     }
 
-    /// Returns whether a volume is mounted more than once.
-    fn is_shared(&self, volume: &Volume) -> bool {
-        let uses = self.settings.groups.iter().map(|group| {
-            let volumes = group.container.iter().flat_map(|it| &it.volumes);
-            volumes.filter(|it| it.source == volume.source).count() * group.nodes.len()
-        });
-        uses.sum::<usize>() > 1
-    }
-
     fn volume(&self, volume: &Volume, container: &mut Container) -> io::Result<Mount> {
         let (in_image, own_name) = (
             resolve(&self.spec.root, &volume.target)?,
@@ -291,7 +285,7 @@ impl Builder<'_> {
                 ));
             }
             VolumeSource::Host(path) if path.is_file() && !volume.is_read_only => {
-                let copy = created(self.memory().join("files"))?.join(own_name);
+                let copy = created(self.own().join("files"))?.join(own_name);
                 fs::write(&copy, fs::read(path)?)?;
                 fs::set_permissions(&copy, fs::metadata(path)?.permissions())?;
                 return Ok(bind(&copy, false));
@@ -318,7 +312,8 @@ impl Builder<'_> {
             |folder: &PathBuf| fs::read_dir(folder).is_ok_and(|mut files| files.next().is_some());
         let lower = Vec::from_iter(lower.filter(has_files));
 
-        let Some(name) = name.filter(|_| volume.is_read_only || self.is_shared(volume)) else {
+        let Some(name) = name.filter(|_| volume.is_read_only || self.settings.is_shared(volume))
+        else {
             return self.layers(
                 lower,
                 self.own().join("volumes").join(own_name),
@@ -331,17 +326,47 @@ impl Builder<'_> {
         } else {
             name
         };
-        let shared = Path::new(ROOTS).join("volumes").join(&name);
+        let shared = Path::new(ROOTS).join(SHARED_VOLUMES).join(&name);
         if !shared.exists() {
             let mount = self.layers(
                 lower,
-                self.folder.join("volumes").join(name),
+                self.folder.join(SHARED_VOLUMES).join(name),
                 &mut Vec::new(),
             )?;
             containers::mount(&created(shared.clone())?, mount)?;
         }
         Ok(bind(&shared, volume.is_read_only))
     }
+}
+
+impl Settings {
+    /// Returns whether a volume is mounted more than once.
+    fn is_shared(&self, volume: &Volume) -> bool {
+        let uses = self.groups.iter().map(|group| {
+            let volumes = group.container.iter().flat_map(|it| &it.volumes);
+            volumes.filter(|it| it.source == volume.source).count() * group.nodes.len()
+        });
+        let has_name = matches!(
+            volume.source,
+            VolumeSource::Host(_) | VolumeSource::Named(_)
+        );
+        has_name && uses.sum::<usize>() > 1
+    }
+
+    /// Returns whether a node can write to a volume that is mounted more than once.
+    pub(super) fn writes_shared_volume(&self, node: NodeId) -> bool {
+        let mut volumes = self
+            .group_of(node)
+            .container
+            .iter()
+            .flat_map(|it| &it.volumes);
+        volumes.any(|volume| !volume.is_read_only && self.is_shared(volume))
+    }
+}
+
+/// Makes the shared volumes show what a power failure has done to their files.
+pub(super) fn refresh_shared_volumes() -> io::Result<()> {
+    containers::refresh(&Path::new(ROOTS).join(SHARED_VOLUMES))
 }
 
 impl Container {

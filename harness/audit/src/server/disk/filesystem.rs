@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::slice;
@@ -15,8 +16,9 @@ use fuser::{
 };
 use rustix::fs::{CWD, FallocateFlags, FileType as Kind, Mode, RawMode, renameat_with};
 use rustix::io::Errno;
+use tribunal_engine::conclusion::Omission;
 
-use tribunal_virtual_time::nodes::{Disk, DiskCall};
+use tribunal_virtual_time::nodes::{Disk, DiskCall, SyncScope};
 
 use super::volume::{Volume, path_of, set_mode};
 use crate::folder::read;
@@ -121,6 +123,13 @@ impl Volume {
         });
         answer!(reply, removed, () => reply.ok());
     }
+}
+
+/// Returns the scope of a sync of some bytes of a file, or of all.
+fn scope_of(file: &Path, bytes: Option<Range<u64>>) -> SyncScope<'_> {
+    bytes.map_or(SyncScope::File(file), |Range { start, end }| {
+        SyncScope::Range { file, start, end }
+    })
 }
 
 // There is no `create`: to create a file, the kernel calls `mknod` and then opens the file.
@@ -319,13 +328,13 @@ impl Filesystem for Volume {
 
     fn write(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         _: FileHandle,
         offset: u64,
         data: &[u8],
-        _: WriteFlags,
-        _: OpenFlags,
+        origin: WriteFlags,
+        flags: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
@@ -340,6 +349,18 @@ impl Filesystem for Volume {
                 &|| opened.write_all_at(data, offset),
             )
         });
+
+        if origin.contains(WriteFlags::FUSE_WRITE_CACHE) {
+            self.state().folder.omit(Omission::CoarseSyncs);
+        } else if flags.0 & libc::O_DSYNC != 0 && written.is_ok() {
+            // A large write arrives in pieces.
+            let (mut state, end) = (self.state(), offset + data.len() as u64);
+            let bytes = state
+                .durable_writes
+                .entry((request.pid(), ino))
+                .or_insert(offset..end);
+            *bytes = bytes.start.min(offset)..bytes.end.max(end);
+        }
         answer!(reply, written, () => reply.written(data.len() as u32));
     }
 
@@ -357,18 +378,27 @@ impl Filesystem for Volume {
         reply.ok();
     }
 
-    fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+    fn fsync(&self, request: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
         let file = match self.file(ino) {
             Ok(file) => file,
             Err(error) => return reply.error(error.into()),
         };
         let (volume, mut state) = (self.clone(), self.state());
-        let (last, delay) = (state.folder.begin_sync(Some(&path_of(&file))), state.delay);
+        let bytes = state.durable_writes.remove(&(request.pid(), ino));
+        let (last, delay) = (
+            state
+                .folder
+                .begin_sync(scope_of(&path_of(&file), bytes.clone())),
+            state.delay,
+        );
         drop(state);
 
         let sync = move || {
             std::thread::sleep(delay);
-            let synced = volume.state().folder.end_sync(Some(&path_of(&file)), last);
+            let synced = volume
+                .state()
+                .folder
+                .end_sync(scope_of(&path_of(&file), bytes), last);
             answer!(reply, synced, () => reply.ok());
         };
         if delay.is_zero() {

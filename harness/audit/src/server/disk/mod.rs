@@ -16,9 +16,10 @@ use std::sync::Once;
 use std::time::Duration;
 
 use fuser::{BackgroundSession, Config, MountOption, Session, SessionACL};
+use tribunal_engine::conclusion::Omission;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::hosts::{self, Host};
-use tribunal_virtual_time::nodes::{self, Disk};
+use tribunal_virtual_time::nodes::{self, Disk, DiskFolder, DiskKind};
 
 use self::volume::Volume;
 use crate::folder::trash_of;
@@ -27,6 +28,9 @@ pub(super) use crate::folder::{DiskOrder, DiskReport, clear};
 /// The disk of a node. It ends when this is dropped, and the files remain.
 pub(super) struct NodeDisk {
     folder: PathBuf,
+    trash: PathBuf,
+    /// What the disk cannot do on this machine.
+    pub(super) omission: Option<Omission>,
     backend: Backend,
 }
 
@@ -35,7 +39,7 @@ enum Backend {
         volume: Volume,
         _session: BackgroundSession,
     },
-    World(Host),
+    World(Host, DiskKind),
 }
 
 /// Mounts a disk to find out whether that is allowed.
@@ -53,11 +57,13 @@ impl NodeDisk {
         fs::create_dir_all(folder)?;
         fs::create_dir_all(trash_of(folder))?;
         let volume = Volume::new(File::open(folder)?, trash_of(folder));
+        let mut omission = None;
         if let Err(why) = syncs::watch(folder, volume.weak_state()) {
             static WARNING: Once = Once::new();
             WARNING.call_once(|| {
                 note(&format!("warning: disks cannot see calls of sync and syncfs ({why}); a server that relies on them will lose data"));
             });
+            omission = Some(Omission::SyncsNotSeen { why });
         }
 
         let mut config = Config::default();
@@ -70,24 +76,34 @@ impl NodeDisk {
         let _session = Session::new(volume.clone(), folder, &config)?.spawn()?;
         Ok(Self {
             folder: folder.to_owned(),
+            trash: trash_of(folder),
+            omission,
             backend: Backend::Mounted { volume, _session },
         })
     }
 
-    /// Returns the disk of a node that was [added](nodes::add) to this world with one.
-    pub(super) fn in_world(folder: &Path, host: Host) -> io::Result<Self> {
-        fs::create_dir_all(trash_of(folder))?;
+    /// Creates the folders of a disk with which a node is [added](nodes::add) to this world.
+    pub(super) fn in_world(folder: DiskFolder, host: Host, kind: DiskKind) -> io::Result<Self> {
+        fs::create_dir_all(&folder.root)?;
+        fs::create_dir_all(&folder.trash)?;
         Ok(Self {
-            folder: folder.to_owned(),
-            backend: Backend::World(host),
+            folder: folder.root,
+            trash: folder.trash,
+            omission: None,
+            backend: Backend::World(host, kind),
         })
+    }
+
+    /// Returns whether it has a node's changes to shared volumes.
+    pub(super) fn is_shared(&self) -> bool {
+        matches!(self.backend, Backend::World(_, DiskKind::Shared))
     }
 
     /// Changes how the disk behaves. Before a power failure, all programs that use the disk must have ended.
     pub(super) fn order(&self, order: &DiskOrder) -> io::Result<DiskReport> {
         let text = serde_json::to_string(order)?;
         let reply = match &self.backend {
-            Backend::World(host) => nodes::order_disk(*host, text)?,
+            Backend::World(host, kind) => nodes::order_disk(*host, *kind, text)?,
             Backend::Mounted { volume, .. } => {
                 if matches!(order, DiskOrder::PowerFailure { .. }) {
                     // Linux may still have changes of mapped memory, which must not arrive afterwards.
@@ -103,7 +119,7 @@ impl NodeDisk {
     pub(super) fn set_sync_delay(&self, delay: Duration) -> io::Result<()> {
         match &self.backend {
             Backend::Mounted { volume, .. } => volume.state().delay = delay,
-            Backend::World(host) => hosts::slow_disk(*host, delay)?,
+            Backend::World(host, _) => hosts::slow_disk(*host, delay)?,
         }
         Ok(())
     }
@@ -112,7 +128,7 @@ impl NodeDisk {
 impl Drop for NodeDisk {
     fn drop(&mut self) {
         // If this fails, the removed files stay with the node's data.
-        let _ = fs::remove_dir_all(trash_of(&self.folder));
+        let _ = fs::remove_dir_all(&self.trash);
     }
 }
 

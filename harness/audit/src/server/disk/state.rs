@@ -8,6 +8,7 @@
 use std::ffi::{OsStr, OsString};
 use std::fs::{File, Metadata};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -42,6 +43,8 @@ pub(super) struct DiskState {
     pub(super) listings: SortedMap<u64, Vec<Entry>>,
     /// The number of folders that were opened so far.
     pub(super) listed: u64,
+    /// The bytes that a thread has just written to a file with `O_DSYNC`. Linux follows that with a sync for just these.
+    pub(super) durable_writes: SortedMap<(u32, INodeNo), Range<u64>>,
     pub(super) folder: Folder,
     /// How much longer each sync takes.
     pub(super) delay: Duration,
@@ -57,6 +60,7 @@ impl DiskState {
             open: SortedMap::new(),
             listings: SortedMap::new(),
             listed: 0,
+            durable_writes: SortedMap::new(),
             folder,
             delay: Duration::ZERO,
         }

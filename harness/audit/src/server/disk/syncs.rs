@@ -9,7 +9,8 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError, Weak};
 
-use tribunal_virtual_time::nodes::Disk;
+use tribunal_engine::conclusion::Omission;
+use tribunal_virtual_time::nodes::{Disk, SyncScope};
 
 use super::state::DiskState;
 
@@ -108,9 +109,12 @@ fn answer(listener: &OwnedFd) -> io::Result<()> {
         }
         for disk in disks.iter().filter_map(|(_, disk)| disk.upgrade()) {
             let folder = &mut disk.lock().unwrap_or_else(PoisonError::into_inner).folder;
-            let last = folder.begin_sync(None);
+            if disks.len() > 1 {
+                folder.omit(Omission::CoarseSyncs);
+            }
+            let last = folder.begin_sync(SyncScope::All);
             // Only the sync of a single file can fail.
-            let _ = folder.end_sync(None, last);
+            let _ = folder.end_sync(SyncScope::All, last);
         }
     }
 

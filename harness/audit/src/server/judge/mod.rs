@@ -11,13 +11,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
-use tribunal_engine::evidence::Evidence;
+use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process, SortedMap};
 use tribunal_report::directory::kept;
 use tribunal_report::exit::Failure;
+use tribunal_report::summary;
 
 use self::cleanup::tidy;
 use self::success::succeeded;
@@ -104,7 +105,7 @@ pub(super) fn judge(
     }
     let evidence = Evidence {
         assertions: run.received.assertions,
-        ..Evidence::default()
+        ..run.evidence
     };
     Observed::new(outcomes, evidence)
 }
@@ -162,7 +163,6 @@ impl Judge<'_> {
             ending, crashed, ..
         } = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, stop);
-        remarks.extend(self.run.damage.iter().chain(&self.run.remarks).cloned());
         let is_definite = !JUDGED_AT_THE_END.contains(&&*judged.violated);
         if ending.answer() != Answer::Valid && !is_definite {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
@@ -261,11 +261,12 @@ impl Judge<'_> {
 
         // A server that does not start again may have lost more than can be seen.
         if (violated.starts_with(PROCESSES) || self.run.violated.is_some())
-            && let Some(damage) = &self.run.damage
+            && self.run.evidence.effect(Effect::PowerFailures) > Some(0)
+            && let Some(effects) = summary::effects(&self.run.evidence, false)
         {
             verdict
                 .sentences
-                .push(format!("Earlier in the run: {damage}."));
+                .push(format!("Earlier in the run: {}.", effects.text));
         }
     }
 

@@ -11,7 +11,7 @@
 //!
 //! A shell on each machine removes the table when the audit has ended, however it did.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
@@ -35,6 +35,8 @@ pub(crate) struct Firewall {
     guards: Vec<Child>,
     /// The nodes whose hosts have a table now.
     filtering: Vec<NodeId>,
+    /// The packets that the current rules had dropped when they were last read.
+    dropped: Cell<u64>,
     /// The first failure to read or update the rules.
     error: OnceCell<String>,
 }
@@ -60,6 +62,7 @@ impl Firewall {
             hosts,
             guards,
             filtering: Vec::new(),
+            dropped: Cell::new(0),
             error: OnceCell::new(),
         })
     }
@@ -84,15 +87,21 @@ impl Firewall {
             }
         }
         self.filtering = dropped.keys().copied().collect();
+        self.dropped.set(0);
     }
 
-    /// Returns whether a cut has dropped a packet.
-    pub(crate) fn has_dropped(&self) -> bool {
-        self.filtering.iter().any(|node| {
-            let table = self.nft(*node, "list table ip tribunal");
-            let mut counts = table.split("counter packets ").skip(1);
-            counts.any(|rest| !rest.starts_with("0 "))
-        })
+    /// Returns how many packets the current cut has dropped since the last call.
+    pub(crate) fn newly_dropped(&self) -> u64 {
+        let tables: String = self
+            .filtering
+            .iter()
+            .map(|node| self.nft(*node, "list table ip tribunal"))
+            .collect();
+        let counters = tables.split("counter packets ").skip(1);
+        let all: u64 = counters
+            .filter_map(|rest| rest.split(' ').next()?.parse::<u64>().ok())
+            .sum();
+        all.saturating_sub(self.dropped.replace(all))
     }
 
     /// Takes the first failure to read or update the rules, if there is one.
@@ -143,6 +152,7 @@ mod tests {
             hosts: vec![host],
             guards: Vec::new(),
             filtering: vec![NodeId(0)],
+            dropped: Cell::new(0),
             error: OnceCell::new(),
         };
 

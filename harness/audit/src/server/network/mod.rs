@@ -20,6 +20,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
 
+use tribunal_engine::evidence::Evidence;
 use tribunal_engine::nemesis::{Grudge, PacketRates};
 use tribunal_engine::system::{Cut, Disturb};
 use tribunal_virtual_time::hosts::{self, NOWHERE};
@@ -185,12 +186,21 @@ impl Network {
         self.relay.idle()
     }
 
+    /// Adds the messages that faults have hit so far to the evidence.
+    pub(crate) fn count_effects(&self, evidence: &mut Evidence) {
+        self.note_effects();
+        self.relay.count_effects(evidence);
+    }
+
     /// Records whether the current faults have affected any packet. The proxies and the switch record that themselves.
     fn note_effects(&self) {
         let conditions = self.relay.carrier().conditions;
         match &self.transport {
-            Transport::Firewall(firewall) if firewall.has_dropped() => {
-                conditions.borrow().cuts.note_effect();
+            Transport::Firewall(firewall) => {
+                conditions
+                    .borrow()
+                    .cuts
+                    .note_effect(firewall.newly_dropped());
             }
             Transport::World(links) => links.note_effects(&conditions.borrow()),
             _ => {}

@@ -60,18 +60,14 @@ impl VirtualLinks {
         let _ = hosts::duplicate(rates.duplicate_ppm);
     }
 
-    /// Records whether a packet was held back or late since the last check.
+    /// Records how many packets were held back or late since the last check.
     pub(crate) fn note_effects(&self, conditions: &Conditions) {
         let links = hosts::traffic().unwrap_or_default();
         let held = links.iter().map(|link| link.held).sum();
         let late = links.iter().map(|link| link.late).sum();
         let before = self.touched.replace((held, late));
-        if held > before.0 {
-            conditions.cuts.note_effect();
-        }
-        if late > before.1 {
-            conditions.rates.note_effect();
-        }
+        conditions.cuts.note_effect(held.saturating_sub(before.0));
+        conditions.rates.note_effect(late.saturating_sub(before.1));
     }
 
     pub(crate) fn traffic(&self) -> Traffic {

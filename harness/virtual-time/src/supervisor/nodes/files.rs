@@ -1,267 +1,291 @@
-//! Finds out what a call does to the folder of a node, and tells the node's disk.
+//! Tells the disks of nodes about the changes and syncs of their files.
 //!
-//! Writes that the supervisor does not see are durable at once, which a real disk may do too. Syncs must never be missed.
+//! A change in a node's folder goes to that node's disk, whoever makes it. A change in the shared folder goes to the
+//! shared disk of its writer, so a power failure there loses only what that node wrote.
 
-use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::io::Seek;
+use std::fs;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
-use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
+use super::access::{Access, Action, status_of};
 use super::points::Point;
-use super::{MICROSECOND, NodeState, errno};
-use crate::calls::{Buffers, Call, seen_by};
+use super::{MICROSECOND, Nodes, errno};
+use crate::calls::Call;
 use crate::journal::Kind;
 use crate::kernel::Time;
-use crate::nodes::DiskCall;
-use crate::supervisor::{Supervisor, memory, system};
+use crate::nodes::{Disk, DiskCall, DiskKind, SyncScope};
+use crate::supervisor::Supervisor;
 
 const SECTOR: u64 = 512;
 
-/// `RWF_DSYNC` and `RWF_SYNC`.
-const DURABLE: u64 = 0x6;
-
-/// A call about the folder of a node.
-#[derive(Debug)]
-pub(super) struct FileCall {
+/// The node that a change belongs to, and which of its disks has the file.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Place {
     /// The index of the node.
     pub(super) node: usize,
-    /// The path of the file, without links. It may have been removed.
-    name: PathBuf,
-    /// A path that leads to the file.
+    pub(super) kind: DiskKind,
+}
+
+/// The last change that a sync covers, as counted by the disk and by the node.
+pub(super) type Covers = (u64, u64);
+
+/// A durable write to a mapped file, which can be synced only after it was made.
+#[derive(Clone, Debug)]
+pub(crate) struct LateSync {
+    place: Place,
     file: PathBuf,
-    action: Action,
+    bytes: Range<u64>,
 }
 
-#[derive(Debug)]
-enum Action {
-    /// Without an offset, it writes at the position of the descriptor.
-    Write {
-        descriptor: i32,
-        offset: Option<u64>,
-        count: u64,
-        /// True if the call itself asks for a sync.
-        syncs: bool,
-    },
-    Resize(u64),
-    Allocate {
-        end: u64,
-        grows: bool,
-    },
-    Names {
-        verb: &'static str,
-        /// The old name, for a rename.
-        from: Option<PathBuf>,
-        removes: bool,
-    },
-    Map,
-    Sync,
-    SyncAll,
+/// Makes a sync that takes no time.
+fn sync_now(disk: &mut dyn Disk, scope: SyncScope<'_>) -> Result<(), Errno> {
+    let last = disk.begin_sync(scope);
+    disk.end_sync(scope, last).map_err(errno)
 }
 
-impl FileCall {
-    /// Returns the point of the call, if it is one at which faults are aimed.
-    pub(super) fn point(&self, state: &NodeState) -> Option<Point> {
-        let verb = match self.action {
+impl Nodes {
+    pub(super) fn disk(&mut self, place: Place) -> Option<&mut (dyn Disk + 'static)> {
+        let state = &mut self.nodes[place.node];
+        match place.kind {
+            DiskKind::Own => state.disk.as_deref_mut(),
+            DiskKind::Shared => state.shared.as_deref_mut(),
+        }
+    }
+
+    fn root_of(&self, place: Place) -> &Path {
+        let node = &self.nodes[place.node].node;
+        match (place.kind, &node.shared) {
+            (DiskKind::Shared, Some(shared)) => &shared.root,
+            _ => &node.folder,
+        }
+    }
+
+    /// Returns the shared disks that have a file.
+    fn sharing(&self, name: &Path) -> impl Iterator<Item = Place> {
+        let kind = DiskKind::Shared;
+        let has_file = |node: &usize| {
+            let shared = self.nodes[*node].node.shared.as_ref();
+            shared.is_some_and(|shared| name.starts_with(&shared.root))
+        };
+        (0..self.nodes.len())
+            .filter(has_file)
+            .map(move |node| Place { node, kind })
+    }
+
+    /// Returns the point of an access, if it is one at which faults are aimed.
+    pub(super) fn point_of(&self, access: &Access, place: Place) -> Option<Point> {
+        let verb = match access.action {
             Action::Write { .. } => "writing",
             Action::Resize(_) | Action::Allocate { .. } => "resizing",
             Action::Names { verb, .. } => verb,
             Action::Map => return None,
-            Action::Sync | Action::SyncAll => "syncing",
+            Action::Sync | Action::SyncRange(_) | Action::SyncAll => "syncing",
         };
-        let name = self.name.strip_prefix(&state.node.folder).ok()?;
-        Some(Point::of_file(verb, name, self.is_sync() && state.can_tear))
+        let name = access.name.strip_prefix(self.root_of(place)).ok()?;
+        let can_tear = access.scope().is_some() && self.nodes[place.node].can_tear;
+        Some(Point::of_file(verb, name, can_tear))
     }
 
-    fn is_sync(&self) -> bool {
-        matches!(self.action, Action::Sync | Action::SyncAll)
-    }
-
-    /// Returns the file that a sync is for, or `None` if it is for all.
-    fn synced(&self) -> Option<&Path> {
-        (!matches!(self.action, Action::SyncAll)).then_some(&self.file)
-    }
-}
-
-/// Returns the path in an argument, with the links in its folder resolved.
-fn named(call: &Call, folder: i32, argument: usize) -> Option<PathBuf> {
-    let text = memory::read_text(call.thread, call.arguments[argument]).ok()?;
-    let path = seen_by(call, folder, &text);
-    Some(
-        fs::canonicalize(path.parent()?)
-            .ok()?
-            .join(path.file_name()?),
-    )
-}
-
-/// Returns the file that is mapped at an address.
-fn mapped_at(thread: i32, address: u64) -> Option<PathBuf> {
-    let maps = fs::read(format!("/proc/{thread}/maps")).ok()?;
-    maps.split(|byte| *byte == b'\n').find_map(|line| {
-        let range = line.split(|byte| *byte == b' ').next()?;
-        let (start, end) = str::from_utf8(range).ok()?.split_once('-')?;
-        let [start, end] = [start, end].map(|text| u64::from_str_radix(text, 16).ok());
-        let path = &line[line.iter().position(|byte| *byte == b'/')?..];
-        (start?..end?)
-            .contains(&address)
-            .then(|| OsStr::from_bytes(path).into())
-    })
-}
-
-/// Returns the descriptor that a call changes or syncs, and what it does.
-fn on_descriptor(call: &Call) -> Option<(i32, Action)> {
-    let [_, second, third, fourth, fifth, sixth] = call.arguments;
-    let write = |descriptor, offset, count, syncs| {
-        let action = Action::Write {
-            descriptor,
-            offset,
-            count,
-            syncs,
+    /// Returns how long an access takes. A sync with nothing to write takes no time.
+    pub(super) fn duration_of(&self, access: &Access, place: Place) -> Time {
+        let state = &self.nodes[place.node];
+        let mean_us = match access.action {
+            Action::Write { .. } => self.timing.write_us,
+            // Changes of memory are not counted.
+            Action::SyncRange(_) => self.timing.sync_us,
+            Action::Sync | Action::SyncAll if state.synced < state.changes => self.timing.sync_us,
+            _ => 0,
         };
-        (descriptor, action)
-    };
-    let listed = || Some(Buffers::listed(call, second, third).ok()?.length() as u64);
-    let pointed = || {
-        memory::read_u64(call.thread, fourth)
-            .ok()
-            .filter(|_| fourth != 0)
-    };
-    let first = call.int(0);
+        let mean = mean_us * MICROSECOND;
+        mean / 2
+            + self
+                .draws
+                .below(mean, state.node.host.into(), state.changes)
+    }
 
-    Some(match call.number as i64 {
-        libc::SYS_write => write(first, None, third, false),
-        libc::SYS_writev => write(first, None, listed()?, false),
-        libc::SYS_pwrite64 => write(first, Some(fourth), third, false),
-        libc::SYS_pwritev => write(first, Some(fourth), listed()?, false),
-        libc::SYS_pwritev2 => {
-            let offset = Some(fourth).filter(|offset| *offset != u64::MAX);
-            write(first, offset, listed()?, sixth & DURABLE != 0)
-        }
-        libc::SYS_sendfile => write(first, None, fourth, false),
-        libc::SYS_splice | libc::SYS_copy_file_range => write(call.int(2), pointed(), fifth, false),
-        libc::SYS_ftruncate => (first, Action::Resize(second)),
-        libc::SYS_fallocate if call.int(1) & !libc::FALLOC_FL_KEEP_SIZE != 0 => {
-            write(first, Some(third), fourth, false)
-        }
-        libc::SYS_fallocate => {
-            let (end, grows) = (third.saturating_add(fourth), call.int(1) == 0);
-            (first, Action::Allocate { end, grows })
-        }
-        libc::SYS_fsync | libc::SYS_fdatasync => (first, Action::Sync),
-        libc::SYS_mmap
-            if call.int(2) & libc::PROT_WRITE != 0
-                && call.int(3) & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == libc::MAP_SHARED =>
-        {
-            (call.int(4), Action::Map)
-        }
-        _ => return None,
-    })
-}
+    /// Begins an access, which may take time.
+    pub(super) fn begin_access(&mut self, access: &Access, place: Place) -> Covers {
+        let sync = self.disk(place).zip(access.scope());
+        let last = sync.map_or(0, |(disk, scope)| disk.begin_sync(scope));
+        (last, self.nodes[place.node].changes)
+    }
 
-/// Returns the path that a call changes or syncs, and what it does.
-fn on_path(call: &Call) -> Option<(PathBuf, Action)> {
-    let here = |argument| named(call, libc::AT_FDCWD, argument);
-    let at = |argument: usize| named(call, call.int(argument - 1), argument);
-    let names = |verb, from, removes| Action::Names {
-        verb,
-        from,
-        removes,
-    };
-    let open = |flags: i32, path: &dyn Fn() -> Option<PathBuf>| {
-        let path = (flags & (libc::O_CREAT | libc::O_TRUNC) != 0).then(path)??;
-        match fs::canonicalize(&path) {
-            Ok(path) => (flags & libc::O_TRUNC != 0).then_some((path, Action::Resize(0))),
-            Err(_) => Some((path, names("creating", None, false))),
-        }
-    };
+    /// Ends a sync. It covers a shared file whoever wrote it, and a sync of everything covers both disks of its node.
+    fn end_sync(
+        &mut self,
+        name: &Path,
+        scope: SyncScope<'_>,
+        place: Option<Place>,
+        covers: Covers,
+    ) -> Result<(), Errno> {
+        let mut others: Vec<_> = self.sharing(name).collect();
+        if let Some(place) = place {
+            let state = &mut self.nodes[place.node];
+            (state.synced, state.can_tear) = (state.synced.max(covers.1), false);
+            if let Some(disk) = self.disk(place) {
+                disk.end_sync(scope, covers.0).map_err(errno)?;
+            }
 
-    Some(match call.number as i64 {
-        libc::SYS_open => open(call.int(1), &|| here(0))?,
-        libc::SYS_openat => open(call.int(2), &|| at(1))?,
-        libc::SYS_creat => open(libc::O_CREAT | libc::O_TRUNC, &|| here(0))?,
-        libc::SYS_truncate => (
-            fs::canonicalize(here(0)?).ok()?,
-            Action::Resize(call.arguments[1]),
-        ),
-        libc::SYS_mkdir => (here(0)?, names("creating", None, false)),
-        libc::SYS_mkdirat => (at(1)?, names("creating", None, false)),
-        libc::SYS_link | libc::SYS_symlink => (here(1)?, names("linking", None, false)),
-        libc::SYS_linkat => (at(3)?, names("linking", None, false)),
-        libc::SYS_symlinkat => (at(2)?, names("linking", None, false)),
-        libc::SYS_unlink | libc::SYS_rmdir => (here(0)?, names("removing", None, true)),
-        libc::SYS_unlinkat => (at(1)?, names("removing", None, true)),
-        libc::SYS_rename => (here(1)?, names("renaming to", here(0), true)),
-        libc::SYS_renameat | libc::SYS_renameat2 => (at(3)?, names("renaming to", at(1), true)),
-        libc::SYS_msync if call.int(2) & libc::MS_SYNC != 0 => {
-            (mapped_at(call.thread, call.arguments[0])?, Action::Sync)
+            others.retain(|other| other.node != place.node);
+            if matches!(scope, SyncScope::All) {
+                others.push(Place {
+                    kind: DiskKind::Shared,
+                    ..place
+                });
+            }
         }
-        _ => return None,
-    })
+        others.into_iter().try_for_each(|other| {
+            self.disk(other)
+                .map_or(Ok(()), |disk| sync_now(disk, scope))
+        })
+    }
 }
 
 impl Supervisor {
-    /// Returns what a call does to the folder of a node, if anything.
-    pub(super) fn file_call(&self, call: &Call) -> Option<FileCall> {
-        if self.nodes.nodes.is_empty() {
-            return None;
-        }
-
-        // Asynchronous requests are complete when they are submitted, and any of them may be a sync.
-        if [libc::SYS_sync, libc::SYS_syncfs, libc::SYS_io_submit].contains(&(call.number as i64)) {
-            let node = self
-                .nodes
-                .index_of(self.processes.get(&call.process)?.host)?;
-            let folder = &self.nodes.nodes[node].node.folder;
-            let (name, file, action) = (folder.clone(), folder.clone(), Action::SyncAll);
-            return Some(FileCall {
+    /// Returns the node that an access belongs to, if there is one.
+    pub(super) fn place_of(&self, call: &Call, access: &Access) -> Option<Place> {
+        let nodes = &self.nodes.nodes;
+        if let Some(node) = nodes
+            .iter()
+            .position(|it| access.name.starts_with(&it.node.folder))
+        {
+            return Some(Place {
                 node,
-                name,
-                file,
-                action,
+                kind: DiskKind::Own,
             });
         }
+        let host = self.host_of(call);
+        self.nodes
+            .sharing(&access.name)
+            .find(|place| nodes[place.node].node.host == host)
+    }
 
-        let (name, file, action) = match on_descriptor(call) {
-            Some((descriptor, _)) if self.object_of(call, descriptor as u64).is_some() => {
-                return None;
-            }
-            Some((descriptor, action)) => {
-                let file = PathBuf::from(format!("/proc/{}/fd/{descriptor}", call.thread));
-                (fs::read_link(&file).ok()?, file, action)
-            }
-            None => on_path(call).map(|(path, action)| (path.clone(), path, action))?,
+    /// Tells the disks of an asynchronous request that is carried out now. After an error, the request fails.
+    pub(crate) fn before_request(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        action: Action,
+    ) -> Result<Option<LateSync>, Errno> {
+        let Some(access) = self.access_through(call, descriptor, action) else {
+            return Ok(None);
         };
-        let (name, file, action) = self.behind_mounts(name, file, action);
-        let mut nodes = self.nodes.nodes.iter();
-        let node = nodes.position(|state| name.starts_with(&state.node.folder))?;
-        Some(FileCall {
-            node,
-            name,
-            file,
-            action,
-        })
+        let place = self.place_of(call, &access);
+        let covers = place.map(|place| self.nodes.begin_access(&access, place));
+        self.tell_disks(call, &access, place, covers.unwrap_or_default())
+    }
+
+    /// Syncs a write that has just been made.
+    pub(crate) fn sync_late(&mut self, sync: &LateSync) -> Result<(), Errno> {
+        let (file, Range { start, end }) = (&*sync.file, sync.bytes.clone());
+        let disk = self.nodes.disk(sync.place).ok_or(Errno::ENODEV)?;
+        sync_now(disk, SyncScope::Range { file, start, end })
+    }
+
+    /// Tells the disks of an access that is made now. After an error, it fails.
+    pub(super) fn tell_disks(
+        &mut self,
+        call: &Call,
+        access: &Access,
+        place: Option<Place>,
+        covers: Covers,
+    ) -> Result<Option<LateSync>, Errno> {
+        let mut late = None;
+        if let Some(scope) = access.scope() {
+            self.nodes.end_sync(&access.name, scope, place, covers)?;
+        } else if let Some(place) = place {
+            self.nodes.nodes[place.node].changes += 1;
+            if self.nodes.disk(place).is_some() {
+                late = self.tell_change(call, access, Some(place))?;
+            }
+        } else if self.nodes.sharing(&access.name).next().is_some() {
+            self.tell_change(call, access, None)?;
+        } else {
+            self.note_change_outside(call, access);
+        }
+
+        if let Some(place) = place {
+            self.journal_disk(call, access, place);
+        }
+        Ok(late)
+    }
+
+    fn tell_change(
+        &mut self,
+        call: &Call,
+        access: &Access,
+        place: Option<Place>,
+    ) -> Result<Option<LateSync>, Errno> {
+        let (file, mut paths) = (&*access.file, Vec::new());
+        if let Action::Names { from, .. } = &access.action {
+            let is_inside =
+                |from: &PathBuf| place.is_none_or(|it| from.starts_with(self.nodes.root_of(it)));
+            paths.extend(from.clone().filter(is_inside));
+            paths.push(access.name.clone());
+        }
+        let Some((change, is_durable)) = change_of(call, access, &paths) else {
+            return Ok(None);
+        };
+        let can_follow = self.tell_others(&access.name, change, place);
+        let Some(place) = place.filter(|_| can_follow) else {
+            return Ok(None);
+        };
+
+        let disk = self.nodes.disk(place).ok_or(Errno::ENODEV)?;
+        disk.before(change).map_err(errno)?;
+        let DiskCall::Write { offset, count, .. } = change else {
+            return Ok(None);
+        };
+        let (start, end) = (offset, offset.saturating_add(count));
+        let is_late = is_durable && disk.is_mapped(file);
+        if is_durable && !is_late {
+            sync_now(disk, SyncScope::Range { file, start, end })?;
+        }
+
+        self.nodes.nodes[place.node].can_tear |= count > SECTOR - offset % SECTOR;
+        Ok(is_late.then(|| LateSync {
+            place,
+            file: file.to_owned(),
+            bytes: start..end,
+        }))
+    }
+
+    /// Tells the other nodes' disks of a change in the shared folder. Returns whether its writer's disk may follow it.
+    fn tell_others(&mut self, name: &Path, change: DiskCall<'_>, writer: Option<Place>) -> bool {
+        let is_other = |other: &Place| writer.is_none_or(|writer| writer.node != other.node);
+        let mut can_follow = true;
+        for other in Vec::from_iter(self.nodes.sharing(name).filter(is_other)) {
+            let is_running = !self
+                .processes_on(self.nodes.nodes[other.node].node.host)
+                .is_empty();
+            can_follow &= self
+                .nodes
+                .disk(other)
+                .is_none_or(|disk| disk.before_foreign(change, is_running));
+        }
+        can_follow
     }
 
     /// Adds a call that is made now to the journal.
-    pub(super) fn journal_disk(&mut self, call: &Call, file_call: &FileCall) {
+    fn journal_disk(&mut self, call: &Call, access: &Access, place: Place) {
         if !self.kernel.journal.is_on {
             return;
         }
 
-        let folder = &self.nodes.nodes[file_call.node].node.folder;
+        let folder = self.nodes.root_of(place);
         let name = |path: &Path| {
             let path = path.strip_prefix(folder).unwrap_or(path);
             path.as_os_str().as_bytes().to_vec()
         };
-        let mut bytes = name(&file_call.name);
-        let (kind, length) = match &file_call.action {
+        let mut bytes = name(&access.name);
+        let (kind, length) = match &access.action {
             Action::Write { count, .. } => (Kind::Write, *count),
             Action::Resize(end) | Action::Allocate { end, .. } => (Kind::Resize, *end),
-            Action::Sync | Action::SyncAll => (Kind::Sync, 0),
+            Action::Sync | Action::SyncRange(_) | Action::SyncAll => (Kind::Sync, 0),
             Action::Names {
                 from: Some(from), ..
             } => {
@@ -274,134 +298,52 @@ impl Supervisor {
         };
         self.journal(call.process, kind, length, &bytes);
     }
+}
 
-    /// Replaces the paths of a call in a container by those at which its changes are stored.
-    fn behind_mounts(
-        &self,
-        name: PathBuf,
-        file: PathBuf,
-        mut action: Action,
-    ) -> (PathBuf, PathBuf, Action) {
-        let is_name = matches!(action, Action::Names { .. });
-        let Some(upper) = self.containers.upper(&name, is_name) else {
-            return (name, file, action);
-        };
-        if let Action::Names { from, .. } = &mut action {
-            *from = from
-                .take()
-                .and_then(|from| self.containers.upper(&from, true));
-        }
-
-        // Only its descriptor leads to a file that was removed.
-        let is_there = is_name || upper.exists();
-        (upper.clone(), if is_there { upper } else { file }, action)
-    }
-
-    /// Returns how long a call takes. A sync with nothing to write takes no time.
-    pub(super) fn duration_of(&self, call: &FileCall) -> Time {
-        let (timing, state) = (self.nodes.timing, &self.nodes.nodes[call.node]);
-        let mean_us = match call.action {
-            Action::Write { .. } => timing.write_us,
-            Action::Sync | Action::SyncAll if state.synced < state.changes => timing.sync_us,
-            _ => 0,
-        };
-        let mean = mean_us * MICROSECOND;
-        mean / 2
-            + self
-                .nodes
-                .draws
-                .below(mean, state.node.host.into(), state.changes)
-    }
-
-    /// Returns the last change that a call covers if it is a sync, as counted by the disk and by the node.
-    pub(super) fn begin_sync(&mut self, call: &FileCall) -> (u64, u64) {
-        let state = &mut self.nodes.nodes[call.node];
-        let disk = state.disk.as_mut().filter(|_| call.is_sync());
-        (
-            disk.map_or(0, |disk| disk.begin_sync(call.synced())),
-            state.changes,
-        )
-    }
-
-    /// Tells a disk of a call that is made now. After an error, the call fails.
-    pub(super) fn tell_disk(
-        &mut self,
-        call: &Call,
-        file_call: &FileCall,
-        covers: (u64, u64),
-    ) -> Result<(), Errno> {
-        let state = &mut self.nodes.nodes[file_call.node];
-        if file_call.is_sync() {
-            (state.synced, state.can_tear) = (state.synced.max(covers.1), false);
-        } else {
-            state.changes += 1;
-        }
-        let Some(disk) = &mut state.disk else {
-            return Ok(());
-        };
-
-        let file = &*file_call.file;
-        let length = || fs::metadata(file).map_or(0, |metadata| metadata.len());
-        let told = match file_call.action {
-            Action::Write {
-                descriptor,
-                offset,
-                count,
-                syncs,
-            } => {
-                let Some((flags, position)) = status_of(call.process, descriptor) else {
-                    return Ok(());
-                };
-                let appends =
-                    flags & libc::O_APPEND != 0 && call.number != libc::SYS_fallocate as u64;
-                let offset = if appends {
-                    length()
-                } else {
-                    offset.unwrap_or(position)
-                };
-                state.can_tear |= count > SECTOR - offset % SECTOR;
-
-                disk.before(DiskCall::Write {
+/// Describes a change for a disk, and returns whether it is durable at once. `paths` has the names that it changes.
+fn change_of<'a>(
+    call: &Call,
+    access: &'a Access,
+    paths: &'a [PathBuf],
+) -> Option<(DiskCall<'a>, bool)> {
+    let file = &*access.file;
+    let length = || fs::metadata(file).map_or(0, |metadata| metadata.len());
+    let change = match access.action {
+        Action::Write {
+            descriptor,
+            offset,
+            count,
+            syncs,
+        } => {
+            let (flags, position) = status_of(call.process, descriptor)?;
+            let appends = match call.number as i64 {
+                libc::SYS_fallocate => false,
+                libc::SYS_pwritev2 if call.int(5) & libc::RWF_APPEND != 0 => true,
+                _ => flags & libc::O_APPEND != 0,
+            };
+            let offset = if appends {
+                length()
+            } else {
+                offset.unwrap_or(position)
+            };
+            let is_durable = syncs || flags & libc::O_DSYNC != 0;
+            return Some((
+                DiskCall::Write {
                     file,
                     offset,
                     count,
-                })
-                .map_err(errno)?;
-                if !syncs && flags & libc::O_DSYNC == 0 {
-                    return Ok(());
-                }
-                let last = disk.begin_sync(Some(file));
-                disk.end_sync(Some(file), last)
-            }
-            Action::Resize(length) => disk.before(DiskCall::Resize { file, length }),
-            Action::Allocate { end, grows: true } if end > length() => {
-                disk.before(DiskCall::Resize { file, length: end })
-            }
-            Action::Allocate { end, .. } => disk.before(DiskCall::Reserve { file, end }),
-            Action::Names {
-                ref from, removes, ..
-            } => {
-                let from = from
-                    .iter()
-                    .filter(|from| from.starts_with(&state.node.folder));
-                let paths: Vec<PathBuf> = from.chain([&file_call.name]).cloned().collect();
-                disk.before(DiskCall::Names {
-                    paths: &paths,
-                    removes,
-                })
-            }
-            Action::Map => disk.before(DiskCall::Map { file }),
-            Action::Sync | Action::SyncAll => disk.end_sync(file_call.synced(), covers.0),
-        };
-        told.map_err(errno)
-    }
-}
-
-/// Returns the flags and the position of an open file.
-fn status_of(process: i32, descriptor: i32) -> Option<(i32, u64)> {
-    let mut file = File::from(system::copy_descriptor(process, descriptor).ok()?);
-    Some((
-        fcntl(&file, FcntlArg::F_GETFL).ok()?,
-        file.stream_position().ok()?,
-    ))
+                },
+                is_durable && count > 0,
+            ));
+        }
+        Action::Resize(length) => DiskCall::Resize { file, length },
+        Action::Allocate { end, grows: true } if end > length() => {
+            DiskCall::Resize { file, length: end }
+        }
+        Action::Allocate { end, .. } => DiskCall::Reserve { file, end },
+        Action::Names { removes, .. } => DiskCall::Names { paths, removes },
+        Action::Map => DiskCall::Map { file },
+        Action::Sync | Action::SyncRange(_) | Action::SyncAll => return None,
+    };
+    Some((change, false))
 }

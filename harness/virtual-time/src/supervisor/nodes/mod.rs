@@ -5,14 +5,18 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `files` | finds out what a call does to a node's folder |
+//! | `access` | finds out what a call does to a file |
+//! | `files` | tells the disks about that |
+//! | `outside` | notices data that no disk has |
 //! | `points` | names the context of a call |
 //! | `traps` | decides at which calls threads are held, and remembers what was reached |
 //! | `preemption` | holds threads between two instructions |
 //! | `coverage` | notes which basic blocks are executed |
 
+mod access;
 mod coverage;
 mod files;
+mod outside;
 mod points;
 mod preemption;
 mod traps;
@@ -23,8 +27,12 @@ use std::io;
 use nix::errno::Errno;
 use nix::libc;
 
+use self::access::Access;
+pub(crate) use self::access::{Action, DURABLE};
 use self::coverage::Coverage;
-use self::files::FileCall;
+pub(crate) use self::files::LateSync;
+use self::files::{Covers, Place};
+use self::outside::OutsideFiles;
 use self::points::{Point, Shapes};
 use self::preemption::Preemption;
 use self::traps::Traps;
@@ -34,14 +42,17 @@ use crate::calls::Call;
 use crate::draw::{Domain, Draws};
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Time};
-use crate::nodes::{Disk, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing, sees_call_sites};
+use crate::nodes::{
+    Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing, sees_call_sites,
+};
 
 const MICROSECOND: Time = 1000;
 
 /// The decision about an intercepted call.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) enum Intercept {
-    Answer,
+    /// The call is made, and may need a sync afterwards.
+    Answer(Option<LateSync>),
     /// The thread is held until this time. Then the call is looked at again.
     Hold(Time),
     Fail(Errno),
@@ -69,6 +80,8 @@ pub(crate) struct Nodes {
 struct NodeState {
     node: Node,
     disk: Option<Box<dyn Disk>>,
+    shared: Option<Box<dyn Disk>>,
+    outside: OutsideFiles,
     /// The number of calls that have changed its folder, and that number when its last complete sync began.
     changes: u64,
     synced: u64,
@@ -92,8 +105,7 @@ struct HeldCall {
     thread: i32,
     /// Its number among the calls of the thread.
     number: u64,
-    /// If it is a sync: the last change that it covers, as counted by the disk and by the node.
-    covers: (u64, u64),
+    covers: Covers,
 }
 
 impl Nodes {
@@ -132,12 +144,16 @@ impl Supervisor {
     pub(crate) fn obey_nodes(&mut self, order: NodeOrder) -> Result<(), Errno> {
         match order {
             NodeOrder::Add(node) => {
-                let open =
-                    || self.nodes.open_disk.ok_or(Errno::ENODEV)?(&node.folder).map_err(errno);
-                let disk = node.has_disk.then(open).transpose()?;
+                let open = |folder: &DiskFolder| {
+                    self.nodes.open_disk.ok_or(Errno::ENODEV)?(folder).map_err(errno)
+                };
+                let disk = node.disk.as_ref().map(open).transpose()?;
+                let shared = node.shared.as_ref().map(open).transpose()?;
                 self.nodes.nodes.push(NodeState {
                     node,
                     disk,
+                    shared,
+                    outside: OutsideFiles::default(),
                     changes: 0,
                     synced: 0,
                     can_tear: false,
@@ -162,6 +178,7 @@ impl Supervisor {
                     && signal == libc::SIGKILL
                 {
                     self.nodes.nodes[index].activity = Activity::default();
+                    self.nodes.nodes[index].outside.note_kill();
                 }
                 for process in self.processes_on(host) {
                     // A process may have been killed together with its parent.
@@ -170,9 +187,14 @@ impl Supervisor {
                     }
                 }
             }
-            NodeOrder::Disk(host, order) => {
+            NodeOrder::ListOutside(host) => {
                 let index = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
-                let disk = self.nodes.nodes[index].disk.as_mut().ok_or(Errno::ENODEV)?;
+                let reply = serde_json::json!(self.nodes.nodes[index].outside.list());
+                fs::write(REPLY, reply.to_string()).map_err(errno)?;
+            }
+            NodeOrder::Disk(host, kind, order) => {
+                let node = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
+                let disk = self.nodes.disk(Place { node, kind }).ok_or(Errno::ENODEV)?;
                 let reply = disk.obey(&order).map_err(errno)?;
                 for (loss, length, file) in disk.take_losses() {
                     let (now, file) = (self.kernel.now, file.as_os_str().as_encoded_bytes());
@@ -231,7 +253,8 @@ impl Supervisor {
 
     /// Returns whether a call changes the folder of a node.
     pub(super) fn changes_disk(&self, call: &Call) -> bool {
-        self.file_call(call).is_some()
+        self.access_of(call)
+            .is_some_and(|access| self.place_of(call, &access).is_some())
     }
 
     /// Looks at a call that has not waited yet.
@@ -241,7 +264,7 @@ impl Supervisor {
             .get(&call.thread)
             .map_or(0, |thread| thread.calls);
         if self.is_watcher(call.process) {
-            return Intercept::Answer;
+            return Intercept::Answer(None);
         }
 
         let held = self
@@ -250,12 +273,16 @@ impl Supervisor {
             .iter()
             .position(|it| it.thread == call.thread);
         let held = held.map(|index| self.nodes.held.swap_remove(index));
-        let file_call = self.file_call(call);
+        let access = self.access_of(call);
+        let place = access.as_ref().and_then(|it| self.place_of(call, it));
         let covers = match held.filter(|held| held.number == number) {
             Some(held) => held.covers,
             None => {
-                let delay = self.first_look(call, number, file_call.as_ref());
-                let covers = file_call.as_ref().map_or((0, 0), |it| self.begin_sync(it));
+                let placed = access.as_ref().zip(place);
+                let delay = self.first_look(call, number, placed);
+                let covers = placed.map_or((0, 0), |(access, place)| {
+                    self.nodes.begin_access(access, place)
+                });
                 if delay > 0 {
                     let thread = call.thread;
                     self.nodes.held.push(HeldCall {
@@ -269,22 +296,24 @@ impl Supervisor {
             }
         };
 
-        if let Some(file_call) = file_call {
-            if let Err(error) = self.tell_disk(call, &file_call, covers) {
-                return Intercept::Fail(error);
-            }
-            self.journal_disk(call, &file_call);
+        self.note_reading_outside(call);
+        match access {
+            // The disks learn of asynchronous requests one by one, as they are carried out.
+            Some(access) if call.number != libc::SYS_io_submit as u64 => self
+                .tell_disks(call, &access, place, covers)
+                .map_or_else(Intercept::Fail, Intercept::Answer),
+            _ => Intercept::Answer(None),
         }
-        Intercept::Answer
     }
 
     /// Lets traps spring and sets breakpoints. Returns how long the thread is held.
-    fn first_look(&mut self, call: &Call, number: u64, file_call: Option<&FileCall>) -> Time {
+    fn first_look(&mut self, call: &Call, number: u64, placed: Option<(&Access, Place)>) -> Time {
         let host = self
             .processes
             .get(&call.process)
             .map_or(NOWHERE, |it| it.host);
-        let is_sync = [libc::SYS_fsync, libc::SYS_fdatasync].contains(&(call.number as i64));
+        let is_sync = [libc::SYS_fsync, libc::SYS_fdatasync].contains(&(call.number as i64))
+            || placed.is_some_and(|(access, _)| access.scope().is_some());
         let slow = self.kernel.sync_delays.get(&host).filter(|_| is_sync);
         let mut delay = slow.copied().unwrap_or(0);
         let index = self.nodes.index_of(host);
@@ -297,10 +326,10 @@ impl Supervisor {
 
         let springing = &mut self.nodes.springing;
         let mut hits: Vec<_> = springing.extract_if(.., |it| it.0 == call.thread).collect();
-        let point = match file_call.filter(|file_call| file_call.node == index) {
-            Some(file_call) => {
-                delay = delay.saturating_add(self.duration_of(file_call));
-                file_call.point(&self.nodes.nodes[index])
+        let point = match placed.filter(|(_, place)| place.node == index) {
+            Some((access, place)) => {
+                delay = delay.saturating_add(self.nodes.duration_of(access, place));
+                self.nodes.point_of(access, place)
             }
             None => self.other_point(call, index),
         };

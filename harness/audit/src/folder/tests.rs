@@ -1,0 +1,178 @@
+//! Tests of the disk model on real files.
+
+use std::os::unix::fs::FileExt;
+
+use tribunal_engine::disk::BLOCK;
+
+use super::*;
+
+/// Returns a disk on the empty folder `root` in a place.
+fn disk_in(place: &Path) -> Folder {
+    let [root, trash] = ["root", "trash"].map(|name| place.join(name));
+    for folder in [&root, &trash] {
+        fs::create_dir_all(folder).unwrap();
+    }
+    Folder::new(root, trash)
+}
+
+fn sync(disk: &mut Folder, scope: SyncScope<'_>) -> io::Result<()> {
+    let last = disk.begin_sync(scope);
+    disk.end_sync(scope, last)
+}
+
+/// Runs commands on a disk, and returns the files after a power failure. Another host runs those that begin with `other`.
+fn left_after(commands: &str) -> String {
+    let place = tempfile::tempdir().unwrap();
+    let mut disk = disk_in(place.path());
+    let root = disk.root.clone();
+
+    for command in commands.split(", ") {
+        let mut before = |call: DiskCall<'_>| {
+            if command.starts_with("other ") {
+                disk.before_foreign(call, true);
+                return Ok(());
+            }
+            disk.before(call)
+        };
+        let words: Vec<_> = command.trim_start_matches("other ").split(' ').collect();
+        let paths: Vec<_> = words[1..].iter().map(|name| root.join(name)).collect();
+        let mut names = |removes| {
+            before(DiskCall::Names {
+                paths: &paths,
+                removes,
+            })
+        };
+        let file = &paths[0];
+        let done = match words[0] {
+            "create" => names(false).and_then(|()| fs::write(file, "")),
+            "mkdir" => names(false).and_then(|()| fs::create_dir(file)),
+            "rename" => names(true).and_then(|()| fs::rename(file, &paths[1])),
+            "remove" => {
+                names(true).and_then(|()| fs::remove_file(file).or_else(|_| fs::remove_dir(file)))
+            }
+            "map" => before(DiskCall::Map { file }),
+            "store" => fs::write(file, words[2]),
+            "write" => {
+                let told = before(DiskCall::Write {
+                    file,
+                    offset: 0,
+                    count: 1,
+                });
+                told.and_then(|()| fs::write(file, words[2]))
+            }
+            _ => sync(&mut disk, SyncScope::File(file)),
+        };
+        done.unwrap();
+    }
+
+    let order = DiskOrder::PowerFailure {
+        loss: DiskLoss::All,
+        seed: 0,
+    };
+    disk.obey(&serde_json::to_string(&order).unwrap()).unwrap();
+    let tree = disk.tree().unwrap();
+    let files = tree.files().into_iter().map(|(path, _)| {
+        let name = path.strip_prefix(&root).unwrap().display();
+        format!("{name}={}", fs::read_to_string(&path).unwrap())
+    });
+    files.collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_power_failure_restores_names_and_content() {
+    let log = "mkdir d, create d/log, write d/log 1, sync d/log";
+    let replaced = "create d/new, write d/new 2, sync d/new, rename d/new d/log";
+    for (more, left) in [
+        ("write d/log 2", "d/log=1"),
+        (replaced, "d/log=1 d/new=2"),
+        (&format!("{replaced}, sync d"), "d/log=2"),
+        (
+            "write d/log 2, remove d/log, remove d, mkdir d, create d/log",
+            "d/log=1",
+        ),
+        ("rename d e, create e/more, sync e/more", "d/log=1 d/more="),
+        (
+            "map d/log, store d/log 2, sync d/log, store d/log 3",
+            "d/log=2",
+        ),
+    ] {
+        assert_eq!(left_after(&format!("{log}, {more}")), left, "{more}");
+    }
+}
+
+#[test]
+fn a_power_failure_spares_what_another_host_has_built_on() {
+    for (commands, left) in [
+        (
+            "create a, write a 1, other create b, other write b 2",
+            "b=2",
+        ),
+        ("create a, write a 1, other write a 2", "a=2"),
+        ("create a, other write a 2, write a 3", "a=2"),
+        ("mkdir d, create d/a, other create d/b", "d/b="),
+        (
+            "create a, sync a, remove a, other create a, other write a 2",
+            "a=2",
+        ),
+        ("create a, map a, other map a, store a 2, write a 3", "a=3"),
+    ] {
+        assert_eq!(left_after(commands), left, "{commands}");
+    }
+}
+
+/// Compares the disk with a second copy of the file, which gets only the blocks that are synced.
+#[test]
+fn a_sync_of_a_range_saves_exactly_its_blocks() {
+    const LENGTH: u64 = 6 * BLOCK + 100;
+    // The part that is used lies behind a large hole.
+    const BASE: u64 = 1 << 32;
+
+    for seed in 0..200 {
+        let place = tempfile::tempdir().unwrap();
+        let mut disk = disk_in(place.path());
+        let file = &*disk.root.join("db");
+        let opened = File::create_new(file).unwrap();
+        opened.set_len(BASE + seed % 3 * LENGTH / 2).unwrap();
+        let content = || {
+            let mut bytes = read(&opened, BASE, LENGTH).unwrap();
+            bytes.resize(7 * BLOCK as usize, 0);
+            bytes
+        };
+
+        let (mut draw, mut durable) = (Draw::keyed(seed, Domain::Disk, 0, 0), content());
+        for step in 1..20 {
+            let from = draw.below(LENGTH);
+            let count = 1 + draw.below((LENGTH - from).min(2 * BLOCK));
+            let offset = BASE + from;
+            if draw.chance(50_000) {
+                disk.before(DiskCall::Map { file }).unwrap();
+            } else if draw.chance(600_000) {
+                disk.before(DiskCall::Write {
+                    file,
+                    offset,
+                    count,
+                })
+                .unwrap();
+                opened
+                    .write_all_at(&vec![step % 8; count as usize], offset)
+                    .unwrap();
+            } else {
+                sync(
+                    &mut disk,
+                    SyncScope::Range {
+                        file,
+                        start: offset,
+                        end: offset + count,
+                    },
+                )
+                .unwrap();
+                let blocks = (from / BLOCK * BLOCK) as usize
+                    ..(from + count).next_multiple_of(BLOCK) as usize;
+                durable[blocks.clone()].copy_from_slice(&content()[blocks]);
+            }
+        }
+
+        disk.power_failure(DiskLoss::All, 0).unwrap();
+        assert!(content() == durable, "seed {seed}");
+    }
+}

@@ -1,0 +1,115 @@
+//! Collects what the faults of a run have done, and what they could not reach.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+
+use tribunal_engine::conclusion::Omission;
+use tribunal_engine::coverage::Coverage;
+use tribunal_engine::evidence::Effect;
+use tribunal_engine::nemesis::Fault;
+use tribunal_histories::NodeId;
+use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
+
+use super::Cluster;
+use crate::Time;
+use crate::server::assertions::MESSAGES;
+use crate::server::config::claims::{CORRUPTION, SYNC_ERROR};
+use crate::server::disk::DiskOrder;
+use crate::world::host_of_node;
+
+/// Returns whether a file is one that programs read after a restart although it holds no data.
+fn is_bookkeeping(file: &str) -> bool {
+    const ENDINGS: [&str; 4] = [".lock", ".pid", ".pyc", MESSAGES];
+    const PARTS: [&str; 2] = ["/hsperfdata_", "/dev/shm/PostgreSQL."];
+
+    file.starts_with("/proc/")
+        || ENDINGS.iter().any(|ending| file.ends_with(ending))
+        || PARTS.iter().any(|part| file.contains(part))
+}
+
+impl Cluster {
+    /// Completes the evidence at the end of a run, and removes the disk faults that did nothing from its coverage.
+    pub(super) fn collect_evidence(&mut self, coverage: &mut Coverage) {
+        self.evidence.count(Effect::PowerFailures, 0);
+        self.evidence.count(Effect::DisksWiped, 0);
+        self.network.count_effects(&mut self.evidence);
+        self.check_schedule();
+        let asked = self.ask_disks();
+        self.needed(asked.map_err(|error| format!("cannot query the disks: {error}")));
+
+        let full = Fault::DiskFull {
+            nodes: BTreeSet::new(),
+        }
+        .kind();
+        let own = &self.plan.settings.tables.faults.own;
+        for (kind, effect) in [
+            (full, Effect::WritesRefused),
+            (SYNC_ERROR, Effect::SyncsFailed),
+            (CORRUPTION, Effect::SectorsCorrupted),
+        ] {
+            if let Some(faults) = coverage.faults.get_mut(kind)
+                && !own.iter().any(|(name, _)| name.get_ref() == kind)
+            {
+                faults.count = faults.count.min(self.evidence.effect(effect).unwrap_or(0));
+            }
+        }
+    }
+
+    fn ask_disks(&mut self) -> io::Result<()> {
+        for (node, disk) in &self.damages.disks {
+            self.evidence.add(&disk.order(&DiskOrder::Report)?.evidence);
+            self.evidence.omissions.extend(disk.omission.clone());
+
+            // A container has nothing else that survives a restart.
+            let server = &self.nodes[node.index()];
+            if self.plan.time != Time::Virtual || server.container.is_some() {
+                continue;
+            }
+            for (file, usage) in files_outside(host_of_node(*node))? {
+                let is_output =
+                    Path::new(&file).parent() == Some(&self.folder) && file.ends_with(".log");
+                let node = self.plan.settings.label(*node);
+                match usage {
+                    _ if is_bookkeeping(&file) => {}
+                    OutsideUse::ReadBack => {
+                        self.evidence.omit(Omission::DataOutsideDisk { node, file })
+                    }
+                    _ if is_output => {}
+                    _ => self.evidence.omit(Omission::FileOutsideDisk { node, file }),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Records if the run has lacked some of the faults that were planned for it.
+    fn check_schedule(&mut self) {
+        let count = |faults: &[(u64, Fault)]| faults.iter().filter(|it| !it.1.is_end()).count();
+        let earlier = self.plan.repeated.as_ref();
+        let planned = earlier.map_or(self.plan.schedule.len(), |earlier| count(&earlier.faults));
+        let injected = count(self.run_log.faults());
+        if injected < planned && self.failure.is_none() {
+            self.evidence
+                .omit(Omission::ScheduleIncomplete { injected, planned });
+        }
+    }
+
+    /// Records that a fault leaves the shared volumes alone, if its node has written to them.
+    pub(super) fn spare_shared_volumes(&mut self, node: NodeId, fault: &str) {
+        let mut shared = self
+            .damages
+            .disks
+            .iter()
+            .filter(|it| it.0 == node && it.1.is_shared());
+        let is_unused = shared.all(|(_, disk)| {
+            let report = disk.order(&DiskOrder::Sync);
+            report.is_ok_and(|report| report.evidence.effect(Effect::ChangesSeen) == Some(0))
+        });
+        if !is_unused {
+            self.evidence.omit(Omission::SharedVolumeSpared {
+                fault: fault.to_owned(),
+            });
+        }
+    }
+}

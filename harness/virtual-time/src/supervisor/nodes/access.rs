@@ -1,0 +1,286 @@
+//! Finds out which file a call changes or syncs, and how.
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::Seek;
+use std::ops::Range;
+use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
+
+use nix::fcntl::{FcntlArg, fcntl};
+use nix::libc;
+
+use crate::calls::{Buffers, Call, aio, seen_by};
+use crate::nodes::SyncScope;
+use crate::supervisor::{Supervisor, memory, system};
+
+/// `RWF_DSYNC` and `RWF_SYNC`.
+pub(crate) const DURABLE: u64 = 0x6;
+
+/// A change or a sync of a file.
+#[derive(Debug)]
+pub(super) struct Access {
+    /// The path of the file, without links. It may have been removed.
+    pub(super) name: PathBuf,
+    /// A path that leads to the file.
+    pub(super) file: PathBuf,
+    pub(super) action: Action,
+}
+
+#[derive(Debug)]
+pub(crate) enum Action {
+    /// Without an offset, it writes at the position of the descriptor.
+    Write {
+        descriptor: i32,
+        offset: Option<u64>,
+        count: u64,
+        /// True if the call itself asks for a sync.
+        syncs: bool,
+    },
+    Resize(u64),
+    Allocate {
+        end: u64,
+        grows: bool,
+    },
+    Names {
+        verb: &'static str,
+        /// The old name, for a rename.
+        from: Option<PathBuf>,
+        removes: bool,
+    },
+    Map,
+    Sync,
+    SyncRange(Range<u64>),
+    SyncAll,
+}
+
+impl Access {
+    /// Returns what it covers, if it is a sync.
+    pub(super) fn scope(&self) -> Option<SyncScope<'_>> {
+        let file = &self.file;
+        match self.action {
+            Action::Sync => Some(SyncScope::File(file)),
+            Action::SyncRange(Range { start, end }) => Some(SyncScope::Range { file, start, end }),
+            Action::SyncAll => Some(SyncScope::All),
+            _ => None,
+        }
+    }
+}
+
+/// Returns the path in an argument, with the links in its folder resolved.
+pub(super) fn named(call: &Call, folder: i32, argument: usize) -> Option<PathBuf> {
+    let text = memory::read_text(call.thread, call.arguments[argument]).ok()?;
+    let path = seen_by(call, folder, &text);
+    Some(
+        fs::canonicalize(path.parent()?)
+            .ok()?
+            .join(path.file_name()?),
+    )
+}
+
+/// Returns the file of a line of `/proc/PID/maps` and its bytes at some addresses, if they are in a shared mapping.
+fn mapped_part<'a>(line: &'a [u8], addresses: &Range<u64>) -> Option<(&'a [u8], Range<u64>)> {
+    let (head, path) = line.split_at(line.iter().position(|byte| *byte == b'/')?);
+    let mut fields = str::from_utf8(head).ok()?.split(' ');
+    let (start, end) = fields.next()?.split_once('-')?;
+    let is_shared = fields.next()?.ends_with('s');
+    let number = |text| u64::from_str_radix(text, 16).ok();
+    let (start, end, offset) = (number(start)?, number(end)?, number(fields.next()?)?);
+
+    let (from, to) = (addresses.start.max(start), addresses.end.min(end));
+    (is_shared && from < to).then(|| (path, from - start + offset..to - start + offset))
+}
+
+/// Returns what an `msync` covers. If it spans the mappings of several files, that is the whole disk.
+fn synced_memory(call: &Call) -> Option<(PathBuf, Action)> {
+    let [address, length, ..] = call.arguments;
+    let maps = fs::read(format!("/proc/{}/maps", call.thread)).ok()?;
+    let lines = maps.split(|byte| *byte == b'\n');
+    let mut parts =
+        lines.filter_map(|line| mapped_part(line, &(address..address.saturating_add(length))));
+
+    let (path, first) = parts.next()?;
+    let range = parts.try_fold(first, |all, (other, part)| {
+        (other == path).then(|| all.start.min(part.start)..all.end.max(part.end))
+    });
+    Some((
+        OsStr::from_bytes(path).into(),
+        range.map_or(Action::SyncAll, Action::SyncRange),
+    ))
+}
+
+/// Returns the descriptor that a call changes or syncs, and what it does.
+fn on_descriptor(call: &Call) -> Option<(i32, Action)> {
+    let [_, second, third, fourth, fifth, sixth] = call.arguments;
+    let write = |descriptor, offset, count, syncs| {
+        let action = Action::Write {
+            descriptor,
+            offset,
+            count,
+            syncs,
+        };
+        (descriptor, action)
+    };
+    let listed = || Some(Buffers::listed(call, second, third).ok()?.length() as u64);
+    let pointed = || {
+        memory::read_u64(call.thread, fourth)
+            .ok()
+            .filter(|_| fourth != 0)
+    };
+    let first = call.int(0);
+
+    Some(match call.number as i64 {
+        libc::SYS_write => write(first, None, third, false),
+        libc::SYS_writev => write(first, None, listed()?, false),
+        libc::SYS_pwrite64 => write(first, Some(fourth), third, false),
+        libc::SYS_pwritev => write(first, Some(fourth), listed()?, false),
+        libc::SYS_pwritev2 => {
+            let offset = Some(fourth).filter(|offset| *offset != u64::MAX);
+            write(first, offset, listed()?, sixth & DURABLE != 0)
+        }
+        libc::SYS_sendfile => write(first, None, fourth, false),
+        libc::SYS_splice | libc::SYS_copy_file_range => write(call.int(2), pointed(), fifth, false),
+        libc::SYS_ftruncate => (first, Action::Resize(second)),
+        libc::SYS_fallocate if call.int(1) & !libc::FALLOC_FL_KEEP_SIZE != 0 => {
+            write(first, Some(third), fourth, false)
+        }
+        libc::SYS_fallocate => {
+            let (end, grows) = (third.saturating_add(fourth), call.int(1) == 0);
+            (first, Action::Allocate { end, grows })
+        }
+        libc::SYS_fsync | libc::SYS_fdatasync => (first, Action::Sync),
+        libc::SYS_mmap
+            if call.int(3) & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == libc::MAP_SHARED =>
+        {
+            // The protection does not matter, because `mprotect` can change it unseen.
+            let (flags, _) = status_of(call.process, call.int(4))?;
+            (flags & libc::O_ACCMODE == libc::O_RDWR).then_some((call.int(4), Action::Map))?
+        }
+        libc::SYS_io_submit => aio::last_change(call)?,
+        _ => return None,
+    })
+}
+
+/// Returns the path that a call changes or syncs, and what it does.
+fn on_path(call: &Call) -> Option<(PathBuf, Action)> {
+    let here = |argument| named(call, libc::AT_FDCWD, argument);
+    let at = |argument: usize| named(call, call.int(argument - 1), argument);
+    let names = |verb, from, removes| Action::Names {
+        verb,
+        from,
+        removes,
+    };
+    let open = |flags: i32, path: &dyn Fn() -> Option<PathBuf>| {
+        let path = (flags & (libc::O_CREAT | libc::O_TRUNC) != 0).then(path)??;
+        match fs::canonicalize(&path) {
+            Ok(path) => (flags & libc::O_TRUNC != 0).then_some((path, Action::Resize(0))),
+            Err(_) => Some((path, names("creating", None, false))),
+        }
+    };
+
+    Some(match call.number as i64 {
+        libc::SYS_open => open(call.int(1), &|| here(0))?,
+        libc::SYS_openat => open(call.int(2), &|| at(1))?,
+        libc::SYS_creat => open(libc::O_CREAT | libc::O_TRUNC, &|| here(0))?,
+        libc::SYS_truncate => (
+            fs::canonicalize(here(0)?).ok()?,
+            Action::Resize(call.arguments[1]),
+        ),
+        libc::SYS_mkdir => (here(0)?, names("creating", None, false)),
+        libc::SYS_mkdirat => (at(1)?, names("creating", None, false)),
+        libc::SYS_link | libc::SYS_symlink => (here(1)?, names("linking", None, false)),
+        libc::SYS_linkat => (at(3)?, names("linking", None, false)),
+        libc::SYS_symlinkat => (at(2)?, names("linking", None, false)),
+        libc::SYS_unlink | libc::SYS_rmdir => (here(0)?, names("removing", None, true)),
+        libc::SYS_unlinkat => (at(1)?, names("removing", None, true)),
+        libc::SYS_rename => (here(1)?, names("renaming to", here(0), true)),
+        libc::SYS_renameat | libc::SYS_renameat2 => (at(3)?, names("renaming to", at(1), true)),
+        libc::SYS_msync if call.int(2) & libc::MS_SYNC != 0 => synced_memory(call)?,
+        _ => return None,
+    })
+}
+
+impl Supervisor {
+    /// Returns what a call does to a file, if anything. Of several asynchronous requests, that is the last.
+    pub(super) fn access_of(&self, call: &Call) -> Option<Access> {
+        if self.nodes.nodes.is_empty() {
+            return None;
+        }
+        if let Some((descriptor, action)) = on_descriptor(call) {
+            return self.access_through(call, descriptor, action);
+        }
+
+        let (name, action) = match call.number as i64 {
+            libc::SYS_sync | libc::SYS_syncfs => {
+                (self.folder_of(self.host_of(call))?, Action::SyncAll)
+            }
+            _ => on_path(call)?,
+        };
+        Some(self.behind_mounts(name.clone(), name, action))
+    }
+
+    /// Returns the access to the file of a descriptor, unless that is a socket or another object.
+    pub(super) fn access_through(
+        &self,
+        call: &Call,
+        descriptor: i32,
+        action: Action,
+    ) -> Option<Access> {
+        if self.object_of(call, descriptor as u64).is_some() {
+            return None;
+        }
+        let file = PathBuf::from(format!("/proc/{}/fd/{descriptor}", call.thread));
+        Some(self.behind_mounts(fs::read_link(&file).ok()?, file, action))
+    }
+
+    /// Replaces the paths of a call in a container by those at which its changes are stored.
+    fn behind_mounts(&self, name: PathBuf, file: PathBuf, mut action: Action) -> Access {
+        let is_name = matches!(action, Action::Names { .. });
+        let Some(upper) = self.containers.upper(&name, is_name) else {
+            return Access { name, file, action };
+        };
+        if let Action::Names { from, .. } = &mut action {
+            *from = from
+                .take()
+                .and_then(|from| self.containers.upper(&from, true));
+        }
+
+        // Only its descriptor leads to a file that was removed.
+        let is_there = is_name || upper.exists();
+        let file = if is_there { upper.clone() } else { file };
+        Access {
+            name: upper,
+            file,
+            action,
+        }
+    }
+}
+
+/// Returns the flags and the position of an open file.
+pub(super) fn status_of(process: i32, descriptor: i32) -> Option<(i32, u64)> {
+    let mut file = File::from(system::copy_descriptor(process, descriptor).ok()?);
+    Some((
+        fcntl(&file, FcntlArg::F_GETFL).ok()?,
+        file.stream_position().ok()?,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_become_offsets_in_a_shared_file() {
+        let shared = b"7000-a000 rw-s 00020000 00:2b 17     /my data/db";
+        let part = |line, addresses| mapped_part(line, &addresses);
+        assert_eq!(
+            part(shared, 0x8000..0xf000),
+            Some((&b"/my data/db"[..], 0x21000..0x23000))
+        );
+        assert_eq!(part(shared, 0xa000..0xb000), None);
+        assert_eq!(
+            part(b"7000-a000 rw-p 00000000 00:2b 17 /db", 0x7000..0x8000),
+            None
+        );
+    }
+}
