@@ -53,7 +53,7 @@ pub(crate) enum ContainerOrder {
 }
 
 /// Copies each line that is written to `file` to the end of `log`, as `MICROSECONDS HOST LINE`. The time counts from the
-/// [beginning](hosts::begin) of the test. So no line is lost if programs empty or overwrite the file.
+/// [beginning](hosts::begin) of the test. So no line is lost if programs empty, overwrite or replace the file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tap {
     pub file: PathBuf,

@@ -17,6 +17,7 @@ use crate::supervisor::{Supervisor, memory};
 impl Supervisor {
     /// Notes that a call is about to modify an open file, if it is such a call.
     pub(crate) fn note_writing(&mut self, call: &Call) {
+        self.refresh_taps(call);
         let descriptor = match call.number as i64 {
             libc::SYS_write
             | libc::SYS_writev
@@ -24,7 +25,7 @@ impl Supervisor {
             | libc::SYS_pwritev
             | libc::SYS_pwritev2 => call.int(0),
             libc::SYS_ftruncate | libc::SYS_fallocate | libc::SYS_sendfile => call.int(0),
-            libc::SYS_copy_file_range => call.int(2),
+            libc::SYS_copy_file_range | libc::SYS_splice => call.int(2),
             _ => return,
         };
         if self.object_of(call, descriptor as u64).is_none()
@@ -37,6 +38,7 @@ impl Supervisor {
     /// Notes that a call has opened a file that it may have created or emptied. A new file also changes its folder.
     pub(crate) fn note_created(&mut self, call: &Call, descriptor: i32, is_new: bool) {
         self.touch_descriptor(call, descriptor);
+        self.tap_new_file(call);
         if is_new
             && let Ok(path) = fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread))
             && let Some(folder) = path.parent()
