@@ -103,6 +103,14 @@ pub(crate) struct Recipe {
 /// for before this run has a directory, because from then on `latest` is this run.
 pub static ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(|| {
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
+    for argument in &mut arguments {
+        if let Some((EARLIER_RUN, run)) = argument.split_once('=')
+            && let Ok(directory) = fs::canonicalize(run)
+        {
+            *argument = format!("{EARLIER_RUN}={}", directory.display());
+        }
+    }
+
     let mut flags = arguments.iter();
     if let Some(place) = flags.position(|argument| argument == EARLIER_RUN)
         && let Some(run) = arguments.get_mut(place + 1)

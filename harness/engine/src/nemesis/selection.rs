@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
+use super::DiskLoss;
 use super::families::{LATE, PRIMARIES};
 use super::leases::Kind;
 use super::patience::{RealTime, Turns};
@@ -180,10 +181,20 @@ impl Family {
 impl Selection {
     /// Returns the families to which these faults belong. Several families kill nodes; of these it is `kill`.
     pub fn of_faults<'a>(faults: impl IntoIterator<Item = &'a Fault>) -> Self {
-        let kinds: BTreeSet<_> = faults.into_iter().map(Fault::kind).collect();
+        // Three families have faults of the kind "kill".
+        let name_of = |fault: &Fault| match fault {
+            Fault::Kill {
+                loss: DiskLoss::Disk,
+                ..
+            } => "wipe",
+            Fault::Kill { loss, .. } if *loss != DiskLoss::Nothing => "disk",
+            Fault::DiskSlow { .. } => "disk:slow",
+            _ => fault.kind(),
+        };
+        let kinds: BTreeSet<_> = faults.into_iter().map(name_of).collect();
         let family = |kind: &&str| {
-            let families = all_families().filter(|family| family.strikes.contains(kind));
-            families.min_by_key(|family| family.name != *kind)
+            let named = kind.parse::<Self>().ok().and_then(|it| it.families().pop());
+            named.or_else(|| all_families().find(|family| family.strikes.contains(kind)))
         };
         let families = kinds
             .iter()
