@@ -36,6 +36,8 @@ pub enum Effect {
     MessagesDisturbed,
     /// A self-test interfered with an operation.
     OperationsSabotaged,
+    /// A read succeeded while a self-test kept all nodes down.
+    ReadsWithoutNodes,
 }
 
 /// The evidence of one run, or of several.

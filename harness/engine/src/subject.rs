@@ -157,6 +157,8 @@ pub struct Description {
     pub checks_liveness: bool,
     /// What a valid verdict claims, if the clients' history is not checked.
     pub claim: Option<&'static str>,
+    /// Properties of the user that must have something to check in some run.
+    pub required_properties: Vec<&'static str>,
     /// Probes that some run must hit.
     pub required_probes: Vec<&'static str>,
     /// Probes that some run must hit, but only in a sweep of thousands of runs.
@@ -184,6 +186,7 @@ impl Description {
             properties: &[],
             checks_liveness: false,
             claim: None,
+            required_properties: Vec::new(),
             required_probes: Vec::new(),
             rare_probes: &[],
             requires_coverage: false,

@@ -238,6 +238,15 @@ pub(super) fn gaps(
 
     if let Some(subject) = described.first() {
         doubts.extend(missing_disk_faults(subject, totals));
+        for name in subject
+            .required_properties
+            .iter()
+            .filter(|name| !totals.has_exercised(name))
+        {
+            let text =
+                format!("“{name}” never had anything to check: correct its pattern, or run longer");
+            doubts.push(Doubt::Gap(Gap::new(Topic::Operations, text)));
+        }
     }
     if described.iter().any(|subject| subject.has_faults) && totals.injected_faults().is_empty() {
         doubts.retain(|doubt| doubt.topic() != Some(Topic::Faults));

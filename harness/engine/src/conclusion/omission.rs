@@ -39,6 +39,8 @@ pub enum Omission {
     },
     /// A run had only some of the faults of its schedule.
     ScheduleIncomplete { injected: usize, planned: usize },
+    /// A signal could not be sent to a node on another machine.
+    SignalNotSent { why: String },
     /// The audit fell back from virtual time to real time.
     RealTime { why: String },
     /// The audit fell back from network namespaces to loopback.
@@ -50,6 +52,12 @@ pub enum Omission {
     OperationsLeft { begun: usize, listed: usize },
     /// The program that lists the operations had not ended after this many lines.
     OperationsUnread { read: usize },
+    /// No client got an answer to one of the final operations.
+    FinalOperationFailed { operation: String },
+    /// A node emptied its log. `has_properties` is true if the user has properties about its lines.
+    LogTruncated { has_properties: bool },
+    /// A node reported a defect, which does not count because a disk was full or failed.
+    DefectExcused { line: String },
     /// A run began although no program had reported the end of the setup.
     SetupNotReported { waited_s: u64 },
     /// The assertions in the sources of a group of nodes could not be listed.
@@ -67,9 +75,12 @@ impl Omission {
             Self::DataOutsideDisk { .. }
             | Self::DiskUnused
             | Self::ChangeNotTracked { .. }
+            | Self::SignalNotSent { .. }
             | Self::SharedMapping
             | Self::SharedVolumeSpared { .. }
             | Self::ScheduleIncomplete { .. } => Some(Topic::Faults),
+            Self::FinalOperationFailed { .. } => Some(Topic::Nodes),
+            Self::LogTruncated { has_properties } => has_properties.then_some(Topic::Operations),
             Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
             Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),
             Self::LivenessNotReplayed => Some(Topic::Nodes),
@@ -78,6 +89,7 @@ impl Omission {
             | Self::CoarseSyncs
             | Self::SyncsNotSeen { .. }
             | Self::SharedFileSynced
+            | Self::DefectExcused { .. }
             | Self::RealTime { .. }
             | Self::Loopback { .. }
             | Self::OptionUnused { .. }

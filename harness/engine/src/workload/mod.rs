@@ -28,7 +28,8 @@ use crate::generator::{Call, Context, Generator, deferred, seq, sleep};
 use crate::spelling;
 
 pub use entry::{Entry, Operations, Options, System, USUAL};
-use operations::retried;
+#[doc(hidden)]
+pub use operations::retried;
 pub use probe::Probe;
 pub use transactions::TransactionShape;
 

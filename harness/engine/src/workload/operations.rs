@@ -9,7 +9,7 @@ use crate::generator::{Call, Generator, calls, once, seq};
 const FINAL_READS_MAX: usize = 10;
 
 /// Makes one call after another, and repeats each until it succeeds.
-pub(super) fn retried(calls: impl IntoIterator<Item = Call>) -> Box<dyn Generator> {
+pub fn retried(calls: impl IntoIterator<Item = Call>) -> Box<dyn Generator> {
     let again = |call| once(call).repeat().until_ok().limit(FINAL_READS_MAX);
     seq(calls.into_iter().map(again))
 }

@@ -26,6 +26,7 @@ pub fn effects(evidence: &Evidence, had_partitions: bool) -> Option<Fact> {
             Effect::SectorsCorrupted => ("sector", "corrupted"),
             Effect::MessagesDisturbed => ("message", "hit by packet faults"),
             Effect::OperationsSabotaged => ("operation", "sabotaged"),
+            Effect::ReadsWithoutNodes => ("read", "answered while all nodes were down"),
         };
         Some(format!("{} {verb}", counted(*count, noun)))
     };

@@ -40,7 +40,8 @@ pub(super) fn describe(omission: &Omission) -> String {
             "a run had only {injected} of its {}: raise --time-limit or --ops, and check that they do not overlap",
             counted(*planned as u64, "scheduled fault")
         ),
-        Omission::RealTime { why } => format!("without virtual time, no fault was aimed at a system call ({why})"),
+        Omission::SignalNotSent { why } => format!("a node could not be killed or paused: {why}"),
+        Omission::RealTime { why } => format!("the audit fell back to real time, which varies the timing less: {why}"),
         Omission::Loopback { why } => format!("without network namespaces, faults affect only TCP ({why})"),
         Omission::OptionUnused { option, why } => format!("`{option}` had no effect: {why}"),
 
@@ -53,6 +54,13 @@ pub(super) fn describe(omission: &Omission) -> String {
             "the workload's program was stopped after {}: any final operations must come before that",
             counted(*read as u64, "line")
         ),
+        Omission::FinalOperationFailed { operation } => {
+            format!("after the faults, no client got an answer to `{operation}`")
+        }
+        Omission::LogTruncated { .. } => {
+            "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`".to_owned()
+        }
+        Omission::DefectExcused { line } => format!("a run had disk errors, so this report was ignored: {line}"),
         Omission::SetupNotReported { waited_s } => format!(
             "no program sent antithesis_setup within {waited_s} s, so runs began without it: set template.wait_for_setup"
         ),
