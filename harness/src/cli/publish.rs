@@ -34,6 +34,8 @@ pub(crate) struct Publisher<'a> {
     pub(crate) runs: u64,
     /// The JUnit test cases, if there should not be one for each property.
     pub(crate) cases: Option<Vec<TestCase>>,
+    /// Further fields of the conclusion in `verdict.json`.
+    pub(crate) details: Vec<(&'static str, Value)>,
     /// Further parts of the page.
     pub(crate) extra: Markup,
     /// The lines for `--message-format json`, if the command has its own. The default is the content of `verdict.json`.
@@ -69,6 +71,7 @@ impl<'a> Publisher<'a> {
             findings: Vec::new(),
             runs: 1,
             cases: None,
+            details: Vec::new(),
             extra: Markup::default(),
             json: None,
         }
@@ -143,7 +146,7 @@ impl<'a> Publisher<'a> {
             .extend(self.args.expectation(report.status.answer()));
 
         let is_unknown = report.status.answer() == Answer::Unknown;
-        let verdict = json!({
+        let mut verdict = json!({
             "conclusion": {
                 "answer": report.status.answer(),
                 "headline": report.headline,
@@ -156,6 +159,10 @@ impl<'a> Publisher<'a> {
             "findings": self.findings,
             "exit_code": exit.code(),
         });
+        for (name, value) in self.details {
+            verdict["conclusion"][name] = value;
+        }
+
         let ending = Ending {
             verdict: &verdict,
             extra: self.extra,

@@ -9,7 +9,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tribunal_engine::nemesis::Fault;
+use tribunal_engine::nemesis::{Fault, Selection};
+use tribunal_histories::NodeId;
+
+use super::config::claims::register_named;
 
 /// The faults of an earlier run.
 #[derive(Clone, Debug)]
@@ -31,7 +34,7 @@ pub(super) fn keep(folder: &Path, faults: &[(u64, Fault)]) {
 
 impl EarlierFaults {
     /// Reads the faults of a run, given by its directory, or by the folder of one of its seeds. Of several seeds it is
-    /// the first.
+    /// that of the first failure, or else the first.
     ///
     /// # Errors
     /// If the run does not exist, or saved no faults.
@@ -48,6 +51,54 @@ impl EarlierFaults {
         let run = run.to_owned();
         Ok(Self { run, faults })
     }
+
+    /// Returns the families of the faults.
+    ///
+    /// # Errors
+    /// If a cluster of this many nodes cannot have them.
+    pub fn selection(&self, count: usize) -> Result<Selection, String> {
+        for (_, fault) in &self.faults {
+            if let Fault::Own { fault, .. } = fault {
+                register_named(fault.name);
+                if fault.name.parse::<Selection>().is_err() {
+                    return Err(format!(
+                        "the subject file no longer defines the fault `{fault}`"
+                    ));
+                }
+            }
+            if let Some(node) = nodes_of(fault)
+                .into_iter()
+                .find(|node| node.index() >= count)
+            {
+                return Err(format!(
+                    "a fault hits {node}, which this cluster lacks; use the same `--nodes`"
+                ));
+            }
+        }
+        Ok(Selection::of_faults(
+            self.faults.iter().map(|(_, fault)| fault),
+        ))
+    }
+}
+
+fn nodes_of(fault: &Fault) -> Vec<NodeId> {
+    match fault {
+        Fault::Partition(grudge) => grudge.links().flat_map(<[_; 2]>::from).collect(),
+        Fault::Kill { nodes, .. }
+        | Fault::Pause { nodes }
+        | Fault::ClockRate { nodes, .. }
+        | Fault::ClockBump { nodes, .. }
+        | Fault::DiskSlow { nodes, .. }
+        | Fault::DiskFull { nodes }
+        | Fault::Own { nodes, .. } => nodes.iter().copied().collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn failing_seed(run: &Path) -> Option<u64> {
+    let verdict: serde_json::Value =
+        serde_json::from_slice(&fs::read(run.join("verdict.json")).ok()?).ok()?;
+    verdict["findings"][0]["seed"].as_u64()
 }
 
 fn file_of(run: &Path) -> Option<PathBuf> {
@@ -61,5 +112,8 @@ fn file_of(run: &Path) -> Option<PathBuf> {
         let file = entry.path().join(FILE);
         file.is_file().then_some((seed, file))
     });
-    seeds.min().map(|(_, file)| file)
+    let failing = failing_seed(run);
+    seeds
+        .min_by_key(|(seed, _)| (Some(*seed) != failing, *seed))
+        .map(|(_, file)| file)
 }

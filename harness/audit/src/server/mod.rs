@@ -16,6 +16,7 @@
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
 //! | `search` | the faults of virtual time, which overlap and are aimed at calls |
+//! | `self_test` | plants bugs in a subject, to see whether its test notices them |
 //! | `plan`, `run`, `judge` | the parameters of a run, the run itself, and its verdict |
 
 #![expect(
@@ -41,6 +42,7 @@ mod plugins;
 mod process;
 mod run;
 mod search;
+pub mod self_test;
 mod subject;
 mod test_template;
 

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use tribunal_checkers::Limits;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_checkers::verdict::Judgement;
+use tribunal_engine::conclusion::Omission;
 use tribunal_engine::nemesis::{
     Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };
@@ -23,6 +24,7 @@ use super::config::settings::Settings;
 use super::earlier_faults::EarlierFaults;
 use super::network::NetworkKind;
 use super::search::SearchOptions;
+use super::self_test::Trial;
 use crate::live::capabilities;
 use crate::{Availability, Time};
 
@@ -65,6 +67,10 @@ pub struct Plan {
     pub search: SearchOptions,
     /// The cluster of the first run, which is started before anything else.
     pub first: FirstCluster,
+    /// What all runs leave out.
+    pub omissions: Vec<Omission>,
+    /// Its part in a self-test, if it has one.
+    pub trial: Option<Trial>,
 }
 
 impl Plan {

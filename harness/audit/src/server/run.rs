@@ -10,7 +10,7 @@ use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::{phases, sleep};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::drive::{Driven, Options, drive};
-use tribunal_histories::EventRecord;
+use tribunal_histories::{EventRecord, Kind};
 
 use super::assertions::Received;
 use super::cluster::Cluster;
@@ -66,7 +66,7 @@ pub(super) fn make(
     stop: &dyn Fn() -> bool,
 ) -> Result<EndedRun, Box<Verdict>> {
     let mut cluster = started(plan, seed, stop).map_err(|why| Box::new(failed(why)))?;
-    let workload = match cluster.workload() {
+    let (workload, listing) = match cluster.workload() {
         Ok(workload) => workload,
         Err(why) => {
             cluster.stop();
@@ -98,7 +98,15 @@ pub(super) fn make(
         &driven,
         plan.threads(),
     );
+
+    if let Some(healed_after) = driven.healed_after {
+        let events = cluster.run_log.events()[..healed_after].iter();
+        let begun = events.filter(|event| event.kind == Kind::Invoke).count();
+        cluster.evidence.omissions.extend(listing.omission(begun));
+    }
     cluster.end(&mut driven.faults);
+    cluster.await_late_setup(stop);
+    cluster.read_while_down(stop);
     cluster.stop();
     Ok(EndedRun::new(cluster, driven))
 }

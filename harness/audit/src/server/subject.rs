@@ -41,6 +41,7 @@ impl Subject for Plan {
         Description {
             claim: (!self.has_clients()).then_some("all assertions hold"),
             has_faults: !matches!(self.nemesis, Selection::None),
+            omissions: self.omissions.clone(),
             required_probes: self
                 .settings
                 .output
@@ -52,6 +53,7 @@ impl Subject for Plan {
                 clients: self.options.concurrency,
                 nodes: self.nodes,
             }),
+            required_properties: self.settings.output.agree.iter().map(|it| it.0).collect(),
             ..Description::new(SUBJECT, demands)
         }
     }

@@ -1,13 +1,15 @@
 //! Receives the assertions of programs that use an SDK of Antithesis, or that write its lines of JSON themselves.
 //!
 //! Each node gets a folder with the file `sdk.jsonl`, and variables that name it. In a world, the supervisor copies
-//! each line that is written there to `assertions.log`, with its time. In real time, the files themselves are read.
+//! each line that is written there to `assertions.log`, with its time. In real time, each start of a node or test
+//! command gets a new folder, because SDKs empty their file, and `live` reads the files themselves.
 //! `messages` interprets the lines.
 
+mod live;
 mod messages;
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, Read, Seek};
+use std::io::{self, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -16,7 +18,9 @@ use tribunal_histories::{NodeId, SortedMap};
 use tribunal_virtual_time::containers::{self, Tap};
 use tribunal_virtual_time::hosts::NOWHERE;
 
+use self::live::LiveFiles;
 pub(super) use self::messages::{Failed, Received};
+use super::process::program::ProgramStart;
 use crate::Time;
 use crate::world::{host_of_node, node_on};
 
@@ -36,20 +40,15 @@ const STOP_FAULTS: (&str, &str) = (
      sleep 0.05 2> /dev/null || true\n",
 );
 
-/// A file that grows.
-struct Tail {
-    file: File,
-    /// The last line, until it is complete.
-    unfinished: Vec<u8>,
-    /// The node that writes the file, unless each line says so.
-    node: Option<NodeId>,
-}
-
 /// The channels of a run.
 pub(super) struct Channels {
     folder: PathBuf,
     time: Time,
-    tails: Vec<Tail>,
+    /// In a world, the copy of all lines.
+    log: Option<File>,
+    /// In real time, the files, and their number.
+    live: Option<LiveFiles>,
+    opened: usize,
     pub(super) received: Received,
 }
 
@@ -65,13 +64,27 @@ pub(super) fn variables(channel: &Path) -> SortedMap<String, String> {
         .into()
 }
 
+/// Creates the folder of a channel, and returns its file for messages.
+fn create(folder: &Path) -> io::Result<PathBuf> {
+    let (file, script) = (folder.join(MESSAGES), folder.join(STOP_FAULTS.0));
+    fs::create_dir_all(folder)?;
+    fs::write(&file, "")?;
+    fs::write(&script, STOP_FAULTS.1)?;
+    // In real time, a server may change its user.
+    fs::set_permissions(&file, Permissions::from_mode(0o666))?;
+    fs::set_permissions(&script, Permissions::from_mode(0o755))?;
+    Ok(file)
+}
+
 impl Channels {
     /// `folder` is that of the run.
     pub(super) fn new(folder: &Path, time: Time) -> Self {
         Self {
             folder: folder.to_owned(),
             time,
-            tails: Vec::new(),
+            log: None,
+            live: None,
+            opened: 0,
             received: Received::default(),
         }
     }
@@ -82,80 +95,86 @@ impl Channels {
         self.folder.join(CHANNELS).join(name)
     }
 
-    /// Creates a channel.
+    /// In a world, creates the channel of a node, or of the test commands that run as clients.
     pub(super) fn open(&mut self, node: Option<NodeId>) -> io::Result<()> {
-        let folder = self.of(node);
-        let (file, script) = (folder.join(MESSAGES), folder.join(STOP_FAULTS.0));
-        fs::create_dir_all(&folder)?;
-        fs::write(&file, "")?;
-        fs::write(&script, STOP_FAULTS.1)?;
-        // In real time, a server may change its user.
-        fs::set_permissions(&file, Permissions::from_mode(0o666))?;
-        fs::set_permissions(&script, Permissions::from_mode(0o755))?;
+        if self.time != Time::Virtual {
+            return Ok(());
+        }
 
-        let (read, node) = if self.time == Time::Virtual {
-            let (host, log) = (node.map_or(NOWHERE, host_of_node), self.folder.join(LOG));
-            containers::tap(Tap {
-                file,
-                host,
-                log: log.clone(),
-            })?;
-            if !self.tails.is_empty() {
-                return Ok(());
-            }
+        let file = create(&self.of(node))?;
+        let (host, log) = (node.map_or(NOWHERE, host_of_node), self.folder.join(LOG));
+        containers::tap(Tap {
+            file,
+            host,
+            log: log.clone(),
+        })?;
+        if self.log.is_none() {
             fs::write(&log, "")?;
-            (log, None)
-        } else {
-            (file, node)
-        };
-        self.tails.push(Tail {
-            file: File::open(read)?,
-            unfinished: Vec::new(),
-            node,
-        });
-        Ok(())
-    }
-
-    /// Reads the new lines. `now_us` is their time, unless they have their own.
-    pub(super) fn poll(&mut self, now_us: u64) -> io::Result<()> {
-        let is_virtual = self.time == Time::Virtual;
-        for tail in &mut self.tails {
-            // A program may have emptied its file.
-            if !is_virtual && tail.file.metadata()?.len() < tail.file.stream_position()? {
-                tail.file.rewind()?;
-            }
-            // Through `take`, an empty file costs one call.
-            (&tail.file)
-                .take(u64::MAX)
-                .read_to_end(&mut tail.unfinished)?;
-
-            let end = tail
-                .unfinished
-                .iter()
-                .rposition(|byte| *byte == b'\n')
-                .map_or(0, |last| last + 1);
-            let complete: Vec<u8> = tail.unfinished.drain(..end).collect();
-            for line in String::from_utf8_lossy(&complete).lines() {
-                let stamped = || {
-                    let mut parts = line.splitn(3, ' ');
-                    Some((
-                        parts.next()?.parse().ok()?,
-                        node_on(parts.next()?.parse().ok()?),
-                        parts.next()?,
-                    ))
-                };
-                let (at_us, node, line) = stamped()
-                    .filter(|_| is_virtual)
-                    .unwrap_or((now_us, tail.node, line));
-                self.received.take(line, node, at_us);
-            }
+            self.log = Some(File::open(log)?);
         }
         Ok(())
     }
 
+    /// In real time, gives a program that is about to start a channel of its own.
+    pub(super) fn renew(
+        &mut self,
+        node: Option<NodeId>,
+        start: &mut ProgramStart,
+    ) -> Result<(), String> {
+        if self.time == Time::Virtual || start.remote.is_some() {
+            return Ok(());
+        }
+
+        self.opened += 1;
+        let folder = self.of(node).join(self.opened.to_string());
+        let followed = create(&folder).and_then(|_| {
+            let live = self.live.take().map_or_else(LiveFiles::new, Ok)?;
+            self.live.insert(live).add(&folder, node)
+        });
+        for (name, path) in variables(&folder) {
+            // A value that the subject file has set stays.
+            let is_ours = |old: &String| Path::new(old).starts_with(self.of(node));
+            if start.environment.get(&name).is_none_or(is_ours) {
+                start.environment.insert(name, path);
+            }
+        }
+        followed.map_err(|error| format!("cannot set up the file for assertions: {error}"))
+    }
+
+    /// Reads the new lines. `now_us` is their time, unless they have their own.
+    pub(super) fn poll(&mut self, now_us: u64) -> io::Result<()> {
+        if let Some(live) = &mut self.live {
+            live.poll(&mut |line, node| self.received.take(line, node, now_us))?;
+        }
+
+        let mut lines = Vec::new();
+        if let Some(log) = &self.log {
+            // Through `take`, an empty file costs one call. The supervisor writes only whole lines.
+            log.take(u64::MAX).read_to_end(&mut lines)?;
+        }
+        for line in String::from_utf8_lossy(&lines).lines() {
+            let stamped = || {
+                let mut parts = line.splitn(3, ' ');
+                Some((
+                    parts.next()?.parse().ok()?,
+                    node_on(parts.next()?.parse().ok()?),
+                    parts.next()?,
+                ))
+            };
+            let (at_us, node, line) = stamped().unwrap_or((now_us, None, line));
+            self.received.take(line, node, at_us);
+        }
+        Ok(())
+    }
+
+    /// Returns whether a message may have been overwritten before it was read.
+    pub(super) fn may_have_lost(&self) -> bool {
+        self.live.as_ref().is_some_and(LiveFiles::may_have_lost)
+    }
+
     /// Removes the channels. In real time, they stay if they are the only copy of any messages.
     pub(super) fn close(&mut self) {
-        self.tails.clear();
+        (self.log, self.live) = (None, None);
         if self.time == Time::Virtual || self.received.assertions.is_empty() {
             // A folder that remains does no harm.
             let _ = fs::remove_dir_all(self.folder.join(CHANNELS));

@@ -58,8 +58,17 @@ pub(super) fn request(
     Ok(format!("{head}Content-Length: {}\r\n\r\n{body}", body.len()).into_bytes())
 }
 
-/// Reads the reply to the only request in flight. Also returns whether the connection can be used again.
-pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, bool)> {
+/// What follows a reply on its connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum After {
+    StaysOpen,
+    Closes,
+    /// The reply had no length, and ended with the connection. A server that dies ends it in the same way.
+    Unframed,
+}
+
+/// Reads the reply to the only request in flight.
+pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, After)> {
     let mut reader = BufReader::new(stream.take(REPLY_BYTES_MAX));
     let head = loop {
         let head = Head::read(&mut reader)?;
@@ -70,7 +79,11 @@ pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, bool)> {
     };
 
     let mut body = Vec::new();
-    let mut stays_open = head.stays_open;
+    let mut after = if head.stays_open {
+        After::StaysOpen
+    } else {
+        After::Closes
+    };
     match head.length {
         _ if matches!(head.status, 204 | 304) => {}
         _ if head.is_chunked => loop {
@@ -89,7 +102,10 @@ pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, bool)> {
         Some(length) => read_exactly(&mut reader, length, &mut body)?,
         None => {
             reader.read_to_end(&mut body)?;
-            stays_open = false;
+            if reader.get_ref().limit() == 0 {
+                return Err(io::Error::other("the reply is longer than 16 MiB"));
+            }
+            after = After::Unframed;
         }
     }
 
@@ -102,7 +118,7 @@ pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, bool)> {
             message: text,
         },
     };
-    Ok((reply, stays_open))
+    Ok((reply, after))
 }
 
 /// What the status line and the headers say about a response.

@@ -40,6 +40,7 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
             workload: WATCH,
             variables,
             connection: None,
+            was_unframed: false,
             timeout: Some(TIMEOUT),
         };
         clients.push((node, client, String::new()));

@@ -26,6 +26,7 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
 
+use self::http::After;
 use self::reply::{Reply, ReplyPath, is_set};
 use self::request::{Placeholders, is_of_operation};
 use super::config::client::{OperationTable, templates};
@@ -90,6 +91,7 @@ pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> 
         workload,
         variables,
         connection: None,
+        was_unframed: false,
         timeout: None,
     };
 
@@ -106,6 +108,8 @@ struct Client<'a> {
     /// Names of placeholders, each followed by its value.
     variables: &'a [String],
     connection: Option<TcpStream>,
+    /// True if the last reply ended with its connection.
+    was_unframed: bool,
     /// The time to wait for the server. Operations need no limit, because the audit has its own.
     timeout: Option<Duration>,
 }
@@ -133,13 +137,19 @@ impl Client<'_> {
 
         // A read has no effect in any case.
         let is_read = super::cluster::codec::READS.contains(&function);
-        match result {
+        let mut line = match result {
             Ok(value) => json!({"type": "ok", "value": value}),
             Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),
             Err(Error::Definite(why) | Error::Indeterminate(why)) => {
                 json!({"type": "fail", "error": why})
             }
+        };
+
+        // Only the audit knows whether the server was killed meanwhile.
+        if std::mem::take(&mut self.was_unframed) {
+            line["unframed"] = true.into();
         }
+        line
     }
 
     /// Sends a request with its body, and waits for the reply.
@@ -180,12 +190,12 @@ impl Client<'_> {
             if client.http.is_some() {
                 http::receive(&stream)
             } else {
-                Ok((redis::receive(&stream)?, true))
+                Ok((redis::receive(&stream)?, After::StaysOpen))
             }
         });
-        let (reply, stays_open) =
-            received.map_err(|error| Error::Indeterminate(error.to_string()))?;
-        self.connection = stays_open.then_some(stream);
+        let (reply, after) = received.map_err(|error| Error::Indeterminate(error.to_string()))?;
+        self.connection = (after == After::StaysOpen).then_some(stream);
+        self.was_unframed = after == After::Unframed;
         Ok(reply)
     }
 
@@ -223,6 +233,11 @@ impl Client<'_> {
         };
         if let Some(path) = &operation.ok_if {
             let flag = select(path.get_ref())?;
+            if self.was_unframed && body.is_null() {
+                return Err(Error::Indeterminate(
+                    "the reply ended after its head".to_owned(),
+                ));
+            }
             if !is_set(&flag) {
                 return Err(Error::Definite(format!("{path} is {flag}")));
             }

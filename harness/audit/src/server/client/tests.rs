@@ -54,6 +54,7 @@ fn exchange(file: &str, call: &str, reply: &str) -> (String, String) {
     server.shutdown(std::net::Shutdown::Write).unwrap();
 
     let outcome = Client {
+        was_unframed: false,
         tables: &parse(file).unwrap().tables,
         workload: "register",
         variables: &["port".to_owned(), "n1:80".to_owned()],

@@ -17,8 +17,8 @@ use crate::server::assertions::{CHANNEL_IN_CONTAINER, Failed, MESSAGES};
 use crate::server::process::failure::failed;
 use crate::server::process::program::{ProgramStart, TICK};
 
-/// The timeout for `antithesis_setup`, if the file does not say whether one comes.
-const SETUP_PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout for listing the assertions of a container.
+const CATALOG_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The folder of a container whose Python files have assertions that must be reached.
 const CATALOG: &str = "/opt/antithesis/catalog";
@@ -95,31 +95,53 @@ impl Cluster {
             return;
         }
 
-        let patience = if is_demanded {
-            table.timeout()
+        let waited_s = table.timeout().as_secs();
+        if self.poll_until_set_up(|cluster| cluster.failure.is_some() || stop())
+            || self.failure.is_some()
+        {
+            return;
+        }
+        if is_demanded {
+            self.failure = Some(failed(format!(
+                "no program sent antithesis_setup within {waited_s} s; if it needs longer, raise template.timeout_ms"
+            )));
         } else {
-            SETUP_PATIENCE
-        };
-        let deadline = Instant::now() + patience;
+            self.evidence.omit(Omission::SetupNotReported { waited_s });
+        }
+    }
+
+    /// Returns whether the end of the setup is reported within the timeout.
+    fn poll_until_set_up(&mut self, gives_up: impl Fn(&Self) -> bool) -> bool {
+        let deadline = Instant::now() + self.plan.settings.tables.template.timeout();
         self.poll_assertions();
-        while !self.channels.received.is_set_up && self.failure.is_none() && !stop() {
-            if Instant::now() >= deadline {
-                let what = format!(
-                    "no program sent antithesis_setup within {} s",
-                    patience.as_secs()
-                );
-                if is_demanded {
-                    self.failure = Some(failed(format!(
-                        "{what}; if it needs longer, raise template.timeout_ms"
-                    )));
-                }
-                let waited_s = patience.as_secs();
-                self.evidence.omit(Omission::SetupNotReported { waited_s });
-                return;
-            }
+        while !self.channels.received.is_set_up && !gives_up(self) && Instant::now() < deadline {
             std::thread::sleep(TICK);
             self.poll_nodes();
             self.poll_assertions();
+        }
+        self.channels.received.is_set_up
+    }
+
+    /// Withdraws the failure of a run that began without the end of the setup, if that turns out to come late.
+    pub(crate) fn await_late_setup(&mut self, stop: &dyn Fn() -> bool) {
+        let waited_s = self.plan.settings.tables.template.timeout().as_secs();
+        if self.violated.is_none()
+            || !self
+                .evidence
+                .omissions
+                .contains(&Omission::SetupNotReported { waited_s })
+        {
+            return;
+        }
+
+        if self.poll_until_set_up(|_| stop()) {
+            self.violated = None;
+            self.failure = Some(failed(format!(
+                "the setup took more than {waited_s} s, so the test commands began too early; raise template.timeout_ms"
+            )));
+        } else if let Some(failure) = &mut self.failure {
+            let advice = "No program sent antithesis_setup. If the setup was still running, raise template.timeout_ms.";
+            failure.sentences.push(advice.to_owned());
         }
     }
 
@@ -153,7 +175,7 @@ impl Cluster {
             };
 
             // Folders may be those of another language, so then a failure means nothing.
-            let has_failed = has_sources && start.run(SETUP_PATIENCE).is_err();
+            let has_failed = has_sources && start.run(CATALOG_TIMEOUT).is_err();
             if has_failed && names.iter().any(|name| name.ends_with(".py")) {
                 let group = group.name.clone();
                 self.evidence.omit(Omission::CatalogUnread { group });

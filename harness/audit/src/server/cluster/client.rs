@@ -1,5 +1,6 @@
 //! The state of a client: its process, and the operation that it was sent.
 
+use std::io::Write;
 use std::time::{Duration, Instant};
 
 use rustix::io::ioctl_fionread;
@@ -32,6 +33,10 @@ pub(crate) struct ClientThread {
     pub(crate) began: Option<Instant>,
     pub(crate) has_answered: bool,
     pub(crate) in_flight: Option<Invocation>,
+    /// True if a node has gone down since that operation was sent.
+    pub(crate) has_seen_crash: bool,
+    /// The request for that operation, while the client repeats an earlier one for a self-test.
+    pub(crate) postponed: Option<String>,
     /// The last time at which the client was known not to have taken its operation. `None` once the beginning of the
     /// operation is in the log.
     pub(crate) untaken_ns: Option<u64>,
@@ -42,6 +47,13 @@ pub(crate) struct ClientThread {
 pub(crate) type ClientLine = (usize, Option<Instant>, Option<String>);
 
 impl ClientThread {
+    pub(crate) fn send(&mut self, request: &str) {
+        if let Some(stdin) = self.program.as_mut().and_then(|it| it.child.stdin.as_mut()) {
+            // If the client has ended, that is noticed elsewhere.
+            let _ = stdin.write_all(request.as_bytes());
+        }
+    }
+
     /// Returns whether the client is still starting, so that the operation in flight waits in its pipe.
     pub(crate) fn is_starting(&self) -> bool {
         let program = self.program.as_ref();

@@ -86,6 +86,14 @@ struct ClientReply {
     value: Option<Value>,
     #[serde(default)]
     error: Value,
+    /// True if the built-in client has read a reply up to the end of its connection.
+    #[serde(default)]
+    unframed: bool,
+}
+
+/// Returns whether a client's line rests on a reply that the death of the server would have cut unnoticed.
+pub(crate) fn is_unframed(line: &str) -> bool {
+    serde_json::from_str(line).is_ok_and(|reply: ClientReply| reply.unframed)
 }
 
 /// Reads a value that is present, which may be null.
@@ -173,7 +181,8 @@ pub(crate) fn completion(
     result.map(|value| (Kind::Ok, value)).map_err(wrong)
 }
 
-fn has_result(workload: &Entry, call: &Call) -> bool {
+/// Returns whether an operation of a built-in workload returns something.
+pub(crate) fn has_result(workload: &Entry, call: &Call) -> bool {
     const WITH_RESULT: [&str; 7] = [
         "generate", "txn", "dequeue", "drain", "send", "poll", "assign",
     ];

@@ -273,6 +273,8 @@ impl Cluster {
         let started = self
             .command_program(open, on_node.is_some())
             .and_then(|mut start| {
+                self.channels
+                    .renew(on_node.map(|_| open.node), &mut start)?;
                 start.command = vec![path.display().to_string()];
                 start.inside.identity.seed =
                     open.invocation.call.value.as_int().map(i64::cast_unsigned);

@@ -35,6 +35,17 @@ impl Cluster {
         self.evidence.count(Effect::DisksWiped, 0);
         self.network.count_effects(&mut self.evidence);
         self.check_schedule();
+        if let Some(why) = self
+            .nodes
+            .iter()
+            .find_map(|node| node.signal_error.get().cloned())
+        {
+            self.evidence.omit(Omission::SignalNotSent { why });
+        }
+        if self.channels.may_have_lost() {
+            self.evidence.omit(Omission::AssertionsOverwritten);
+        }
+
         let asked = self.ask_disks();
         self.needed(asked.map_err(|error| format!("cannot query the disks: {error}")));
 

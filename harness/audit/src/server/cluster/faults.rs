@@ -33,16 +33,20 @@ impl Kill for Cluster {
         // If a node has just exited unexpectedly, that is a finding, and must not be taken for a kill.
         self.poll_nodes();
         self.nodes[node.index()].kill();
+        self.note_crash();
         self.damages.was_full.remove(&node);
         self.disturb_starts();
     }
 
     fn restart(&mut self, node: NodeId) {
         let node = &mut self.nodes[node.index()];
-        if !node.is_up() {
-            node.retries.restarted(self.is_mixed);
+        if node.is_up() || node.has_completed {
+            return;
         }
-        let started = node.start().map_err(|why| {
+
+        node.retries.restarted(self.is_mixed);
+        let renewed = self.channels.renew(Some(node.id), &mut node.start);
+        let started = renewed.and_then(|()| node.start()).map_err(|why| {
             if node.container.is_some() {
                 return format!("cannot start {}: {why}", self.plan.settings.label(node.id));
             }
@@ -144,7 +148,7 @@ impl Damage for Cluster {
 
 impl Cluster {
     /// Lets the nodes that are still starting give up and try again, because they may need a node that a fault has hit.
-    fn disturb_starts(&mut self) {
+    pub(super) fn disturb_starts(&mut self) {
         for node in &mut self.nodes {
             node.retries.disturb();
         }

@@ -9,6 +9,7 @@ mod evidence;
 mod faults;
 mod machines;
 mod operations;
+mod sabotage;
 mod supervision;
 
 use std::collections::BTreeSet;
@@ -35,6 +36,7 @@ use tribunal_virtual_time::hosts;
 use self::client::{ClientLine, ClientThread};
 use self::commands::Commands;
 use self::damages::Damages;
+use self::sabotage::Sabotage;
 use super::assertions::Channels;
 use super::client::{CLIENT, arguments, leader};
 use super::config::error::Text;
@@ -47,6 +49,7 @@ use super::plan::Plan;
 use super::plugins;
 use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
+use super::plugins::workload::Listing;
 use super::process::clock::ClockBackend;
 use super::process::failure::{Crash, failed, failed_with_log};
 use super::process::node::ServerNode;
@@ -54,6 +57,7 @@ use super::process::owner::{ProcessOwner, Processes};
 use super::process::program::{Inside, ProgramStart};
 use super::process::remote;
 use super::search::Search;
+use super::self_test::Control;
 use crate::Time;
 use crate::world::Feedback;
 
@@ -97,6 +101,7 @@ pub(super) struct Cluster {
     pub(super) log_lengths: LogLengths,
     pub(super) channels: Channels,
     commands: Commands,
+    sabotage: Sabotage,
     /// The name of the violation, if an assertion or a test command has failed.
     pub(super) violated: Option<String>,
     pub(super) evidence: Evidence,
@@ -184,6 +189,7 @@ impl Cluster {
             seed,
             channels: Channels::new(&folder, plan.time),
             commands: Commands::new(plan.turns(seed)),
+            sabotage: Sabotage::default(),
             violated: None,
             evidence: Evidence::default(),
             calmed_until_us: 0,
@@ -358,6 +364,9 @@ impl Cluster {
                 self.order_disk(node, &DiskOrder::Sync);
             }
             self.order_disk(node, &DiskOrder::Begin);
+            if self.is_planted(Control::IgnoredSyncs) {
+                self.order_disk(node, &DiskOrder::IgnoreSyncs);
+            }
         }
         if self.plan.time == Time::Virtual {
             // From here on, the world records messages if it was asked to.
@@ -391,21 +400,25 @@ impl Cluster {
     ///
     /// # Errors
     /// If the user's program for the operations fails.
-    pub(super) fn workload(&self) -> Result<Workload, String> {
+    pub(super) fn workload(&self) -> Result<(Workload, Listing), String> {
         let (entry, options) = (self.plan.workload, &self.plan.options_of(self.seed));
-        let of_clients = match self.plan.settings.own_workload(entry) {
+        let (of_clients, listing) = match self.plan.settings.own_workload(entry) {
             Some(table) => plugins::workload::build(entry.name, table, options, |command| {
                 self.program(None, command.get_ref(), &SortedMap::new(), "operations")
             })?,
-            None if self.plan.has_clients() => entry.workload(options),
-            None => Workload {
-                generator: seq([]),
-                final_generator: seq([]),
-            },
+            None if self.plan.has_clients() => (entry.workload(options), Listing::default()),
+            None => (
+                Workload {
+                    generator: seq([]),
+                    final_generator: seq([]),
+                },
+                Listing::default(),
+            ),
         };
-        Ok(self
+        let workload = self
             .plan
-            .with_commands(of_clients, &self.commands.turns, self.seed))
+            .with_commands(of_clients, &self.commands.turns, self.seed);
+        Ok((workload, listing))
     }
 
     fn set_up(&mut self) {

@@ -5,18 +5,17 @@
 //! neither its time limit nor its place in the history.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use tribunal_engine::generator::{Invocation, once, sleep};
+use tribunal_engine::generator::{Call, Invocation, once, seq, sleep};
 use tribunal_engine::nemesis::{Fault, Nemesis, NemesisContext, Progress};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::drive::{Options, drive};
 use tribunal_engine::system::{
     Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault, SetClock, SystemUnderTest,
 };
-use tribunal_histories::{Kind, NodeId, SortedMap, Value};
+use tribunal_histories::{EventRecord, Kind, NodeId, SortedMap, Value};
 
 use super::Cluster;
 use super::client::{ClientLine, client_name};
@@ -35,6 +34,8 @@ const SILENT_EXITS_MAX: usize = 5;
 
 /// The operation that makes a client end, with an unknown outcome. Another client takes its place.
 const CRASH: &str = "crash";
+
+const MAY_BE_CUT: &str = "a node went down during a reply without a length";
 
 impl Cluster {
     /// Starts the program of a client, which replaces the one on its thread. `process` is the client's number in the
@@ -61,9 +62,24 @@ impl Cluster {
         self.start_client(self.clients[thread].process + step);
     }
 
+    /// Records that a node has gone down, which may have cut the replies that are on their way.
+    pub(super) fn note_crash(&mut self) {
+        for client in &mut self.clients {
+            client.has_seen_crash = true;
+        }
+    }
+
     /// Returns the log of the client on a thread.
     fn client_log(&self, thread: usize) -> PathBuf {
         self.log(&client_name(self.clients[thread].process))
+    }
+
+    /// Answers in place of the client on a thread.
+    pub(super) fn answer_for(&self, thread: usize, line: String) {
+        let line = (thread, self.clients[thread].began, Some(line));
+        self.sender
+            .send(Some(line))
+            .expect("the cluster has the receiver");
     }
 
     /// Handles a line from a client. Returns the operation that it ended, if any.
@@ -92,14 +108,22 @@ impl Cluster {
             }
             return call.map(|_| self.unanswered(thread, &format!("the client exited ({status})")));
         };
+
+        let line = self.sabotage_reply(thread, line)?;
+        // A node with a faulty disk may have exited just now.
+        if self.damages.had_errors && codec::is_unframed(&line) {
+            self.poll_nodes();
+        }
+        let is_cut = self.clients[thread].has_seen_crash && codec::is_unframed(&line);
         let workload = self.plan.workload;
         let ended = match &call {
+            Some(_) if is_cut => Ok((self.unanswered_kind(thread), Value::text(MAY_BE_CUT))),
             Some(call) => codec::completion(workload, call, &line),
             None => Err("no request was pending".to_owned()),
         };
         match ended {
             Ok((kind, value)) => {
-                client.has_answered = true;
+                self.clients[thread].has_answered = true;
                 self.silent_exits = None;
                 // The client function of a test has returned, so its process can go on.
                 if kind == Kind::Info && embedded::host().is_none() {
@@ -142,16 +166,28 @@ impl Cluster {
             }
             return;
         }
+        self.call_unrecorded(vec![codec::warm_up_call(self.plan.workload)], stop);
+    }
+
+    /// Makes each client carry out operations that are not part of the history. Returns their events.
+    pub(super) fn call_unrecorded(
+        &mut self,
+        calls: Vec<Call>,
+        stop: &dyn Fn() -> bool,
+    ) -> Vec<EventRecord> {
         let options = Options {
-            generator: once(codec::warm_up_call(self.plan.workload)).each_thread(),
+            generator: seq(calls.into_iter().map(once)).each_thread(),
             final_generator: sleep(0),
-            concurrency: count,
+            concurrency: self.plan.clients(),
             seed: self.seed,
             nemesis: Nemesis::scripted([]),
             timeout_us: self.plan.settings.timeout_us(),
         };
+        let recorded = std::mem::take(&mut self.run_log);
         drive(self, options, stop);
-        self.run_log = RunLog::new(false);
+        std::mem::replace(&mut self.run_log, recorded)
+            .into_parts()
+            .0
     }
 
     /// Records the operations that clients have taken in the meantime. This must happen before anything else is
@@ -232,6 +268,7 @@ impl SystemUnderTest for Cluster {
 
     fn call(&mut self, invocation: &Invocation) {
         let (thread, call) = (invocation.thread, &invocation.call);
+        self.sabotage_disks();
         if thread >= self.plan.clients() {
             return self.call_command(invocation);
         }
@@ -248,14 +285,11 @@ impl SystemUnderTest for Cluster {
         let client = &mut self.clients[thread];
         client.in_flight = Some(invocation.clone());
         client.untaken_ns = Some(self.run_log.now_ns.unwrap_or_default());
+        (client.has_seen_crash, client.postponed) = (false, None);
         if call.function == CRASH {
-            let answer = r#"{"type":"info"}"#.to_owned();
-            let _ = self.sender.send(Some((thread, client.began, Some(answer))));
-        } else if let Some(program) = &mut client.program
-            && let Some(stdin) = &mut program.child.stdin
-        {
-            // If the client has ended, that is noticed elsewhere.
-            let _ = stdin.write_all(codec::request(self.plan.workload, call).as_bytes());
+            self.answer_for(thread, r#"{"type":"info"}"#.to_owned());
+        } else if !self.sabotage_call(thread, call) {
+            self.clients[thread].send(&codec::request(self.plan.workload, call));
         }
     }
 
@@ -300,6 +334,11 @@ impl SystemUnderTest for Cluster {
     }
 
     fn recover(&mut self, stop: &dyn Fn() -> bool) {
+        if self.sabotage.keeps_nodes_down {
+            return;
+        }
+        self.sabotage_recovery();
+
         self.is_mixed = false;
         if let Some(search) = &mut self.search {
             let calmed = search.calm();

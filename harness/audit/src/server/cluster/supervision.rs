@@ -165,6 +165,8 @@ impl Cluster {
             let Some(end) = node.poll_exit() else {
                 continue;
             };
+            self.note_crash();
+
             let grace = self.damages.was_full.remove(&id);
             if self.damages.full.contains(&id) {
                 self.damages.awaiting_space.insert(id);

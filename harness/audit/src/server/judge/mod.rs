@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
+use tribunal_engine::conclusion::Omission;
 use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
@@ -21,7 +22,7 @@ use tribunal_report::exit::Failure;
 use tribunal_report::summary;
 
 use self::cleanup::tidy;
-use self::success::succeeded;
+use self::success::{succeeded, unanswered_final};
 use super::assertions::store;
 use super::config::error::{CommandLine, Text};
 use super::config::template::TemplateVars;
@@ -71,7 +72,9 @@ pub(super) fn judge(
     };
     let lines = run.log_lengths.lines();
     let output = output::judge(&plan.settings.output, &lines, run.had_disk_errors);
-    let (verdict, violated, exercised) = judge.verdict(&history, output.violation, stop);
+    let (verdict, violated, mut exercised) = judge.verdict(&history, output.violation, stop);
+    exercised.extend(output.exercised);
+    let evidence = judge.evidence(&history, output.excused);
     if let Some(mut feedback) = run.feedback.clone() {
         feedback.situations.extend(output.situations);
         feedback
@@ -103,10 +106,6 @@ pub(super) fn judge(
         // Without the file, the report only lacks its timeline.
         let _ = timeline::write(&folder, plan, &outcomes, &journal, false);
     }
-    let evidence = Evidence {
-        assertions: run.received.assertions,
-        ..run.evidence
-    };
     Observed::new(outcomes, evidence)
 }
 
@@ -217,6 +216,33 @@ impl Judge<'_> {
         }
         self.add_context(&mut verdict, is_wrong, &violated);
         (verdict, violated, exercised)
+    }
+
+    /// Completes the evidence of the run. `excused` is a line of its output that reports a defect.
+    fn evidence(&self, history: &History, excused: Option<String>) -> Evidence {
+        let (run, output) = (self.run, &self.plan.settings.output);
+        let mut evidence = Evidence {
+            assertions: run.received.assertions.clone(),
+            ..run.evidence.clone()
+        };
+        evidence
+            .omissions
+            .extend(excused.map(|line| Omission::DefectExcused { line }));
+        if run.log_lengths.has_shrunk() {
+            let has_properties = !output.never.is_empty() || !output.agree.is_empty();
+            evidence.omit(Omission::LogTruncated { has_properties });
+        }
+
+        // A Rust test has its own rule for its final operations.
+        if self.plan.has_clients()
+            && embedded::host().is_none()
+            && let Some(operation) = run
+                .healed_after
+                .and_then(|since| unanswered_final(history, since))
+        {
+            evidence.omit(Omission::FinalOperationFailed { operation });
+        }
+        evidence
     }
 
     /// Judges whether the assertions could be read, and whether anything checks a run without clients.

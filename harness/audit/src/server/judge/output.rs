@@ -21,6 +21,10 @@ pub(super) struct JudgedOutput {
     pub(super) violation: Option<(String, Verdict)>,
     /// The number of matching lines for each property that must sometimes hold.
     pub(super) probes: SortedMap<&'static str, u64>,
+    /// The number of lines that each of the other properties has checked.
+    pub(super) exercised: SortedMap<&'static str, u64>,
+    /// The first report of a defect that a fault excuses.
+    pub(super) excused: Option<String>,
     /// Digests of the templates of lines, each with a time by which it had appeared, so that a branch can keep it.
     pub(super) situations: SortedMap<u64, u64>,
     /// The same for those properties.
@@ -35,6 +39,9 @@ fn quoted(line: &Line) -> String {
 pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool) -> JudgedOutput {
     let mut judged = JudgedOutput::default();
     let mut agreed = vec![SortedMap::new(); properties.agree.len()];
+    judged
+        .exercised
+        .extend(properties.never.iter().map(|it| (it.0, lines.len() as u64)));
     for line in lines {
         if properties
             .ignore
@@ -57,6 +64,13 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
             note(&mut judged.goals, name, line);
         }
 
+        for (name, pattern) in &properties.agree {
+            *judged.exercised.entry(name).or_default() += u64::from(pattern.is_match(&line.text));
+        }
+
+        if excuses && judged.excused.is_none() {
+            judged.excused = report(line).map(|_| quoted(line));
+        }
         if judged.violation.is_none() {
             judged.violation = forbidden(properties, line)
                 .or_else(|| disagreement(properties, &mut agreed, line))

@@ -1,9 +1,11 @@
 //! Checks that operations succeeded at all. If none did, the run says nothing about the system.
 
+use std::collections::BTreeMap;
+
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::holds;
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_histories::{EventRecord, History, Kind, SortedMap};
+use tribunal_histories::{EventRecord, History, Kind, Outcome, SortedMap};
 
 use crate::output::shown;
 
@@ -74,6 +76,37 @@ pub(crate) fn succeeded(history: &History) -> (Verdict, Vec<String>) {
 
     verdict.sentences.extend_from_slice(&warnings);
     (verdict, warnings)
+}
+
+/// Names an operation after the first `since` events to which no client got an answer, although others did. A read that
+/// fails has no answer, but any other operation may be refused by right.
+pub(super) fn unanswered_final(history: &History, since: usize) -> Option<String> {
+    let mut answered: BTreeMap<String, bool> = BTreeMap::new();
+    for operation in history.operations().filter(|it| it.invoked >= since) {
+        let function = history
+            .function(operation.function)
+            .trim_start_matches("final-");
+        let object = history.value(if function == "txn" {
+            operation.input
+        } else {
+            operation.key
+        });
+        let name = if object.is_nil() {
+            function.to_owned()
+        } else {
+            format!("{function} {object}")
+        };
+
+        let is_read = ["read", "poll", "drain", "txn"].contains(&function);
+        *answered.entry(name).or_default() |=
+            operation.outcome == Outcome::Ok || operation.outcome == Outcome::Fail && !is_read;
+    }
+
+    let (name, _) = answered.iter().find(|(_, is_answered)| !**is_answered)?;
+    answered
+        .values()
+        .any(|is_answered| *is_answered)
+        .then(|| shown(name))
 }
 
 /// Returns how many operations did not succeed, and the most frequent error: `259 of 259 failed with 'connection

@@ -44,6 +44,16 @@ impl LogLengths {
         self.lengths.insert(now_us, lengths);
     }
 
+    /// Returns whether a log has ever become shorter.
+    pub(crate) fn has_shrunk(&self) -> bool {
+        (0..self.logs.len()).any(|log| {
+            !self
+                .lengths
+                .values()
+                .is_sorted_by_key(|lengths| lengths[log])
+        })
+    }
+
     /// Returns all complete lines up to the last recorded moment, in order of time.
     pub(crate) fn lines(&self) -> Vec<Line> {
         let texts: Vec<_> = self

@@ -7,24 +7,26 @@
 //! ```
 //!
 //! A program (`operations = ["{here}/ops.py"]`) writes the same on its standard output, a line each. It may write
-//! forever, because reading stops when there are enough for the run.
+//! forever: once there are enough for the run, only a limited number of further lines is searched for `final` ones.
 //!
 //! ```text
 //! {"f": "acquire", "key": "x"}
 //! {"f": "read", "final": true}
 //! ```
 //!
-//! Each client carries out the `final` operations once, after all faults have ended.
+//! Each client carries out the `final` operations after all faults have ended. It repeats a read that fails.
 
 use std::collections::BTreeSet;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tribunal_engine::generator::{Call, Generator, calls, seq};
-use tribunal_engine::workload::{Options, Workload};
+use tribunal_engine::conclusion::Omission;
+use tribunal_engine::generator::{Call, Generator, calls, once, seq};
+use tribunal_engine::workload::{Options, Workload, retried};
 
-use crate::output::shown;
+use crate::output::{end_of_log, shown};
+use crate::server::cluster::codec::is_read;
 use crate::server::config::error::CommandLine;
 use crate::server::config::workload::{OperationLine, WorkloadTable};
 use crate::server::process::program::ProgramStart;
@@ -32,8 +34,32 @@ use crate::server::process::program::ProgramStart;
 /// How long a program may take to list the operations.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The most lines that are read beyond those that a run needs, and the longest time for that.
+const EXTRA_LINES_MAX: usize = 250_000;
+const EXTRA_TIME: Duration = Duration::from_secs(2);
+
 /// The most different names that operations can have.
 const NAMES_MAX: usize = 100;
+
+/// How much a program has listed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Listing {
+    /// The number of operations that are not final.
+    count: usize,
+    /// True if the program was stopped before its end.
+    is_cut: bool,
+}
+
+impl Listing {
+    /// Returns what a run has left out that began this many operations before the final ones.
+    pub(crate) fn omission(self, begun: usize) -> Option<Omission> {
+        let listed = self.count;
+        if self.is_cut {
+            return Some(Omission::OperationsUnread { read: listed });
+        }
+        (begun < listed).then_some(Omission::OperationsLeft { begun, listed })
+    }
+}
 
 /// Builds the workload that a table defines. `start` prepares the program that lists the operations, if there is one.
 pub(crate) fn build(
@@ -41,16 +67,20 @@ pub(crate) fn build(
     table: &WorkloadTable,
     options: &Options,
     start: impl FnOnce(&CommandLine) -> Result<ProgramStart, String>,
-) -> Result<Workload, String> {
+) -> Result<(Workload, Listing), String> {
     let Some(command) = &table.operations else {
         let (last, others) = split(&table.mix)?;
-        return Ok(Workload::of(mixed(others.into()), in_order(last), options));
+        let workload = Workload::of(mixed(others.into()), finally(last), options);
+        return Ok((workload, Listing::default()));
     };
 
-    let operations = read_operations(&start(command)?, wanted(options))
+    let (operations, listing) = read_operations(&start(command)?, wanted(options))
         .map_err(|why| format!("the program of [workload.{name}] {why}"))?;
     let (last, others) = split(&operations)?;
-    Ok(Workload::of(in_order(others), in_order(last), options))
+    Ok((
+        Workload::of(in_order(others), finally(last), options),
+        listing,
+    ))
 }
 
 /// Returns how many operations are enough for a run whose pace is random.
@@ -60,36 +90,70 @@ fn wanted(options: &Options) -> usize {
     enough.min(options.operations)
 }
 
-/// Returns the first lines of a program, up to `wanted`.
-fn read_operations(start: &ProgramStart, wanted: usize) -> Result<Vec<OperationLine>, String> {
+/// Returns the first operations of a program, up to `wanted`, and all its final ones.
+fn read_operations(
+    start: &ProgramStart,
+    wanted: usize,
+) -> Result<(Vec<OperationLine>, Listing), String> {
     let (sender, receiver) = channel();
     // The receiver is gone once there are enough operations.
-    let _program = start.spawn(Some(Box::new(move |line| drop(sender.send(line)))))?;
+    let mut program = start.spawn(Some(Box::new(move |line| drop(sender.send(line)))))?;
 
-    let deadline = Instant::now() + TIMEOUT;
-    let mut operations = Vec::new();
-    while operations.len() < wanted {
-        let left = deadline.saturating_duration_since(Instant::now());
-        let Ok(line) = receiver.recv_timeout(left) else {
-            let (seconds, count) = (TIMEOUT.as_secs(), operations.len());
-            return Err(format!(
-                "wrote only {count} of {wanted} operations in {seconds} s; it must write them faster, or exit"
-            ));
+    let mut deadline = Instant::now() + TIMEOUT;
+    let (mut operations, mut count) = (Vec::new(), 0);
+    for _ in 0..wanted.saturating_add(EXTRA_LINES_MAX) {
+        let next = receiver
+            .try_recv()
+            .or_else(|_| receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())));
+        let line = match next {
+            Ok(Some(line)) => line,
+            Ok(None) => {
+                if let Some(status) = program.ended_within(EXTRA_TIME).filter(|it| !it.success()) {
+                    return Err(format!("failed ({status}){}", end_of_log(&start.log)));
+                }
+                if operations.is_empty() {
+                    return Err("exited without writing an operation".to_owned());
+                }
+                return Ok((
+                    operations,
+                    Listing {
+                        count,
+                        is_cut: false,
+                    },
+                ));
+            }
+            Err(_) if count >= wanted => break,
+            Err(_) => {
+                let seconds = TIMEOUT.as_secs();
+                return Err(format!(
+                    "wrote only {count} of {wanted} operations in {seconds} s; it must write them faster, or exit"
+                ));
+            }
         };
-        let Some(line) = line else {
-            break;
-        };
-        let operation = serde_json::from_str(&line).map_err(|error| {
+        if count >= wanted && !line.contains("final") {
+            count += 1;
+            continue;
+        }
+
+        let operation: OperationLine = serde_json::from_str(&line).map_err(|error| {
             let line = shown(&line);
             format!("wrote {line}; expected an operation such as {{\"f\": \"read\"}} ({error})")
-        });
-        operations.push(operation?);
+        })?;
+        count += usize::from(!operation.is_final);
+        if count == wanted {
+            deadline = Instant::now() + EXTRA_TIME;
+        }
+        if operation.is_final || count <= wanted {
+            operations.push(operation);
+        }
     }
-    if operations.is_empty() {
-        Err("exited without writing an operation".to_owned())
-    } else {
-        Ok(operations)
-    }
+    Ok((
+        operations,
+        Listing {
+            count,
+            is_cut: true,
+        },
+    ))
 }
 
 /// An operation and its weight.
@@ -136,6 +200,17 @@ fn in_order(operations: Vec<Weighted>) -> Box<dyn Generator> {
         operations[next - 1].0.clone()
     };
     calls(one_more).limit(count)
+}
+
+/// Returns the final operations of a client. Its first read may meet a connection that a fault has broken.
+fn finally(operations: Vec<Weighted>) -> Box<dyn Generator> {
+    seq(operations.into_iter().map(|(call, _)| {
+        if is_read(&call) {
+            retried([call])
+        } else {
+            once(call)
+        }
+    }))
 }
 
 /// Draws from these operations forever, according to their weights.

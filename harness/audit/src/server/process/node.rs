@@ -1,5 +1,6 @@
 //! A node: its process and its health check.
 
+use std::cell::OnceCell;
 use std::net::{SocketAddr, TcpStream};
 use std::process::ExitStatus;
 use std::sync::{Arc, OnceLock};
@@ -56,6 +57,8 @@ pub(crate) struct ServerNode {
     /// The length of its log when it was last started.
     pub(crate) log_start: u64,
     pub(crate) retries: Retries,
+    /// Why a signal did not reach its host, if that has happened.
+    pub(crate) signal_error: OnceCell<String>,
 }
 
 /// Starts a node again that has given up while it was starting in the middle of other faults, as a service manager would.
@@ -136,6 +139,7 @@ impl ServerNode {
             is_paused: false,
             log_start: 0,
             retries: Retries::default(),
+            signal_error: OnceCell::new(),
         }
     }
 
@@ -236,8 +240,9 @@ impl ServerNode {
     }
 
     pub(crate) fn signal(&self, signal: Signal) {
-        // An unreachable host shows up in the next health check.
-        let _ = self.start.signal(self.id, signal);
+        if let Err(why) = self.start.signal(self.id, signal) {
+            self.signal_error.get_or_init(|| why);
+        }
     }
 
     /// Kills its process and everything that the process has started. Does nothing if the node is down.

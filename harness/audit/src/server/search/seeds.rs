@@ -57,6 +57,7 @@ impl Plan {
         self.varies(seed)
             && self.schedule.is_empty()
             && self.repeated.is_none()
+            && self.trial.is_none()
             && !self.nemesis.is_for_leaders()
             && !self.nemesis.families().into_iter().any(needs_patience)
     }

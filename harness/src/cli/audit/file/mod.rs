@@ -1,6 +1,7 @@
 //! `tribunal audit file`: audits any program that a file describes.
 
 mod plans;
+mod self_test;
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -43,6 +44,10 @@ const HELP: Help = Help {
         (
             "tribunal audit subject.toml --faults none --time-limit 3",
             "a quick check of the file",
+        ),
+        (
+            "tribunal audit subject.toml --self-test",
+            "would this test notice a bug?",
         ),
         (
             "tribunal audit subject.toml -w set --faults partition,kill",
@@ -89,6 +94,13 @@ pub(super) struct Args {
     /// Repeat the faults of an earlier run, given as its folder or its nodes/SEED
     #[arg(long, value_name = "RUN", conflicts_with = "faults")]
     schedule_from: Option<PathBuf>,
+
+    /// Plant bugs in the unmodified system, and report whether the client, workload and checker notice each
+    ///
+    /// Each bug gets up to four short runs; --seeds and --time-limit change that. The verdict is valid if all bugs that
+    /// apply were caught, and otherwise unknown. It is about the test, and says nothing about the system.
+    #[arg(long, conflicts_with_all = ["schedule_from", "corpus"])]
+    self_test: bool,
 
     /// How nodes are connected [default: from the subject file; loopback if namespaces are unavailable]
     #[arg(long, value_name = "KIND", env = "TRIBUNAL_NETWORK")]
@@ -227,6 +239,14 @@ impl Args {
         // If this process gets its own namespaces, the program starts again there. Nothing may be written before that.
         self.plans(&audit, &clock, Path::new(""))?;
         let directory = first.as_ref().map(|first| first.directory.clone());
+        if self.self_test {
+            // The first run has only chosen the kind of time.
+            if let Some(directory) = directory {
+                std::fs::remove_dir_all(directory)?;
+            }
+            return self.run_self_test(&audit, &clock, resolved);
+        }
+
         let mut session = SweepCommand::begin_in(directory, &self.answer, name, resolved)?;
         let folder = session.directory().join(NODES);
         let mut plans = self.plans(&audit, &clock, &folder)?;
@@ -252,9 +272,6 @@ impl Args {
             return session.run(&worlds, what, &self.seeds, &options);
         }
 
-        if self.corpus.is_some() {
-            note(&format!("warning: `--corpus` has no effect in {clock}"));
-        }
         plans[0]
             .start_first(options.seeds.start, &interrupted)
             .map_err(Failure::unavailable)?;

@@ -10,6 +10,7 @@ use tribunal_audit::server::{
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, register_named,
 };
 use tribunal_audit::world::{ARGUMENTS, is_in_world};
+use tribunal_engine::conclusion::Omission;
 use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::spelling;
@@ -41,6 +42,16 @@ struct Faults {
 
 /// How long operations continue after the last fault of a schedule.
 const AFTER_SCHEDULE: Duration = Duration::from_secs(5);
+
+/// The default length of a run in a self-test.
+const SELF_TEST_RUN: Duration = Duration::from_secs(4);
+
+fn unused(option: &str, why: &str) -> Omission {
+    Omission::OptionUnused {
+        option: option.to_owned(),
+        why: why.to_owned(),
+    }
+}
 
 impl Args {
     pub(super) fn audit(&self, resolved: &Resolved) -> anyhow::Result<Audit> {
@@ -201,12 +212,27 @@ impl Args {
 
     /// Returns the faults that the user asked for, or else those of the file's schedule, if it has one.
     fn faults(&self, settings: &Settings, resolved: &Resolved) -> Result<Faults, Failure> {
+        if self.self_test {
+            if let Some(flag) = ["faults", "budget"]
+                .into_iter()
+                .find(|flag| resolved.is_typed(flag))
+            {
+                return Err(Failure::usage(format!(
+                    "`--self-test` plans its own runs and faults; remove `--{flag}`"
+                )));
+            }
+            return Ok(Faults {
+                nemesis: Selection::None,
+                schedule: Vec::new(),
+                repeated: None,
+            });
+        }
         if let Some(run) = &self.schedule_from {
             LazyLock::force(&ARGUMENTS);
             let why = |why| Failure::usage(format!("--schedule-from: {why}"));
             let earlier = EarlierFaults::of(run).map_err(why)?;
             return Ok(Faults {
-                nemesis: Selection::of_faults(earlier.faults.iter().map(|(_, fault)| fault)),
+                nemesis: earlier.selection(settings.nodes).map_err(why)?,
                 schedule: Vec::new(),
                 repeated: Some(earlier),
             });
@@ -249,12 +275,31 @@ impl Args {
         network: NetworkKind,
         nemesis: &Selection,
         clock: &Clock,
+        omissions: &mut Vec<Omission>,
     ) -> Result<BTreeSet<Capability>, Failure> {
+        let mut claimed = claimed(nemesis, &settings.survives);
+        if self.self_test {
+            claimed.insert(Capability::Disk);
+        }
+        let mut skip = |why: String, faults: &str| {
+            let (faults, is_requested) = (faults.to_owned(), self.file.is_file());
+            omissions.push(Omission::FaultsUnavailable {
+                faults,
+                why,
+                is_requested,
+            });
+        };
         if settings.other_machines().is_some() {
+            if !claimed.is_empty() {
+                skip(
+                    "the nodes are on remote hosts".to_owned(),
+                    "faults of disks and clocks",
+                );
+            }
             return Ok(BTreeSet::new());
         }
-        let mut claimed = claimed(nemesis, &settings.survives);
-        let missing = |why: String, faults: &str| match nemesis {
+
+        let mut missing = |why: String, faults: &str| match nemesis {
             Selection::Families(_) => {
                 let why = format!(
                     "this machine cannot inject {faults} ({why}); remove them from `--faults {nemesis}`"
@@ -262,7 +307,7 @@ impl Args {
                 Err(Failure::unavailable(why))
             }
             _ => {
-                note(&format!("warning: skipping {faults}: {why}"));
+                skip(why, faults);
                 Ok(())
             }
         };
@@ -302,6 +347,7 @@ impl Args {
             .map(|round| round.at_us + round.duration_us)
             .chain(repeated);
         let usual = match (ends.max(), &faults.nemesis) {
+            _ if self.self_test => SELF_TEST_RUN,
             (Some(end_us), _) => Duration::from_micros(end_us) + AFTER_SCHEDULE,
             (None, Selection::None) => Duration::from_secs(10),
             _ => rounds.clamp(Duration::from_secs(20), Duration::from_secs(30)),
@@ -318,12 +364,18 @@ impl Args {
     ) -> Result<Vec<Plan>, Failure> {
         let (settings, faults) = (&audit.settings, &audit.faults);
         let network = self.network(settings, clock)?;
-        let claimed = self.optional_faults(settings, network, &faults.nemesis, clock)?;
+        let mut omissions = self.fallbacks(settings, network, clock);
+        let claimed =
+            self.optional_faults(settings, network, &faults.nemesis, clock, &mut omissions)?;
         let time_limit = self.time_limit(audit);
         let names = match &*self.workload {
             [] => vec![settings.workloads[0].name],
             names => names.iter().map(|name| name.trim()).collect(),
         };
+
+        if self.load.level.is_some() && !names.iter().any(|name| name.starts_with("txn-")) {
+            omissions.push(unused("--level", "it needs a workload of transactions"));
+        }
 
         let mut options = self
             .load
@@ -368,15 +420,43 @@ impl Args {
                     without: self.without.clone(),
                 },
                 first: Default::default(),
+                omissions: omissions.clone(),
+                trial: None,
             };
             plan.nemesis(0).map_err(Failure::usage)?;
             Ok(plan)
         };
-        names.into_iter().map(plan).collect()
+        let plans = names
+            .into_iter()
+            .map(plan)
+            .collect::<Result<Vec<_>, Failure>>()?;
+        if self.self_test {
+            return Ok(plans.iter().flat_map(Plan::trials).collect());
+        }
+        Ok(plans)
+    }
+
+    /// Lists what is left out because the audit has another network or kind of time than it would prefer.
+    fn fallbacks(&self, settings: &Settings, network: NetworkKind, clock: &Clock) -> Vec<Omission> {
+        let mut omissions = Vec::new();
+        if network != self.network.unwrap_or(settings.network) {
+            let why = "see `tribunal doctor`".to_owned();
+            omissions.push(Omission::Loopback { why });
+        }
+        if let Clock::Real(why) = clock {
+            if !self.real_time && !self.pcap && settings.other_machines().is_none() {
+                omissions.push(Omission::RealTime { why: why.clone() });
+            }
+            if self.corpus.is_some() {
+                omissions.push(unused("--corpus", "it needs virtual time"));
+            }
+        }
+        omissions
     }
 
     pub(super) fn described(&self, plans: &[Plan], clock: &Clock) -> String {
-        let names: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
+        let mut names: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
+        names.dedup();
         let parameters = plans[0].settings.parameters.iter();
         let parameters = parameters.map(|(name, value)| format!(", {name} {value}"));
         format!(
@@ -397,6 +477,7 @@ impl Args {
                 names => format!(", template {}", names.join(",")),
             },
             match &*plans[0].schedule {
+                _ if self.self_test => "self-test".to_owned(),
                 [] if plans[0].repeated.is_some() => {
                     format!("the faults of an earlier run ({})", plans[0].nemesis)
                 }

@@ -1,0 +1,287 @@
+//! `tribunal audit --self-test`: runs the negative controls, and reports which were caught.
+
+use std::fs;
+use std::ops::{ControlFlow, Range};
+use std::path::Path;
+
+use serde::Serialize;
+use serde_json::json;
+use tribunal_audit::server::Plan;
+use tribunal_audit::server::self_test::{Control, Outcome, Reason, Trial};
+use tribunal_audit::world::in_virtual_time;
+use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::{Doubt, decide};
+use tribunal_engine::coverage::{Gap, Topic};
+use tribunal_engine::quantity::counted;
+use tribunal_engine::subject::{Subject, erased};
+use tribunal_engine::sweep::{self, Sweep};
+use tribunal_report::directory::kept;
+use tribunal_report::progress::Progress;
+use tribunal_report::{Fact, Report, summary};
+
+use super::{Args, Audit, Clock};
+use crate::cli::interrupt::{self, INTERRUPTED};
+use crate::cli::publish::Publisher;
+use crate::cli::{Exit, Failure, Resolved, interrupted, jobs, unless_interrupted};
+
+/// How many seeds each control gets by default.
+const SEEDS: u64 = 4;
+
+/// The subfolders of the run folder for the runs in progress, and for one that failed without a planted bug.
+const SCRATCH: &str = "scratch";
+const UNMODIFIED: &str = "unmodified";
+
+#[derive(Serialize)]
+struct Row {
+    workload: &'static str,
+    control: Control,
+    #[serde(flatten)]
+    outcome: Outcome,
+}
+
+/// Runs the trials of a self-test.
+struct Trials<'a> {
+    plans: &'a [Plan],
+    /// The subject of each plan.
+    subjects: Vec<&'a dyn Subject>,
+    options: sweep::Options,
+    folder: &'a Path,
+    runs: u64,
+}
+
+impl Trials<'_> {
+    /// Runs the controls of each workload, until the user interrupts.
+    fn run_all(&mut self, is_quiet: bool) -> Vec<Row> {
+        let plans: Vec<_> = self
+            .plans
+            .iter()
+            .filter(|plan| plan.trial == Some(Trial::Plain))
+            .collect();
+        let progress = Progress::towards(0, is_quiet);
+        let (mut rows, seeds) = (Vec::new(), self.options.seeds.clone());
+        for plan in plans {
+            let workload = plan.workload.name;
+            let plain = self.run(
+                workload,
+                Trial::Plain,
+                seeds.start..seeds.start.saturating_add(1),
+            );
+            for control in Control::ALL {
+                let outcome =
+                    plan.try_control(control, seeds.clone(), &plain, &mut |trial, seeds| {
+                        self.run(workload, trial, seeds)
+                    });
+                if interrupted() {
+                    break;
+                }
+                progress.say(&format!("{}: {}", name(control), label(&outcome)));
+                rows.push(Row {
+                    workload,
+                    control,
+                    outcome,
+                });
+            }
+        }
+        progress.finish();
+        rows
+    }
+
+    /// Runs some seeds of a trial. Nothing remains of a run with a planted bug, so it cannot be taken for a finding.
+    fn run(&mut self, workload: &str, trial: Trial, seeds: Range<u64>) -> Sweep {
+        let is_wanted = |plan: &Plan| (plan.workload.name, plan.trial) == (workload, Some(trial));
+        let subject = self.subjects[self
+            .plans
+            .iter()
+            .position(is_wanted)
+            .expect("each trial has a plan")];
+        let options = sweep::Options {
+            seeds,
+            ..self.options.clone()
+        };
+        let swept = sweep::sweep(&[subject], &options, &INTERRUPTED, &mut |_, _| {
+            ControlFlow::Continue(())
+        });
+        self.runs += swept.totals.runs;
+
+        let (scratch, unmodified) = (self.folder.join(SCRATCH), self.folder.join(UNMODIFIED));
+        let is_evidence =
+            !matches!(trial, Trial::Planted(_)) && swept.totals.answer() != Answer::Valid;
+        if scratch.exists() {
+            let cleared = if is_evidence && !unmodified.exists() {
+                fs::rename(&scratch, unmodified)
+            } else {
+                fs::remove_dir_all(&scratch)
+            };
+            kept(cleared.map_err(Failure::cannot("remove", &scratch)));
+        }
+        swept
+    }
+}
+
+impl Args {
+    pub(super) fn run_self_test(
+        &self,
+        audit: &Audit,
+        clock: &Clock,
+        resolved: &Resolved,
+    ) -> anyhow::Result<Exit> {
+        interrupt::listen()?;
+        let options = sweep::Options {
+            jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
+            until: Some(Answer::Invalid),
+            ..self
+                .seeds
+                .sweep(SEEDS, clock.wall_timeout(self.limit(audit)), &self.answer)?
+        };
+        let title = format!("self-test-{}", audit.settings.name);
+        let mut publisher = Publisher::begin(&self.answer, &title, resolved, &[]);
+        let why = "a self-test needs a run folder; choose a writable one with `--out-dir`";
+        let folder = &publisher.path().ok_or(Failure::io(why))?.to_owned();
+
+        let plans = &self.plans(audit, clock, &folder.join(SCRATCH))?;
+        let worlds = in_virtual_time(plans.clone(), &folder.join(SCRATCH), self.limit(audit));
+        let subjects = if clock.is_real() {
+            erased(plans)
+        } else {
+            erased(&worlds)
+        };
+        let mut trials = Trials {
+            plans,
+            subjects,
+            options,
+            folder,
+            runs: 0,
+        };
+        let rows = trials.run_all(self.answer.quiet);
+
+        let mut report = report(title, &rows, &self.answer.accept_untested);
+        let ran = format!(
+            "{}: {}",
+            counted(trials.runs, "run"),
+            self.described(plans, clock)
+        );
+        report.facts.push(Fact::new("ran", ran));
+        if folder.join(UNMODIFIED).exists() {
+            report
+                .links
+                .push(Fact::new("logs", folder.join(UNMODIFIED).display()));
+        }
+
+        publisher.runs = trials.runs;
+        publisher.details.push(("controls", json!(rows)));
+        let exit = unless_interrupted(report.status);
+        Ok(publisher.finish(report, exit))
+    }
+}
+
+/// Returns the verdict on the test, and a line for each control. It is enough if one workload catches a control.
+fn report<'a>(title: String, rows: &[Row], accepted: &[Topic]) -> Report<'a> {
+    let has = |control, is_meant: fn(&Outcome) -> bool| {
+        rows.iter()
+            .any(|row| row.control == control && is_meant(&row.outcome))
+    };
+    let (caught, mut open): (Vec<_>, Vec<_>) = Control::ALL
+        .into_iter()
+        .partition(|it| has(*it, |outcome| matches!(outcome, Outcome::Caught { .. })));
+    open.retain(|it| {
+        has(*it, |outcome| {
+            !matches!(outcome, Outcome::NotApplicable { .. })
+        })
+    });
+
+    let mut doubts = Vec::new();
+    if interrupted() {
+        doubts.push(Doubt::Incomplete("not all controls were run".to_owned()));
+    }
+    for (topic, is_about_disks) in [(Topic::Faults, true), (Topic::Operations, false)] {
+        let names = open
+            .iter()
+            .filter(|it| it.is_about_disks() == is_about_disks);
+        let names: Vec<_> = names.map(|control| name(*control)).collect();
+        if !names.is_empty() {
+            let text = format!("the test did not catch: {}", names.join(", "));
+            doubts.push(Doubt::Gap(Gap { topic, text }));
+        }
+    }
+    if caught.iter().all(|control| *control == Control::NodesDown) {
+        doubts.push(Doubt::Incomplete("no planted bug was caught".to_owned()));
+    }
+
+    let applicable = counted((caught.len() + open.len()) as u64, "applicable control");
+    let headline = format!("the test caught {} of {applicable}", caught.len());
+    let mut report = Report::of_decision(title, &decide(Answer::Valid, doubts, accepted), headline);
+    for row in rows {
+        let mut what = name(row.control).to_owned();
+        if rows.len() > Control::ALL.len() {
+            what += &format!(" ({})", row.workload);
+        }
+        report.facts.push(Fact::new(
+            label(&row.outcome),
+            format!("{what}: {}", details(row)),
+        ));
+    }
+    report
+}
+
+fn name(control: Control) -> &'static str {
+    match control {
+        Control::IgnoredSyncs => "ignored syncs",
+        Control::OlderData => "restart from older data",
+        Control::DroppedWrite => "dropped write",
+        Control::RepeatedWrite => "repeated write",
+        Control::StaleRead => "stale read",
+        Control::NodesDown => "all nodes down",
+    }
+}
+
+fn label(outcome: &Outcome) -> &'static str {
+    match outcome {
+        Outcome::Caught { .. } => "caught",
+        Outcome::Missed { .. } => "missed",
+        Outcome::Inconclusive { .. } => "inconclusive",
+        Outcome::NotApplicable { .. } => "not applicable",
+    }
+}
+
+fn details(row: &Row) -> String {
+    let reason = match &row.outcome {
+        Outcome::Caught { violated: None, .. } => return "no read succeeded".to_owned(),
+        Outcome::Caught {
+            seed,
+            violated: Some(violated),
+        } => return format!("by {violated}, seed {seed}"),
+        Outcome::Missed { reason }
+        | Outcome::Inconclusive { reason }
+        | Outcome::NotApplicable { reason } => reason,
+    };
+
+    let text = match reason {
+        Reason::NoClients => "the subject has no client",
+        Reason::NoKills => "the audit may not kill these nodes",
+        Reason::NoSuitableOperation => "the runs had no operation that this could change",
+        Reason::Allowed => &format!("workload {} allows this", row.workload),
+        Reason::NotDurable => {
+            "the system fails a crash of all nodes anyway, and `survives` lacks `disk`"
+        }
+        Reason::NoFiles => "the nodes write no files",
+        Reason::NothingLost => {
+            "the nodes wrote nothing to their folders; is their data outside {data}?"
+        }
+        Reason::Omitted(omission) => &summary::reason(&Doubt::Omitted(omission.clone())),
+        Reason::ClientAnswers => {
+            "reads succeed without any node; does the client answer from its own memory?"
+        }
+        Reason::OwnChecker => {
+            "the subject's own checks passed every run; can they fail, and do they see reads?"
+        }
+        Reason::NotObserved => "no result showed it; try another workload or a longer --time-limit",
+        Reason::FailsAnyway(why) => {
+            &format!("the run fails without a planted bug too, so audit it first ({why})")
+        }
+        Reason::Undecided(why) => &format!(
+            "a run has no verdict ({})",
+            why.lines().next().unwrap_or_default()
+        ),
+    };
+    text.to_owned()
+}
