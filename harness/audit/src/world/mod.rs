@@ -21,6 +21,7 @@ mod script;
 mod snapshots;
 mod trial;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -74,6 +75,8 @@ pub struct InVirtualTime<E> {
     /// The corpus of earlier searches, if this is a search.
     corpus: Option<Arc<Corpus>>,
     blocks: Arc<Blocks>,
+    /// The locks for the folders of seeds, which all plans share.
+    folders: Arc<Mutex<BTreeMap<u64, Arc<Mutex<()>>>>>,
 }
 
 /// How a run differs from the plain run of its seed.
@@ -94,7 +97,7 @@ pub fn in_virtual_time<E: Subject>(
     folder: &Path,
     limit: Duration,
 ) -> Vec<InVirtualTime<E>> {
-    let plans = plans.into_iter().enumerate();
+    let (plans, folders) = (plans.into_iter().enumerate(), Arc::default());
     let in_world = |(place, plan)| InVirtualTime {
         plan,
         place,
@@ -103,6 +106,7 @@ pub fn in_virtual_time<E: Subject>(
         tried: Arc::default(),
         corpus: None,
         blocks: Arc::default(),
+        folders: Arc::clone(&folders),
     };
     plans.map(in_world).collect()
 }
@@ -212,6 +216,12 @@ impl<E: Subject> InVirtualTime<E> {
             return run;
         }
         drop(tried);
+
+        // Two workloads that ran a seed at once could read each other's verdict.
+        let mut folders = self.folders.lock().unwrap_or_else(PoisonError::into_inner);
+        let folder = Arc::clone(folders.entry(seed).or_default());
+        drop(folders);
+        let _turn = folder.lock();
 
         let lived = self.live(seed, extras, &self.folder, stop);
         lived.unwrap_or_else(|why| outcomes::none(seed, why).run)
