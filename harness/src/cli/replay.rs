@@ -268,6 +268,9 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
     let mut doubts = Vec::new();
     if trace.end.violated == LIVENESS {
         doubts.push(Doubt::Omitted(Omission::LivenessNotReplayed));
+    } else if trace.end.verdict == Answer::Unknown.name() && verdict.answer() == Answer::Valid {
+        let why = "the steps show no violation, but the recorded run had no verdict";
+        doubts.push(Doubt::Incomplete(why.to_owned()));
     }
 
     let mut report = of_verdict(name, verdict, &decide(verdict.answer(), doubts, accepted));
