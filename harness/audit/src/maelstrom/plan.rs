@@ -5,6 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tribunal_engine::conclusion::Omission;
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::nemesis::{
     FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection, WITHOUT_COPIES,
@@ -78,6 +79,8 @@ pub struct Plan {
     /// The share of all operations that must succeed, if there is a demand.
     pub availability: Option<Availability>,
     pub events_max: u64,
+    /// What all runs leave out.
+    pub omissions: Vec<Omission>,
     pub kept: Arc<Mutex<KeptRuns>>,
 }
 

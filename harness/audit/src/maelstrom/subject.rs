@@ -27,6 +27,7 @@ impl Subject for Plan {
     fn describe(&self) -> Description {
         Description {
             has_faults: !matches!(self.nemesis, Faults::Selected(Selection::None)),
+            omissions: self.omissions.clone(),
             affinity: Some(Affinity {
                 clients: self.options.concurrency,
                 nodes: self.world.config.nodes,

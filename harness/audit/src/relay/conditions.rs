@@ -64,14 +64,8 @@ impl Conditions {
 
     /// Adds the messages that faults have hit so far to the evidence.
     pub(crate) fn count_effects(&self, evidence: &mut Evidence) {
-        evidence.count(
-            Effect::MessagesBlocked,
-            self.cuts.hits.load(Ordering::Relaxed),
-        );
-        evidence.count(
-            Effect::MessagesDisturbed,
-            self.rates.hits.load(Ordering::Relaxed),
-        );
+        self.cuts.count(Effect::MessagesBlocked, evidence);
+        self.rates.count(Effect::MessagesDisturbed, evidence);
     }
 
     /// Returns how many faults had no effect, by kind.
@@ -107,6 +101,14 @@ impl<T: Default + PartialEq> LinkCondition<T> {
     pub(crate) fn note_effect(&self, messages: u64) {
         self.had_effect.fetch_or(messages > 0, Ordering::Relaxed);
         self.hits.fetch_add(messages, Ordering::Relaxed);
+    }
+
+    /// Counts the messages that were hit as an effect, if there ever was such a condition.
+    fn count(&self, effect: Effect, evidence: &mut Evidence) {
+        let hits = self.hits.load(Ordering::Relaxed);
+        if hits + self.idle() > 0 {
+            evidence.count(effect, hits);
+        }
     }
 
     /// Returns how many conditions had no effect so far. The normal condition does not count.

@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::conclusion::{Conclusion, Expectations};
+use tribunal_engine::conclusion::{Conclusion, Expectations, Omission};
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::sweep::Finish;
 use tribunal_engine::totals::Totals;
-use tribunal_virtual_time::journal;
+use tribunal_virtual_time::{REFUSED_CALLS, journal};
 
 use super::outcomes::{self, JudgedRun};
 use crate::timeline;
@@ -90,7 +90,12 @@ impl InnerRun {
 
         // The judge removes empty files.
         let journal = fs::read(left.join(timeline::JOURNAL));
-        let run = plan.judge(self.seed, taken(left)?, &|| false);
+        let mut run = plan.judge(self.seed, taken(left)?, &|| false);
+        let refused = fs::read_to_string(left.with_file_name(REFUSED_CALLS));
+        if refused.is_ok_and(|calls| calls.contains("io_uring_setup")) {
+            run.evidence.omit(Omission::IoUringRefused);
+        }
+
         fs::create_dir_all(left)?;
         if let Ok(file) = journal {
             timeline::write(left, plan, &run.outcomes, &journal::read(&file), true)?;

@@ -44,7 +44,9 @@ pub enum Omission {
     /// The audit fell back from virtual time to real time.
     RealTime { why: String },
     /// The audit fell back from network namespaces to loopback.
-    Loopback { why: String },
+    Loopback,
+    /// Virtual time refused `io_uring`, so a program used another way of I/O.
+    IoUringRefused,
     /// An option does not apply to this test.
     OptionUnused { option: String, why: String },
 
@@ -91,7 +93,8 @@ impl Omission {
             | Self::SharedFileSynced
             | Self::DefectExcused { .. }
             | Self::RealTime { .. }
-            | Self::Loopback { .. }
+            | Self::Loopback
+            | Self::IoUringRefused
             | Self::OptionUnused { .. }
             | Self::OperationsLeft { .. }
             | Self::OperationsUnread { .. }

@@ -42,7 +42,8 @@ pub(super) fn describe(omission: &Omission) -> String {
         ),
         Omission::SignalNotSent { why } => format!("a node could not be killed or paused: {why}"),
         Omission::RealTime { why } => format!("the audit fell back to real time, which varies the timing less: {why}"),
-        Omission::Loopback { why } => format!("without network namespaces, faults affect only TCP ({why})"),
+        Omission::Loopback => "without network namespaces, faults affect only TCP: see `tribunal doctor`".to_owned(),
+        Omission::IoUringRefused => "a program asked for io_uring and ran without it: use --real-time to test that code".to_owned(),
         Omission::OptionUnused { option, why } => format!("`{option}` had no effect: {why}"),
 
         Omission::OperationsLeft { begun, listed } => format!(

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tribunal_audit::Time;
 use tribunal_audit::world::can_run_worlds;
+use tribunal_engine::conclusion::Omission;
 
 /// A [`Time`], with the reason if it is real.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +30,16 @@ impl Clock {
     /// Returns real time, because the user asked for it.
     pub(super) fn real_as_asked() -> Self {
         Self::Real("as requested".to_owned())
+    }
+
+    /// Returns the omission if time is real although the user has not asked for that.
+    pub(super) fn fallback(&self) -> Option<Omission> {
+        match self {
+            Self::Real(why) if *self != Self::real_as_asked() => {
+                Some(Omission::RealTime { why: why.clone() })
+            }
+            _ => None,
+        }
     }
 
     pub(super) fn time(&self) -> Time {

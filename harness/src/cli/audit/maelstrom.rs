@@ -379,6 +379,7 @@ impl Args {
                 nemesis: self.faults.clone(),
                 fault_every_us: self.fault_interval.map(microseconds),
                 latency,
+                omissions: Vec::from_iter(clock.fallback()),
                 availability: self.load.availability,
                 events_max: self.max_events,
                 kept: Arc::default(),

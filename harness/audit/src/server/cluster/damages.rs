@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use tribunal_histories::{NodeId, SortedMap};
 
-use crate::server::disk::NodeDisk;
+use crate::server::disk::{NodeDisk, OpenFiles};
 use crate::server::process::clock::ClockState;
 
 /// The state of disk and clock faults in a run.
@@ -13,6 +13,8 @@ use crate::server::process::clock::ClockState;
 pub(crate) struct Damages {
     /// The disks with their nodes. Empty if no fault needs them.
     pub(crate) disks: Vec<(NodeId, NodeDisk)>,
+    /// In real time, the files that each node has kept elsewhere.
+    pub(crate) outside: SortedMap<NodeId, OpenFiles>,
     /// The nodes whose disks are full. They may end because of that.
     pub(crate) full: BTreeSet<NodeId>,
     /// The nodes that have ended while their disks were full.

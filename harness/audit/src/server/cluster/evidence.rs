@@ -15,7 +15,7 @@ use super::Cluster;
 use crate::Time;
 use crate::server::assertions::MESSAGES;
 use crate::server::config::claims::{CORRUPTION, SYNC_ERROR};
-use crate::server::disk::DiskOrder;
+use crate::server::disk::{DiskOrder, OpenFiles};
 use crate::world::host_of_node;
 
 /// Returns whether a file is one that programs read after a restart although it holds no data.
@@ -72,17 +72,23 @@ impl Cluster {
             self.evidence.add(&disk.order(&DiskOrder::Report)?.evidence);
             self.evidence.omissions.extend(disk.omission.clone());
 
-            // A container has nothing else that survives a restart.
             let server = &self.nodes[node.index()];
-            if self.plan.time != Time::Virtual || server.container.is_some() {
-                continue;
-            }
-            for (file, usage) in files_outside(host_of_node(*node))? {
+            let files = match self.plan.time {
+                // A container has nothing else that survives a restart.
+                _ if server.container.is_some() => continue,
+                Time::Virtual => files_outside(host_of_node(*node))?,
+                _ => self
+                    .damages
+                    .outside
+                    .get(node)
+                    .map_or(Vec::new(), OpenFiles::list),
+            };
+            for (file, usage) in files {
                 let is_output =
                     Path::new(&file).parent() == Some(&self.folder) && file.ends_with(".log");
                 let node = self.plan.settings.label(*node);
                 match usage {
-                    _ if is_bookkeeping(&file) => {}
+                    _ if is_bookkeeping(&file) || server.start.log == Path::new(&file) => {}
                     OutsideUse::ReadBack => {
                         self.evidence.omit(Omission::DataOutsideDisk { node, file })
                     }
@@ -92,6 +98,17 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+
+    /// Before a kill in real time, records the files that a node has open outside its disk.
+    pub(super) fn note_open_files(&mut self, node: NodeId) {
+        if self.plan.time != Time::Virtual && !self.damages.disks.is_empty() {
+            let folder = self.data(node);
+            let files = self.damages.outside.entry(node).or_default();
+            for process in self.processes.of(node) {
+                files.scan(process, &folder);
+            }
+        }
     }
 
     /// Records if the run has lacked some of the faults that were planned for it.

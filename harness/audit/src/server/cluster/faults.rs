@@ -32,6 +32,7 @@ impl Kill for Cluster {
     fn kill(&mut self, node: NodeId) {
         // If a node has just exited unexpectedly, that is a finding, and must not be taken for a kill.
         self.poll_nodes();
+        self.note_open_files(node);
         self.nodes[node.index()].kill();
         self.note_crash();
         self.damages.was_full.remove(&node);

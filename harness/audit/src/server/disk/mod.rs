@@ -5,6 +5,7 @@
 //! supervisor sees the node's calls. Both tell a [`Folder`](crate::folder::Folder) of each change.
 
 mod filesystem;
+mod outside;
 mod state;
 mod syncs;
 mod volume;
@@ -21,6 +22,7 @@ use tribunal_report::progress::note;
 use tribunal_virtual_time::hosts::{self, Host};
 use tribunal_virtual_time::nodes::{self, Disk, DiskFolder, DiskKind};
 
+pub(super) use self::outside::OpenFiles;
 use self::volume::Volume;
 use crate::folder::trash_of;
 pub(super) use crate::folder::{DiskOrder, DiskReport, clear};

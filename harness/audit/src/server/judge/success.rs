@@ -91,10 +91,10 @@ pub(super) fn unanswered_final(history: &History, since: usize) -> Option<String
         } else {
             operation.key
         });
-        let name = if object.is_nil() {
-            function.to_owned()
-        } else {
-            format!("{function} {object}")
+        let name = match object.as_name() {
+            _ if object.is_nil() => function.to_owned(),
+            Some(key) => format!("{function} {key}"),
+            None => format!("{function} {object}"),
         };
 
         let is_read = ["read", "poll", "drain", "txn"].contains(&function);

@@ -440,16 +440,13 @@ impl Args {
     fn fallbacks(&self, settings: &Settings, network: NetworkKind, clock: &Clock) -> Vec<Omission> {
         let mut omissions = Vec::new();
         if network != self.network.unwrap_or(settings.network) {
-            let why = "see `tribunal doctor`".to_owned();
-            omissions.push(Omission::Loopback { why });
+            omissions.push(Omission::Loopback);
         }
-        if let Clock::Real(why) = clock {
-            if !self.real_time && !self.pcap && settings.other_machines().is_none() {
-                omissions.push(Omission::RealTime { why: why.clone() });
-            }
-            if self.corpus.is_some() {
-                omissions.push(unused("--corpus", "it needs virtual time"));
-            }
+        if !self.pcap && settings.other_machines().is_none() {
+            omissions.extend(clock.fallback());
+        }
+        if clock.is_real() && self.corpus.is_some() {
+            omissions.push(unused("--corpus", "it needs virtual time"));
         }
         omissions
     }
