@@ -22,7 +22,7 @@ audit() {
     # Nobody reads the failures, so they need not be small.
     if "$tribunal" audit "$@" --out "$out" --expect "$expected" --shrink off >"$out/answer" 2>"$out/notes"; then
         echo "$expected as expected, in $((SECONDS - began)) s"
-        sed -n 's/^/    /; 1p; /nodes wrote agree\|power failure.* took/p' "$out/answer"
+        sed -n 's/^/    /; 1p; /nodes wrote agree\|^  effects/p' "$out/answer"
         sed -n 's/^/    /; /does without it/d; /loopback, behind\|without /p' "$out/notes"
     else
         echo "not $expected, after $((SECONDS - began)) s"
@@ -46,6 +46,7 @@ short() {
 
 etcd() {
     ci/install.sh etcd
+    audit valid etcd --self-test
     audit valid etcd --nodes 5 --time-limit 60
     audit valid etcd --workload kafka --nemesis disk --time-limit 20
     audit valid etcd --nemesis wipe --time-limit 10
@@ -76,6 +77,7 @@ nats() {
 
 postgres() {
     ci/install.sh postgres patroni
+    audit valid postgres --self-test
     levels valid postgres/read-committed --consistency-models strong-read-committed
     levels invalid postgres/read-committed --consistency-models snapshot-isolation
     levels valid postgres/repeatable-read --consistency-models strong-snapshot-isolation
@@ -94,6 +96,7 @@ postgres() {
 
 redis() {
     ci/install.sh redis
+    audit valid redis --self-test
     audit invalid redis/failover --nemesis partition --time-limit 12 --seeds 0..20
     audit invalid redis/cluster --nemesis partition:primaries --time-limit 12
     audit valid redis/cluster --set stay=yes --nemesis partition:primaries --time-limit 12

@@ -31,6 +31,8 @@ mod meanings;
 mod nearest;
 mod own;
 mod pages;
+#[cfg(target_os = "linux")]
+mod passes;
 mod picture;
 mod replay;
 mod report;

@@ -1,0 +1,138 @@
+//! Disk faults reach all data, or the verdict says that they did not.
+
+use std::fs;
+
+use tribunal_test_needs::needs;
+
+use super::{audits, store};
+
+const POWER: &str = "store.toml --virtual-time --faults disk:lose --seeds 0..3";
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_large_mapping_loses_what_was_not_synced() {
+    audits(
+        &store(""),
+        POWER,
+        "1 --set how=map,large,memcpy => not linearizable
+         0 --set how=map,large,memcpy,fsync => power failures discarded data",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn msync_covers_only_its_range() {
+    audits(
+        &store(""),
+        POWER,
+        "1 --set how=map,memcpy,msync-header => not linearizable
+         0 --set how=map,memcpy,msync-values",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_durable_write_covers_only_itself() {
+    audits(
+        &store(""),
+        POWER,
+        "1 --set how=pwrite,dsync-header => not linearizable
+         0 --set how=dsync-values
+         0 --set how=map,dsync-values",
+    );
+}
+
+#[needs(cc, fuse, namespaces)]
+#[test]
+fn a_durable_write_covers_only_itself_in_real_time() {
+    audits(
+        &store(""),
+        "store.toml --real-time --faults disk:lose --seeds 0..2",
+        "1 --set how=pwrite,dsync-header => not linearizable
+         0 --set how=dsync-values",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn asynchronous_requests_count_one_by_one() {
+    audits(
+        &store(""),
+        POWER,
+        "1 --set how=aio => not linearizable
+         1 --set how=aio-sync-first => not linearizable
+         0 --set how=aio-sync-last",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn data_outside_the_disk_is_untested() {
+    audits(&store(""), POWER, "2 --set how=pwrite --set path=/tmp/outside.db => no node wrote to its folder
+         2 --set how=pwrite,journal --set path=/tmp/outside.db => n1 keeps data in /tmp/outside.db
+         0 --set how=pwrite --set path=/tmp/outside.db --accept-untested faults => accepted as untested");
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_shared_volume_loses_the_writes_of_the_node_that_lost_power() {
+    let place = store("");
+    place.write("volume.yaml", include_str!("volume.yaml"));
+    fs::create_dir(place.path().join("root")).unwrap();
+    fs::rename(place.path().join("store"), place.path().join("root/store")).unwrap();
+    audits(
+        &place,
+        "volume.yaml --seeds 0..3",
+        "1 --faults disk:lose --set how=pwrite => not linearizable
+         0 --faults disk:lose --set how=pwrite,fsync
+         2 --faults disk:lose --set how=pwrite --set other=db => one node maps and another writes
+         2 --faults corruption --set how=pwrite,fsync => does not reach shared volumes",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_node_runs_on_when_its_disk_has_space_again() {
+    let place = store("[[schedule]]\nat = '300ms'\nfault = 'full-disk'\nof = 'n1'\nfor = '500ms'");
+    audits(
+        &place,
+        "store.toml --virtual-time",
+        "1 --set how=pwrite,journal,give-up => not linearizable
+         0 --set how=pwrite,journal => refused
+         0 --set how=pwrite,journal,exit => 1 write refused",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_sync_error_needs_a_sync() {
+    audits(
+        &store(""),
+        "store.toml --virtual-time --faults sync-error",
+        "2 --set path=/tmp/outside.db => none was injected",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn an_earlier_schedule_keeps_its_power_failures() {
+    audits(
+        &store(""),
+        "store.toml --virtual-time",
+        "1 --set how=pwrite --faults disk:lose --out-dir first
+         1 --set how=pwrite --schedule-from first/latest => not linearizable
+         0 --schedule-from first/latest
+         2 --schedule-from first/latest --ops 5 => scheduled fault",
+    );
+}
+
+#[needs(cc, fuse, namespaces)]
+#[test]
+fn data_outside_the_disk_is_named_in_real_time() {
+    // Without access times, the file is only mentioned, and the verdict stays valid.
+    audits(
+        &store(""),
+        "store.toml --real-time --faults disk:lose --fail-on invalid",
+        "0 --set how=pwrite,journal --set path=../outside => /0/outside",
+    );
+}

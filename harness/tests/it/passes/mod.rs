@@ -1,0 +1,36 @@
+//! Audits pass only what they have tested. Most tests have a broken subject that is easy to miss, and its correct twin.
+
+mod assertions;
+mod disks;
+mod operations;
+mod self_test;
+
+use std::process::Command;
+
+use crate::invocation::Place;
+
+const SUBJECT: &str = include_str!("store.toml");
+
+/// Returns a folder with the compiled store, and its subject file with some more lines.
+fn store(more: &str) -> Place {
+    let place = Place::with("store.c", include_str!("store.c"));
+    place.write("store.toml", format!("{SUBJECT}{more}"));
+    let arguments = ["-static", "-Wall", "-o", "store", "store.c"];
+    let compiled = Command::new("cc")
+        .args(arguments)
+        .current_dir(place.path())
+        .status();
+    assert!(compiled.unwrap().success());
+    place
+}
+
+/// Runs short audits. Each line has an exit code, further arguments, and after `=>` a part of the output.
+#[track_caller]
+fn audits(place: &Place, arguments: &str, table: &str) {
+    for line in table.lines() {
+        let (code, rest) = line.trim().split_once(' ').unwrap();
+        place.run_all(&format!(
+            "{code} audit {arguments} --time-limit 2 --clients 2 --jobs 1 --shrink off {rest}"
+        ));
+    }
+}

@@ -1,0 +1,79 @@
+//! The self-test passes a sound test, and exposes a broken one.
+
+use tribunal_test_needs::needs;
+
+use super::{SUBJECT, audits, store};
+use crate::invocation::Place;
+
+const SELF_TEST: &str = "store.toml --self-test --virtual-time --seeds 0..2";
+
+/// Returns the results of the controls in the latest run.
+fn results(place: &Place) -> String {
+    let verdict = place.json("verdict.json");
+    let controls = verdict["conclusion"]["controls"].as_array().unwrap().iter();
+    let results: Vec<_> = controls.map(|it| it["result"].as_str().unwrap()).collect();
+    results.join(" ")
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_sound_test_catches_every_control_and_stores_no_failure() {
+    let place = store("");
+    audits(&place, SELF_TEST, "0 => caught 6 of 6");
+    assert_eq!(
+        place.json("verdict.json")["findings"],
+        serde_json::json!([])
+    );
+    let mut entries = place.latest().read_dir().unwrap();
+    assert!(entries.all(|entry| entry.unwrap().path().is_file()));
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn durability_does_not_apply_to_a_cache() {
+    let place = store("");
+    audits(&place, SELF_TEST, "0 --set how=cache => caught 4 of 4");
+    assert!(results(&place).starts_with("not-applicable not-applicable caught"));
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn data_outside_the_disk_is_exposed() {
+    let place = store("");
+    audits(
+        &place,
+        SELF_TEST,
+        "2 --set path=/tmp/outside.db => keeps data in /tmp/outside.db",
+    );
+    assert_eq!(results(&place), "missed missed caught caught caught caught");
+}
+
+#[needs(cc, ptrace)]
+#[test]
+fn a_checker_that_accepts_everything_is_exposed() {
+    let place = store(
+        r#"workloads = ["own"]
+        [workload.own]
+        mix = [{ f = "read", key = "x" }, { f = "write", key = "x", value = 1 }, { f = "write", key = "x", value = 2 }]
+        [checker.lenient]
+        command = ["sh", "{here}/checker.sh"]"#,
+    );
+    place.write("checker.sh", r#"cat > /dev/null; echo '{"valid": true}'"#);
+    audits(&place, SELF_TEST, "2 => own checks passed every run");
+    assert_eq!(results(&place), "missed missed missed missed missed caught");
+}
+
+#[needs(cc, python3, ptrace)]
+#[test]
+fn a_client_that_reads_from_its_own_memory_is_exposed() {
+    let place = store("");
+    let (nodes, _) = SUBJECT.split_once("[operation").unwrap();
+    let client = "[client]\ncommand = ['python3', '-IS', '{here}/client.py', '{port}']";
+    place.write("store.toml", format!("{nodes}{client}"));
+    place.write("client.py", include_str!("caching_client.py"));
+
+    place.run_all(&format!(
+        "2 audit {SELF_TEST} --clients 1 --time-limit 1 => from its own memory"
+    ));
+    assert_eq!(results(&place), "missed missed caught caught caught missed");
+}
