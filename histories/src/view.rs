@@ -535,6 +535,12 @@ pub trait Logs {
     /// Returns the part of a node's log that would survive a crash now.
     fn durable_log(&self, node: NodeId) -> LogView<'_>;
 
+    /// Returns whether a node is known to have writes that a power failure could discard.
+    fn has_unsynced_writes(&self, node: NodeId) -> bool {
+        let _ = node;
+        false
+    }
+
     /// Returns the state of a running node, in its protocol's own type. Returns `None` if only the logs are known.
     fn state(&self, node: NodeId) -> Option<&dyn Any> {
         let _ = node;

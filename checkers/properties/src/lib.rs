@@ -18,6 +18,7 @@
 )]
 
 pub mod committed;
+pub mod common;
 pub mod context;
 pub mod diagnostic;
 #[cfg(feature = "protocols")]
@@ -34,7 +35,6 @@ pub mod paxos;
 #[cfg(feature = "protocols")]
 pub mod primary_backup;
 mod property;
-#[cfg(feature = "protocols")]
 pub mod raft;
 #[cfg(test)]
 mod script;

@@ -517,6 +517,10 @@ impl Logs for Nodes {
         self[node].durable_log()
     }
 
+    fn has_unsynced_writes(&self, node: NodeId) -> bool {
+        self[node].unsynced_count() > 0
+    }
+
     fn state(&self, node: NodeId) -> Option<&dyn Any> {
         self[node].state()
     }

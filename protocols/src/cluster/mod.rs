@@ -484,6 +484,10 @@ impl tribunal_histories::Logs for Cluster {
         self.node(node).durable_log()
     }
 
+    fn has_unsynced_writes(&self, node: NodeId) -> bool {
+        self.node(node).unsynced_count() > 0
+    }
+
     fn state(&self, node: NodeId) -> Option<&dyn Any> {
         self.node(node).state()
     }

@@ -21,7 +21,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct ElectionSafety {
+pub(crate) struct ElectionSafety {
     leaders: SortedMap<u64, NodeId>,
 }
 
