@@ -7,6 +7,8 @@
 //! of arrival, for each set the answers that may be lost, and for each delivery the effects after which its receiver
 //! may crash.
 
+use std::sync::atomic::Ordering;
+
 use tribunal_histories::{NodeId, NodeSet, SortedMap};
 use tribunal_protocols::cluster::{Address, Cluster, SharedPacket, SyncMode};
 use tribunal_protocols::{ClientId, CrashLoss, Step};
@@ -17,7 +19,7 @@ use super::search::Search;
 use super::state::SearchState;
 
 /// The number of oldest unsynced writes of which an unordered disk loses every subset.
-const UNORDERED_WRITES_MAX: usize = 4;
+pub(super) const UNORDERED_WRITES_MAX: usize = 4;
 
 impl Search {
     /// Adds every action that is possible in a state, always in the same order.
@@ -362,6 +364,9 @@ impl Search {
         // The writes may have reached the disk already, even though the node was not told.
         losses.push(CrashLoss::Last(0));
         if self.unordered_disks {
+            if writes > UNORDERED_WRITES_MAX {
+                self.partly_reordered.store(1, Ordering::Relaxed);
+            }
             let all = (1_u64 << writes.min(UNORDERED_WRITES_MAX)) - 1;
             let end = all + u64::from(writes > UNORDERED_WRITES_MAX);
             losses.extend((1..end).map(CrashLoss::Some));

@@ -107,10 +107,7 @@ fn finish(
     }
 
     let is_too_wide = search.is_too_wide.load(Ordering::Relaxed) && cut.is_none() && path.is_none();
-    let details = SearchDetails {
-        fair_states: search.fair_states(),
-        ..SearchDetails::default()
-    };
+    let details = search.details();
     (
         found(search, measure(&checker), cut, path),
         details,

@@ -166,5 +166,7 @@ pub(super) fn search_from(
         visited: AtomicU64::new(0),
         beyond_depth: AtomicU64::new(0),
         endless: AtomicU64::new(0),
+        decided: AtomicU64::new(0),
+        partly_reordered: AtomicU64::new(0),
     })
 }

@@ -165,7 +165,11 @@ pub(super) fn found(
         steps: search.coverage.steps().collect(),
         probes: search.coverage.probes().collect(),
         tested: search.coverage.tested().collect(),
-        histories: search.verdicts.count(),
+        histories: if search.details().are_histories_undecided {
+            0
+        } else {
+            search.verdicts.count()
+        },
         unanswered: missing(false),
         silent: missing(true),
         healed: search.endings.count(),

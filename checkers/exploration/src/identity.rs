@@ -1,17 +1,46 @@
 //! Describes a search for its checkpoints and shards: what it searches, and what it has counted so far.
 
+use std::fs::File;
+use std::io::{self, Read};
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 
-use tribunal_histories::fingerprint;
+use tribunal_histories::Digest;
 
+use super::options::SearchError;
 use super::search::Search;
 
-/// The number and the length of the walks that compare two builds.
-const WALKS: (u64, u64) = (16, 32);
+/// The name of the executable's digest among the facts of a search.
+pub(super) const BUILD: &str = "build of the protocol";
+
+/// Returns a digest of the content of the running executable.
+///
+/// # Errors
+/// If it cannot be read.
+pub fn this_build() -> Result<Digest, SearchError> {
+    static DIGEST: OnceLock<Digest> = OnceLock::new();
+
+    if let Some(digest) = DIGEST.get() {
+        return Ok(*digest);
+    }
+    let digest = digest_of_executable().map_err(SearchError::Executable)?;
+    Ok(*DIGEST.get_or_init(|| digest))
+}
+
+fn digest_of_executable() -> io::Result<Digest> {
+    // On Linux, this is the running program even after a new build has taken its path.
+    let file = File::open("/proc/self/exe").or_else(|_| File::open(std::env::current_exe()?))?;
+    let (mut digest, mut block) = (Digest::default(), Vec::new());
+    while (&file).take(1 << 16).read_to_end(&mut block)? > 0 {
+        digest = digest.then(&block);
+        block.clear();
+    }
+    Ok(digest)
+}
 
 impl Search {
     /// Returns the facts that decide which states there are and how they are numbered, each with its name for errors.
-    pub(super) fn identity(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn identity(&self, build: Digest) -> Vec<(&'static str, String)> {
         let properties: Vec<_> = self.properties.iter().map(|info| info.id).collect();
         let fairness = self.fair.as_ref().map(|fair| fair.fairness);
         vec![
@@ -33,26 +62,8 @@ impl Search {
             ),
             ("set of reductions", format!("{:?}", self.reductions)),
             ("version of Tribunal", env!("CARGO_PKG_VERSION").to_owned()),
-            ("build of the protocol", self.behaviour().to_string()),
+            (BUILD, build.to_string()),
         ]
-    }
-
-    /// Returns a digest of the states on some walks. It differs if the code or the hashes have changed much.
-    fn behaviour(&self) -> u64 {
-        let mut digest = 0;
-        for walk in 0..WALKS.0 {
-            let mut state = self.start();
-            for _ in 0..WALKS.1 {
-                let mut actions = Vec::new();
-                self.add_actions(&state, &mut actions);
-                digest = fingerprint(&(digest, walk, state.fingerprint(), actions.len()));
-                let action = actions.get(digest as usize % actions.len().max(1));
-                if let Some(next) = action.and_then(|action| self.take(&state, action, false)) {
-                    state = next;
-                }
-            }
-        }
-        digest
     }
 
     /// Returns everything that the result of a search is computed from, apart from its states.
@@ -63,6 +74,8 @@ impl Search {
             &self.endless,
             &self.verdicts.count,
             &self.endings.count,
+            &self.decided,
+            &self.partly_reordered,
         ];
         own.into_iter()
             .chain(self.coverage.counters())

@@ -75,6 +75,8 @@ pub use explorer::{Draw, serve};
 #[doc(hidden)]
 pub use fair::{LOOP_BEGINS, loop_of};
 pub use found::{Cut, Found, SearchPath};
+#[doc(hidden)]
+pub use identity::this_build;
 pub use options::{
     Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, ShardSummary, Storage,
 };
@@ -98,7 +100,9 @@ pub fn explore(
     match explore_with(question, &SearchOptions::default(), watch) {
         Ok((found, _)) => Ok(found),
         Err(SearchError::Question(error)) => Err(error),
-        Err(SearchError::Checkpoint { .. }) => unreachable!("there are no checkpoints"),
+        Err(SearchError::Checkpoint { .. } | SearchError::Executable(_)) => {
+            unreachable!("there are no checkpoints or shards")
+        }
     }
 }
 
@@ -117,8 +121,7 @@ pub fn explore_with(
         let found = walks::walk(&search, (seed, threads), limits, watch);
         let details = SearchDetails {
             engine: Engine::RandomWalks,
-            fair_states: search.fair_states(),
-            ..SearchDetails::default()
+            ..search.details()
         };
         return Ok((found, details));
     }

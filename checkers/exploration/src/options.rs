@@ -94,6 +94,10 @@ pub struct SearchDetails {
     pub fair_states: usize,
     /// The part that a shard contributes to the verdict.
     pub shard: Option<ShardSummary>,
+    /// The number of unsynced writes that were reordered, if a crash met more of them.
+    pub reordered_writes: Option<usize>,
+    /// True if clients' histories were checked, but none had a verdict.
+    pub are_histories_undecided: bool,
 }
 
 /// The facts that are needed to merge the shards of a search.
@@ -110,6 +114,8 @@ pub struct ShardSummary {
     pub has_judged: bool,
     /// The operations that were answered in no state.
     pub silent: Vec<String>,
+    /// The codes of the properties that were exercised. Shards of earlier releases do not have them.
+    pub tested: Option<Vec<String>>,
 }
 
 impl ShardSummary {
@@ -124,6 +130,10 @@ impl ShardSummary {
         self.sample.dedup();
         self.sample.truncate(Self::SAMPLE);
         self.has_judged |= other.has_judged;
+        if let Some((own, other)) = self.tested.as_mut().zip(other.tested.as_ref()) {
+            own.retain(|id| !other.contains(id));
+            own.extend_from_slice(other);
+        }
         self.silent
             .retain(|operation| other.silent.contains(operation));
     }
@@ -154,4 +164,7 @@ pub enum SearchError {
         /// The problem and its remedy.
         why: String,
     },
+    /// The running executable cannot be read.
+    #[error("cannot read this executable, to which checkpoints and shards are tied: {0}")]
+    Executable(std::io::Error),
 }

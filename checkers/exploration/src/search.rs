@@ -15,7 +15,7 @@ use tribunal_protocols::cluster::Setup;
 use tribunal_protocols::explored::Names;
 use tribunal_protocols::{Cluster, Step};
 
-use super::actions::actors;
+use super::actions::{UNORDERED_WRITES_MAX, actors};
 use super::alike::names_matter;
 use super::answered::AnsweredOperations;
 use super::begin::InitialState;
@@ -23,6 +23,7 @@ use super::bounds::{Asked, Atomicity, Budget, Limits, Reductions};
 use super::cost::Cost;
 use super::coverage::Coverage;
 use super::fair::FairCheck;
+use super::options::SearchDetails;
 use super::recovery::{NoEnding, Recovery, recovery, try_ending};
 use super::runner::{ActionKind, ActionRunner, SearchAction};
 use super::seen::KnownHistories;
@@ -124,6 +125,10 @@ pub(super) struct Search {
     pub(super) beyond_depth: AtomicU64,
     /// The number of actions in which nodes answered each other without end.
     pub(super) endless: AtomicU64,
+    /// 1 once a clients' history was valid or invalid. It is a number, so that a checkpoint can store it.
+    pub(super) decided: AtomicU64,
+    /// 1 once a crash has met more unsynced writes than are reordered.
+    pub(super) partly_reordered: AtomicU64,
 }
 
 /// What a cluster violates that does not answer though no further fault happens.
@@ -426,7 +431,7 @@ impl Search {
                 Err(NoEnding::Unanswered(recovery(cluster, request)))
             };
             match ended {
-                Ok(verdict) => (verdict.answer() == Answer::Invalid).then_some(WRONG_HISTORY),
+                Ok(verdict) => self.is_refuted(verdict.answer()).then_some(WRONG_HISTORY),
                 Err(NoEnding::Unanswered(Recovery::Answered { .. })) => None,
                 Err(NoEnding::Unanswered(Recovery::Silent { .. })) => Some(NOT_LIVE),
                 // The search goes on, because a later state may have a node that does not answer.
@@ -442,21 +447,39 @@ impl Search {
         })
     }
 
-    /// Returns the number of states without faults from which no fair cycle is reached.
-    pub(super) fn fair_states(&self) -> usize {
-        self.fair.as_ref().map_or(0, FairCheck::states)
+    /// Returns the details that do not depend on the engine.
+    pub(super) fn details(&self) -> SearchDetails {
+        let is_set = |flag: &AtomicU64| flag.load(Ordering::Relaxed) > 0;
+        SearchDetails {
+            fair_states: self.fair.as_ref().map_or(0, FairCheck::states),
+            reordered_writes: is_set(&self.partly_reordered).then_some(UNORDERED_WRITES_MAX),
+            are_histories_undecided: self.verdicts.count() > 0 && !is_set(&self.decided),
+            ..SearchDetails::default()
+        }
+    }
+
+    /// Notes the verdict on a clients' history, and returns whether it is invalid.
+    fn is_refuted(&self, answer: Answer) -> bool {
+        if answer != Answer::Unknown {
+            self.decided.store(1, Ordering::Relaxed);
+        }
+        answer == Answer::Invalid
     }
 
     /// Returns whether no order explains the clients' history.
     fn is_wrong(&self, checkers: &CheckerState) -> bool {
         let records = checkers.seen.events.iter().cloned();
-        let Ok(history) = History::from_records(records, BuildOptions::default()) else {
-            return false;
+        let history = match History::from_records(records, BuildOptions::default()) {
+            Ok(history) => history,
+            Err(error) => {
+                self.misfit.get_or_init(|| error.to_string());
+                return false;
+            }
         };
 
         let request = CheckRequest::new(&*self.model);
         match check_history(&history, &request, &|| false) {
-            Ok(verdict) => verdict.answer() == Answer::Invalid,
+            Ok(verdict) => self.is_refuted(verdict.answer()),
             Err(error) => {
                 // The model does not know an operation, and will not know it in the next state either. So the search
                 // ends here.

@@ -8,6 +8,35 @@ use std::sync::{Mutex, PoisonError};
 /// The numbers that are read at a time: 16 kB.
 pub(super) const BLOCK: u64 = 2_048;
 
+/// Every file of a search begins with this.
+pub(super) const SIGNATURE: &str = "tribunal-checkpoint";
+
+/// Returns whether a search has written this file.
+pub(super) fn is_ours(path: &Path) -> bool {
+    let mut start = [0; SIGNATURE.len()];
+    path.is_file()
+        && File::open(path)
+            .and_then(|mut file| file.read_exact(&mut start))
+            .is_ok()
+        && start == SIGNATURE.as_bytes()
+}
+
+/// Fails if a write to this path would destroy somebody else's data. A killed search may have left an empty file.
+pub(super) fn check_writable(path: &Path) -> io::Result<()> {
+    if fs::metadata(path).is_ok_and(|file| file.len() > 0) && !is_ours(path) {
+        let name = path.file_name().unwrap_or_default().display();
+        return Err(io::Error::other(format!(
+            "`{name}` is not part of a checkpoint; move it, or choose another folder"
+        )));
+    }
+    Ok(())
+}
+
+/// Returns the position of a number in its file.
+fn position(index: u64) -> SeekFrom {
+    SeekFrom::Start(SIGNATURE.len() as u64 + index * 8)
+}
+
 /// The length of a file in numbers, and their sum, which reveals damage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Extent {
@@ -33,15 +62,9 @@ pub(super) struct NumberFile {
 }
 
 impl NumberFile {
-    fn with(path: &Path, is_new: bool) -> io::Result<Self> {
-        let mut options = File::options();
-        options
-            .read(true)
-            .write(true)
-            .create(is_new)
-            .truncate(is_new);
+    fn with(path: &Path) -> io::Result<Self> {
         Ok(Self {
-            file: Mutex::new(options.open(path)?),
+            file: Mutex::new(File::options().read(true).write(true).open(path)?),
             path: path.to_owned(),
             extent: Extent::default(),
             firsts: Vec::new(),
@@ -49,12 +72,14 @@ impl NumberFile {
     }
 
     pub(super) fn create(path: &Path) -> io::Result<Self> {
-        Self::with(path, true)
+        check_writable(path)?;
+        fs::write(path, SIGNATURE)?;
+        Self::with(path)
     }
 
     /// Opens a file, and checks its beginning. Whatever follows that was written after the checkpoint, and is ignored.
     pub(super) fn open(path: &Path, expected: Extent) -> io::Result<Self> {
-        let mut file = Self::with(path, false)?;
+        let mut file = Self::with(path)?;
         file.extent = expected;
         let mut found = Extent::default();
         for block in 0..expected.length.div_ceil(BLOCK) {
@@ -73,7 +98,7 @@ impl NumberFile {
         let length = BLOCK.min(self.extent.length - block * BLOCK);
         let mut bytes = vec![0; length as usize * 8];
         let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
-        file.seek(SeekFrom::Start(block * BLOCK * 8))?;
+        file.seek(position(block * BLOCK))?;
         file.read_exact(&mut bytes)?;
         Ok(bytes
             .as_chunks()
@@ -89,7 +114,7 @@ impl NumberFile {
         numbers: &mut dyn Iterator<Item = io::Result<u64>>,
     ) -> io::Result<()> {
         let file = self.file.get_mut().unwrap_or_else(PoisonError::into_inner);
-        file.seek(SeekFrom::Start(self.extent.length * 8))?;
+        file.seek(position(self.extent.length))?;
         let mut out = BufWriter::with_capacity(1 << 20, &*file);
         for number in numbers {
             let number = number?;

@@ -37,6 +37,7 @@ use tribunal_histories::fingerprint;
 
 use super::Progress;
 use super::found::{Cut, Found, found};
+use super::identity::this_build;
 use super::options::{Engine, SearchDetails, SearchError, SearchOptions, ShardSummary};
 use super::runner::SearchAction;
 use super::search::Search;
@@ -168,14 +169,15 @@ pub(super) fn search(
             Engine::Levels
         },
         resumed_from,
-        fair_states: search.fair_states(),
         shard: options.shard.map(|shard| ShardSummary {
             search: fingerprint(&(&queue.identity[1..], shard.count)),
             states: found.progress.distinct as u64,
             sample,
             has_judged: found.has_judged(),
             silent: found.silent.clone(),
+            tested: Some(found.tested.iter().map(|id| (*id).to_owned()).collect()),
         }),
+        ..search.details()
     };
     if let Some(storage) = options
         .storage
@@ -244,7 +246,7 @@ impl<'a> Shared<'a> {
             queue
                 .identity
                 .push(("shard", format!("{:?}", self.options.shard)));
-            queue.identity.extend(self.search.identity());
+            queue.identity.extend(self.search.identity(this_build()?));
         }
 
         if let Some(storage) = self

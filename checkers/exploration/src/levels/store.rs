@@ -15,12 +15,14 @@ use std::path::Path;
 
 use tribunal_histories::fingerprint;
 
-use super::files::{BLOCK, Extent, NumberFile};
+use super::files::{BLOCK, Extent, NumberFile, SIGNATURE, check_writable, is_ours};
+use crate::identity::BUILD;
 
-/// The first line of a checkpoint. The number increases when a file changes its meaning.
-const FORMAT: (&str, &str) = ("tribunal-checkpoint", "1");
+/// The first line of a checkpoint. The number increases when other builds can no longer read how far it got.
+const FORMAT: (&str, &str) = (SIGNATURE, "1");
 
 const MANIFEST: &str = "checkpoint";
+const DRAFT: &str = "checkpoint.new";
 const LINKS: &str = "links";
 const RUN: &str = "visited-";
 
@@ -125,12 +127,12 @@ impl Store {
         }
         let mut swallowed = Vec::new();
         if length > 0 {
-            let number = self.run_numbers.last().map_or(0, |last| last + 1);
-            let run = NumberFile::merged(
-                &folder.join(format!("{RUN}{number}")),
-                &self.runs[kept..],
-                fingerprints,
-            )?;
+            let path = |number| folder.join(format!("{RUN}{number}"));
+            let mut number = self.run_numbers.last().map_or(0, |last| last + 1);
+            while check_writable(&path(number)).is_err() {
+                number += 1;
+            }
+            let run = NumberFile::merged(&path(number), &self.runs[kept..], fingerprints)?;
             swallowed = self.runs.split_off(kept);
             self.runs.push(run);
             self.run_numbers.truncate(kept);
@@ -155,7 +157,16 @@ impl Store {
         identity: &Identity,
         resume: bool,
     ) -> Result<(Self, Option<Vec<u64>>), String> {
-        let lock = fs::create_dir_all(folder).and_then(|()| File::create(folder.join("lock")));
+        let check = |name| check_writable(&folder.join(name)).map_err(|error| error.to_string());
+        check(MANIFEST)?;
+        check(DRAFT)?;
+
+        let lock = fs::create_dir_all(folder).and_then(|()| {
+            File::options()
+                .append(true)
+                .create(true)
+                .open(folder.join("lock"))
+        });
         let lock = lock.map_err(|error| format!("cannot write checkpoints here: {error}"))?;
         // Some network file systems have no locks.
         if let Err(fs::TryLockError::WouldBlock) = lock.try_lock() {
@@ -169,7 +180,9 @@ impl Store {
         };
 
         let text = match fs::read_to_string(folder.join(MANIFEST)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((store, None)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return check(LINKS).map(|()| (store, None));
+            }
             Ok(_) if !resume => {
                 return Err(
                     "there is a checkpoint already; resume it, or choose another folder".to_owned(),
@@ -204,7 +217,9 @@ impl Store {
             let number = name
                 .to_str()
                 .and_then(|name| name.strip_prefix(RUN)?.parse().ok());
-            if number.is_some_and(|number| !self.run_numbers.contains(&number)) {
+            if number.is_some_and(|number| !self.run_numbers.contains(&number))
+                && is_ours(&entry.path())
+            {
                 let _ = fs::remove_file(entry.path());
             }
         }
@@ -215,7 +230,9 @@ impl Store {
         for file in self.links.iter().chain(&self.runs) {
             let _ = fs::remove_file(&file.path);
         }
-        let _ = fs::remove_file(folder.join(MANIFEST));
+        if self.links.is_some() && is_ours(&folder.join(MANIFEST)) {
+            let _ = fs::remove_file(folder.join(MANIFEST));
+        }
         let _ = fs::remove_dir(folder);
     }
 
@@ -246,7 +263,9 @@ fn write_manifest(
     text += &format!("counters\t{}\nfiles\t{}\n", listed(counters), listed(files));
     text += &format!("checksum\t{}\n", fingerprint(&(counters, files)));
 
-    let draft = folder.join("checkpoint.new");
+    let draft = folder.join(DRAFT);
+    check_writable(&draft)?;
+    check_writable(&folder.join(MANIFEST))?;
     let mut file = File::create(&draft)?;
     file.write_all(text.as_bytes())?;
     file.sync_data()?;
@@ -271,13 +290,6 @@ fn read_manifest(text: &str, identity: &Identity) -> Result<[Vec<u64>; 2], Strin
             FORMAT.1
         ));
     }
-    for (name, own) in identity {
-        if value(name)? != own {
-            return Err(format!(
-                "the checkpoint belongs to a search with a different {name}; repeat the command that wrote it, or choose another folder"
-            ));
-        }
-    }
 
     let numbers = |name: &str| {
         let numbers = value(name)?
@@ -288,6 +300,21 @@ fn read_manifest(text: &str, identity: &Identity) -> Result<[Vec<u64>; 2], Strin
     let (counters, files) = (numbers("counters")?, numbers("files")?);
     if numbers("checksum")? != [fingerprint(&(&counters[..], &files[..]))] {
         return Err(DAMAGED.to_owned());
+    }
+
+    if !identity.contains(&(BUILD, value(BUILD)?.to_owned())) {
+        let (level, states) = counters.first().zip(files.first()).ok_or(DAMAGED)?;
+        return Err(format!(
+            "a different build wrote this checkpoint, and reached {states} states at depth {}. That proves nothing about this build; resume it with that executable, or choose another folder",
+            level + 1
+        ));
+    }
+    for (name, own) in identity {
+        if value(name)? != own {
+            return Err(format!(
+                "the checkpoint belongs to a search with a different {name}; repeat the command that wrote it, or choose another folder"
+            ));
+        }
     }
     Ok([counters, files])
 }

@@ -204,6 +204,39 @@ fn a_checkpoint_is_refused_by_any_other_search() {
 }
 
 #[test]
+fn a_checkpoint_spares_the_files_of_others() {
+    for name in [
+        "links",
+        "checkpoint",
+        "checkpoint.new",
+        "lock",
+        "visited-0",
+        "visited-99",
+    ] {
+        let folder = Folder::named(name);
+        fs::create_dir(&folder.0).unwrap();
+        fs::write(folder.0.join(name), "mine").unwrap();
+
+        let is_needed = name == "links" || name.starts_with("checkpoint");
+        for states in [20, 50] {
+            let searched = run(up_to(states), &folder.options(true));
+            assert_eq!(fs::read(folder.0.join(name)).unwrap(), b"mine", "{name}");
+            assert_eq!(searched.is_err(), is_needed, "{name}");
+        }
+    }
+}
+
+#[test]
+fn a_search_that_died_before_its_first_checkpoint_starts_again() {
+    let folder = Folder::named("died");
+    run(up_to(20), &folder.options(true)).unwrap();
+    fs::rename(folder.0.join("checkpoint"), folder.0.join("checkpoint.new")).unwrap();
+
+    let (found, details) = run(up_to(20), &folder.options(true)).unwrap();
+    assert_eq!((found.cut, details.resumed_from), (Some(Cut::States), None));
+}
+
+#[test]
 fn shards_visit_every_state_between_them() {
     let shard = |index| {
         let options = SearchOptions {
