@@ -48,6 +48,16 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
     json
 }
 
+/// Renders what limits a verdict, in the fields that a [`conclusion`] has for it.
+pub fn limits(decision: &Decision) -> Value {
+    json!({
+        "reasons": Vec::from_iter(decision.doubts.iter().map(summary::reason)),
+        "untested": Vec::from_iter(decision.tolerated.iter().map(untested)),
+        "omissions": omissions(decision),
+        "accepted": decision.accepted(),
+    })
+}
+
 fn omissions(decision: &Decision) -> Vec<&Omission> {
     let all = decision.doubts.iter().chain(&decision.tolerated);
     let omissions = all.filter_map(|doubt| match doubt {

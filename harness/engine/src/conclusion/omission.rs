@@ -68,6 +68,17 @@ pub enum Omission {
     AssertionsOverwritten,
     /// The recorded run violated liveness, which its steps cannot show.
     LivenessNotReplayed,
+
+    /// An async service lost power, but had written nothing to the simulated disk.
+    AsyncDiskUnused,
+    /// A search never exercised these properties, which the user has named.
+    PropertiesNotExercised { properties: Vec<String> },
+    /// A search tried every subset of only this many of a node's unsynced writes.
+    WritesNotReordered { reordered: usize },
+    /// The checker of the clients' history had no verdict in any state of a search.
+    HistoriesUndecided,
+    /// The shards of a campaign do not say which executable ran them.
+    BuildNotRecorded,
 }
 
 impl Omission {
@@ -86,6 +97,7 @@ impl Omission {
             Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
             Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),
             Self::LivenessNotReplayed => Some(Topic::Nodes),
+            Self::PropertiesNotExercised { .. } => Some(Topic::Operations),
             Self::FileOutsideDisk { .. }
             | Self::WrittenBack
             | Self::CoarseSyncs
@@ -98,12 +110,16 @@ impl Omission {
             | Self::OptionUnused { .. }
             | Self::OperationsLeft { .. }
             | Self::OperationsUnread { .. }
-            | Self::SetupNotReported { .. } => None,
+            | Self::SetupNotReported { .. }
+            | Self::AsyncDiskUnused
+            | Self::WritesNotReordered { .. }
+            | Self::HistoriesUndecided
+            | Self::BuildNotRecorded => None,
         }
     }
 
     /// Returns whether one of the two can stand for both in a report.
-    pub(crate) fn is_like(&self, other: &Self) -> bool {
+    pub fn is_like(&self, other: &Self) -> bool {
         discriminant(self) == discriminant(other) && self.topic() == other.topic()
     }
 }

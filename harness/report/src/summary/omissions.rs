@@ -74,5 +74,21 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::LivenessNotReplayed => {
             "the recorded run violated liveness, which only its seed can show, because steps have no times".to_owned()
         }
+
+        Omission::AsyncDiskUnused => {
+            "power failures reach only the files of `asynchronous::fs`, and a run wrote none".to_owned()
+        }
+        Omission::PropertiesNotExercised { properties } => {
+            format!("no state exercised {}: widen the bounds", properties.join(", "))
+        }
+        Omission::WritesNotReordered { reordered } => {
+            format!("a node had more than {reordered} unsynced writes, and only the oldest {reordered} were reordered")
+        }
+        Omission::HistoriesUndecided => {
+            "the clients' history had no verdict in any state: it needs a success, or a final read".to_owned()
+        }
+        Omission::BuildNotRecorded => {
+            "the shards were run by an earlier build, and say nothing about this one".to_owned()
+        }
     }
 }
