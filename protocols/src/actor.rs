@@ -63,12 +63,14 @@ pub trait Actor: Debug + Send + Sync + Sized + 'static {
     /// Handles an event.
     fn step(&mut self, event: Event<Self>, context: &mut Context<'_, Self>);
 
-    /// Checks all nodes together, after every step of any node.
+    /// Checks all nodes together, after every step of any node. The default checks nothing, and is no evidence.
     ///
     /// # Errors
     /// If something is wrong: what, as a clause, such as "n1 and n3 both lead term 4".
     fn invariant(nodes: &Running<'_, Self>) -> Result<(), String> {
-        let _ = nodes;
+        if let Some(has_invariant) = nodes.has_invariant {
+            has_invariant.set(false);
+        }
         Ok(())
     }
 }
@@ -77,14 +79,30 @@ pub trait Actor: Debug + Send + Sync + Sized + 'static {
 #[derive(Clone, Copy)]
 pub struct Running<'a, A> {
     group: &'a dyn Logs,
+    /// The default of [`Actor::invariant`] clears this.
+    has_invariant: Option<&'a Cell<bool>>,
     actor: PhantomData<&'a A>,
 }
 
 impl<'a, A: Actor> Running<'a, A> {
     /// Collects the actors of an observed group.
     pub fn of(group: &'a dyn Logs) -> Self {
-        let actor = PhantomData;
-        Self { group, actor }
+        Self {
+            group,
+            has_invariant: None,
+            actor: PhantomData,
+        }
+    }
+
+    /// Checks the actor's invariant. Returns false if the actor defines none.
+    #[doc(hidden)]
+    pub fn check_invariant(&self) -> Result<bool, String> {
+        let has_invariant = Cell::new(true);
+        A::invariant(&Running {
+            has_invariant: Some(&has_invariant),
+            ..Running::of(self.group)
+        })?;
+        Ok(has_invariant.get())
     }
 
     /// Returns each actor with its node's name. A node that panicked is left out.

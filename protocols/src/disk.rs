@@ -30,6 +30,21 @@ pub enum CrashLoss {
     Disk,
 }
 
+impl CrashLoss {
+    /// Returns how many of these unsynced writes are lost or torn.
+    #[doc(hidden)]
+    pub fn lost_of(self, writes: usize) -> usize {
+        match self {
+            Self::All | Self::Disk => writes,
+            Self::Last(count) => writes.min(count.into()),
+            Self::Torn(count) => writes.min(usize::from(count) + 1),
+            Self::Some(mask) => (0..writes.min(64))
+                .filter(|index| mask >> index & 1 == 1)
+                .count(),
+        }
+    }
+}
+
 impl fmt::Display for CrashLoss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -178,10 +193,8 @@ impl<N: Node> Disk<N> {
         // Three writes are unsynced: `a b c`. `Last(1)` keeps a and b. `Torn(1)` keeps a and a part of b. `Some` has a
         // bit for each write that is lost.
         let kept = match loss {
-            CrashLoss::All | CrashLoss::Disk => 0,
-            CrashLoss::Last(count) => writes.len().saturating_sub(usize::from(count)),
-            CrashLoss::Torn(count) => writes.len().saturating_sub(usize::from(count) + 1),
             CrashLoss::Some(_) => writes.len(),
+            _ => writes.len() - loss.lost_of(writes.len()),
         };
         for (index, write) in writes[..kept].iter().enumerate() {
             let lost =

@@ -16,6 +16,9 @@ use tribunal_protocols::actor::caught;
 
 use crate::calls::Calls;
 
+/// The code of an actor's first property, that no node panics. It can fail a run, but is no evidence for a pass.
+pub(crate) const PANIC: &str = "panic";
+
 /// The probe for runs in which the faults met a working system. The final operations alone do not show that.
 pub(crate) const SUCCEEDED_EARLY: &str = "an update succeeded before the faults ended";
 

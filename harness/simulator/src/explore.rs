@@ -4,6 +4,8 @@ pub mod deep;
 
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_engine::conclusion::{Doubt, Omission};
+use tribunal_engine::coverage::{Gap, Topic};
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::quantity::counted;
 use tribunal_exploration::{
@@ -148,6 +150,34 @@ pub fn gap(has_judged: bool, silent: &[String]) -> Option<Cut> {
         return Some(Cut::Unjudged);
     }
     (!silent.is_empty()).then(|| Cut::Unanswered(silent.to_vec()))
+}
+
+/// Returns the doubt for a cut, which `why` describes. Only that of a search which visited every state can be accepted.
+#[doc(hidden)]
+pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
+    match cut {
+        Cut::Unjudged | Cut::Unanswered(_) => Doubt::Gap(Gap {
+            topic: Topic::Operations,
+            text: why,
+        }),
+        _ => Doubt::Incomplete(why),
+    }
+}
+
+/// Lists what a search has left out within its bounds.
+#[doc(hidden)]
+pub fn omissions(details: &SearchDetails) -> Vec<Doubt> {
+    let writes = details
+        .reordered_writes
+        .map(|reordered| Omission::WritesNotReordered { reordered });
+    let histories = details
+        .are_histories_undecided
+        .then_some(Omission::HistoriesUndecided);
+    writes
+        .into_iter()
+        .chain(histories)
+        .map(Doubt::Omitted)
+        .collect()
 }
 
 fn with_gaps(protocol: &dyn Implementation, mut found: Found) -> Found {

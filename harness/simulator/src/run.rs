@@ -9,6 +9,7 @@ use tribunal_engine::judge::{
     Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
 };
 use tribunal_engine::orchestrator::Orchestrator;
+use tribunal_engine::subject::Observed;
 use tribunal_histories::History;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
@@ -21,7 +22,7 @@ use crate::runtime::sim::{
     self, End, RunObserver, Scheduler, Settings, Settling, Simulation, USUAL_US, Unanswered,
 };
 
-/// Runs a seed of a plan. If it is guided, also returns the situations that nodes were in.
+/// Runs a seed of a plan. Only a guided run has the situations that nodes were in.
 ///
 /// # Panics
 /// If the plan is impossible, for example because of its faults. [Check](crate::runner::Runner::check) it first.
@@ -31,7 +32,7 @@ pub(crate) fn run(
     seed: u64,
     record: bool,
     stop: &dyn Fn() -> bool,
-) -> (Outcomes, Situations) {
+) -> Observed {
     let config = plan.configuration(protocol, seed);
     let config = config.expect("the plan was checked");
     let settings = plan.settings(seed, config.patience_us());
@@ -62,8 +63,13 @@ pub(crate) fn run(
 
     let (mut cluster, end) = sim::run(cluster, plan.driver, stop);
     let situations = cluster.situations.take().unwrap_or_default();
+    let evidence = cluster.evidence();
     let outcomes = judge(plan, &setup, cluster, end, stop);
-    (Outcomes { seed, ..outcomes }, situations)
+    Observed {
+        outcomes: Outcomes { seed, ..outcomes },
+        evidence,
+        situations,
+    }
 }
 
 /// Returns the final operations of a run. If the nodes have to agree eventually, they have time for it.

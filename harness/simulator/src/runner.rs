@@ -184,7 +184,7 @@ impl Runner {
     /// Runs a seed. With `record`, the outcome has a trace.
     pub fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
         match self.execution {
-            Execution::Steps(protocol) => run::run(protocol, plan, seed, record, stop).0,
+            Execution::Steps(protocol) => run::run(protocol, plan, seed, record, stop).outcomes,
             Execution::Seeds(system) => system.run(plan, seed, record, stop),
         }
     }
@@ -220,8 +220,9 @@ pub struct Registration {
 /// The runners of protocols of other crates.
 static REGISTERED: Additions<Runner> = Additions::new();
 
-/// Locked from the moment when a name is found to be free until it is taken.
-static REGISTERING: Mutex<()> = Mutex::new(());
+/// Locked from the moment when a name is found to be free until it is taken. It has the names of the protocols that
+/// belong to a single test.
+static REGISTERING: Mutex<Vec<&str>> = Mutex::new(Vec::new());
 
 /// Registers protocols of another crate, so that the command line offers them like our own. If a name is already taken,
 /// the first protocol keeps it.
@@ -252,15 +253,32 @@ pub(crate) fn protocol_of<N: Explored>(
     properties: &'static [&'static PropertyInfo],
 ) -> &'static Protocol {
     // Tests run in parallel. If two of them test the same actor, both must get the same protocol.
-    let _alone = REGISTERING.lock().unwrap_or_else(PoisonError::into_inner);
+    let private = REGISTERING.lock().unwrap_or_else(PoisonError::into_inner);
     let has_nodes = |protocol: &&Protocol| {
         let implementation = known(protocol).and_then(|runner| runner.protocol());
         implementation.is_some_and(|known| known.node_type() == TypeId::of::<N>())
     };
-    if let Some(protocol) = registry::protocols().find(has_nodes) {
-        return protocol;
-    }
+    let mut shared = registry::protocols().filter(|protocol| !private.contains(&protocol.name));
+    shared
+        .find(has_nodes)
+        .unwrap_or_else(|| add_nodes::<N>(type_name, properties))
+}
 
+/// Registers a protocol with properties that other tests of the same nodes do not get.
+pub(crate) fn private_protocol_of<N: Explored>(
+    type_name: &str,
+    properties: &'static [&'static PropertyInfo],
+) -> &'static Protocol {
+    let mut private = REGISTERING.lock().unwrap_or_else(PoisonError::into_inner);
+    let protocol = add_nodes::<N>(type_name, properties);
+    private.push(protocol.name);
+    protocol
+}
+
+fn add_nodes<N: Explored>(
+    type_name: &str,
+    properties: &'static [&'static PropertyInfo],
+) -> &'static Protocol {
     let implementation = match Protocol::named(N::NAME) {
         None => implementation::<N>(),
         Some(_) => renamed::<N>(free_name(N::NAME, type_name)),

@@ -23,7 +23,7 @@ use tribunal_checkers::Spec;
 use tribunal_simulator::asynchronous::Failed;
 use tribunal_simulator::calls::Random;
 use tribunal_simulator::testing::seeds::Seeds;
-use tribunal_simulator::testing::{Failure, SelectFaults, regressions};
+use tribunal_simulator::testing::{Failure, SelectFaults, Topic, regressions};
 
 pub use client::Client;
 use client::ClientFunction;
@@ -190,6 +190,15 @@ impl<S: Spec> Audit<S> {
     pub fn flags(mut self, flags: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         self.settings.more_flags.extend(texts(flags));
         self
+    }
+
+    /// Passes even if the runs did not test these topics.
+    pub fn accept_untested(self, topics: impl IntoIterator<Item = Topic>) -> Self {
+        self.flags(
+            topics
+                .into_iter()
+                .map(|topic| format!("--accept-untested={topic}")),
+        )
     }
 
     /// Runs the audit until the first failure.

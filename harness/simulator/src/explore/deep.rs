@@ -345,7 +345,11 @@ impl DeepSearch {
     ) -> anyhow::Result<Option<DeepEnd>> {
         let plan = self.plans[run.plan].clone();
         let simulated = runner(plan.protocol).stepped()?;
-        let (outcomes, situations) = run::run(simulated, &plan, run.seed, true, &|| false);
+        let Observed {
+            outcomes,
+            situations,
+            ..
+        } = run::run(simulated, &plan, run.seed, true, &|| false);
         let Some(trace) = outcomes.trace else {
             return Ok(None);
         };

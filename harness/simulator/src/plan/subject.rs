@@ -3,12 +3,12 @@
 use tribunal_checkers::properties::properties_for;
 use tribunal_engine::coverage::{Demands, TRIES};
 use tribunal_engine::evidence::Evidence;
-use tribunal_engine::guide::Situations;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::{LeftOut, Selection};
 use tribunal_engine::subject::{Description, Observed, PlantedBug, Repeat, Sampling, Subject};
 
 use super::{Driver, Plan, command};
+use crate::conditions::PANIC;
 use crate::run;
 use crate::runner::runner;
 
@@ -34,7 +34,10 @@ impl Subject for Plan {
                     name: bug.name,
                 })
                 .collect(),
-            properties: properties.unwrap_or_default(),
+            properties: match properties.unwrap_or_default() {
+                [first, others @ ..] if first.id == PANIC => others,
+                all => all,
+            },
             checks_liveness: true,
             claim: self.conditions.replaces_history.then_some(
                 "the nodes agree eventually; linearizability is not judged without a workload",
@@ -64,14 +67,10 @@ impl Subject for Plan {
     }
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        let (outcomes, situations) = match runner(self.protocol).protocol() {
+        match runner(self.protocol).protocol() {
             Some(protocol) => run::run(protocol, self, seed, false, stop),
-            None => (self.run(seed, false, stop), Situations::default()),
-        };
-        Observed {
-            outcomes,
-            evidence: Evidence::default(),
-            situations,
+            // Such a system injects its own faults, so their effects are not measured.
+            None => Observed::new(self.run(seed, false, stop), Evidence::default()),
         }
     }
 

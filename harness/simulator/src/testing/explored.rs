@@ -65,9 +65,9 @@ use tribunal_protocols::state_machine::{Command, NotACommand};
 use super::explored_outcome::{outcome, with_deep_states};
 use super::explored_watch::Watch;
 use super::seeds::budget_of_environment;
-use super::{Failure, Visited, config_field, properties, watchdog};
+use super::{Failure, Topic, Visited, config_field, properties, watchdog};
 use crate::explore::deep::DeepSearch;
-use crate::explore::{ExploreRequest, explore_protocol_with};
+use crate::explore::{ExploreRequest, explore_protocol_with, omissions};
 use crate::runner::protocol_of;
 
 /// The default time limit of a search.
@@ -92,6 +92,7 @@ pub struct Explore<A: Actor> {
     has_other_operations: bool,
     options: SearchOptions,
     deep_states: usize,
+    accepted: Vec<Topic>,
     actor: PhantomData<fn() -> A>,
 }
 
@@ -173,6 +174,7 @@ impl<A: Actor> Explore<A> {
             has_other_operations: false,
             options: SearchOptions::default(),
             deep_states: 0,
+            accepted: Vec::new(),
             actor: PhantomData,
         }
     }
@@ -220,7 +222,8 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Leaves out clients: the protocol is judged by its [invariant](Actor::invariant) alone.
+    /// Leaves out clients: the protocol is judged by its [invariant](Actor::invariant) alone. Without one, the verdict
+    /// is unknown.
     #[must_use]
     pub fn without_clients(mut self) -> Self {
         self.clients = Some(Vec::new());
@@ -335,6 +338,13 @@ impl<A: Actor> Explore<A> {
         self
     }
 
+    /// With [`Topic::Operations`], passes even if an operation never completed, or nothing but panics was checked.
+    #[must_use]
+    pub fn accept_untested(mut self, topics: impl IntoIterator<Item = Topic>) -> Self {
+        self.accepted.extend(topics);
+        self
+    }
+
     /// Visits every state, and returns how many there were.
     ///
     /// # Errors
@@ -347,7 +357,13 @@ impl<A: Actor> Explore<A> {
             let operations = operations.map_err(Failure::refused)?;
             self.request.budget.operations.push(operations);
         }
-        search(self.protocol, self.request, self.options, self.deep_states)
+        search(
+            self.protocol,
+            self.request,
+            self.options,
+            self.deep_states,
+            self.accepted,
+        )
     }
 
     /// Visits every state, and panics with the report if one violates a property.
@@ -397,6 +413,7 @@ fn search(
     mut request: ExploreRequest,
     options: SearchOptions,
     deep_states: usize,
+    accepted: Vec<Topic>,
 ) -> Result<Visited, Failure> {
     let time = budget_of_environment()?.or(request.limits.time);
     request.limits.time = time;
@@ -406,7 +423,14 @@ fn search(
         let watch = Watch::new(request.limits);
         let refused = |error: anyhow::Error| Failure::refused(error.to_string());
         let explored = explore_protocol_with(protocol, &request, &options, &mut |_| watch.look());
-        let visited = outcome(protocol, &request, explored.map_err(refused)?.0)?;
+        let (explored, details) = explored.map_err(refused)?;
+        let visited = outcome(
+            protocol,
+            &request,
+            &explored,
+            omissions(&details),
+            &accepted,
+        )?;
         if deep_states == 0 {
             return Ok(visited);
         }

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use tribunal_checkers::Limits;
 use tribunal_checkers::explore::Progress;
-use tribunal_engine::conclusion::decide;
+use tribunal_checkers::{Answer, Limits};
+use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::verdict::Status;
 use tribunal_exploration::Cut;
@@ -16,9 +16,9 @@ use tribunal_report::table::last_rows;
 use tribunal_report::{Fact, Report};
 
 use super::outcome::text_of;
-use super::{Failure, Reason};
+use super::{Failure, Reason, Topic};
 use crate::explore::deep::{DeepCoverage, DeepEnd};
-use crate::explore::{Exploration, ExploreRequest, why_cut};
+use crate::explore::{Exploration, ExploreRequest, doubt_of, why_cut};
 use crate::steps::story_of;
 
 /// The most steps that are listed.
@@ -30,6 +30,7 @@ pub struct Visited {
     what: String,
     progress: Progress,
     deep: Option<DeepCoverage>,
+    decision: Decision,
 }
 
 impl Visited {
@@ -51,12 +52,12 @@ impl Visited {
 
 impl fmt::Display for Visited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut report = Report::new(
+        let mut report = Report::of_decision(
             "",
-            decide(tribunal_checkers::Answer::Valid, Vec::new(), &[]).status,
+            &self.decision,
             "complete: every state within the bounds was visited",
         );
-        report.facts = evidence(&self.what, &self.progress);
+        report.facts.extend(evidence(&self.what, &self.progress));
         report
             .facts
             .extend(self.deep.as_ref().map(DeepCoverage::fact));
@@ -71,7 +72,9 @@ impl fmt::Display for Visited {
 pub(super) fn outcome(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
-    explored: Exploration,
+    explored: &Exploration,
+    mut doubts: Vec<Doubt>,
+    accepted: &[Topic],
 ) -> Result<Visited, Failure> {
     let what = describe(protocol, request);
     if let Some(why) = explored
@@ -87,28 +90,44 @@ pub(super) fn outcome(
         return Err(counterexample(protocol, trace, &explored.because, facts));
     }
 
-    let why = match (&explored.cut, &explored.unanswered[..]) {
-        (None, []) => {
-            let progress = explored.progress;
-            return Ok(Visited {
-                what,
-                progress,
-                deep: None,
-            });
+    doubts.extend(doubt(explored));
+    let decision = decide(Answer::Valid, doubts, accepted);
+    if decision.status.answer() != Answer::Valid {
+        return Err(unknown(&decision, evidence(&what, &explored.progress)));
+    }
+    Ok(Visited {
+        what,
+        progress: explored.progress,
+        deep: None,
+        decision,
+    })
+}
+
+/// Returns why a search without a violation proves too little, if it does.
+fn doubt(explored: &Exploration) -> Option<Doubt> {
+    let missing = &explored.unanswered;
+    Some(match &explored.cut {
+        None | Some(Cut::Unanswered(_) | Cut::Unjudged) if !missing.is_empty() => {
+            let why = format!(
+                "these operations never completed: {}; allow more timeouts or retries",
+                missing.join(", ")
+            );
+            doubt_of(&Cut::Unanswered(missing.clone()), why)
         }
-        (None | Some(Cut::Unanswered(_)), missing) => format!(
-            "these operations never completed: {}; allow more timeouts or retries",
-            missing.join(", ")
+        Some(cut @ Cut::Unjudged) => doubt_of(
+            cut,
+            why_cut(cut) + "; add a client, or define `Actor::invariant`",
         ),
-        (Some(cut), _) => why_cut(cut),
-    };
-    let mut report = Report::new(
-        "",
-        Status::Unknown,
-        format!("no violation so far, but {why}"),
-    );
-    report.facts = evidence(&what, &explored.progress);
-    Err(Failure::of(Reason::Unknown, &report))
+        Some(cut) => doubt_of(cut, why_cut(cut)),
+        None => return None,
+    })
+}
+
+fn unknown(decision: &Decision, facts: Vec<Fact>) -> Failure {
+    let mut report = Report::of_decision("", decision, "");
+    report.headline.insert_str(0, "no violation so far, but ");
+    report.facts.extend(facts);
+    Failure::of_doubts(decision, report)
 }
 
 /// Adds the searches around deep states to a complete search.
@@ -131,7 +150,7 @@ pub(super) fn with_deep_states(
         }),
         Some(DeepEnd::InNeighbourhood(explored)) => match &explored.counterexample {
             Some(trace) => Err(counterexample(protocol, trace, &explored.because, facts)),
-            None => outcome(protocol, request, *explored),
+            None => outcome(protocol, request, &explored, Vec::new(), &[]),
         },
         Some(DeepEnd::InRun(finding)) => {
             let report = Report::of_failure("", Explanation::of_finding(&finding, coverage.runs));
@@ -142,12 +161,8 @@ pub(super) fn with_deep_states(
             ))
         }
         Some(DeepEnd::Stopped(why)) => {
-            let report = Report::new(
-                "",
-                Status::Unknown,
-                format!("no violation so far, but {why}"),
-            );
-            Err(Failure::of(Reason::Unknown, &Report { facts, ..report }))
+            let decision = decide(Answer::Valid, vec![Doubt::Incomplete(why)], &[]);
+            Err(unknown(&decision, facts))
         }
     }
 }

@@ -174,3 +174,58 @@ fn operations_are_texts_or_commands() {
         assert_eq!(failure.reason, Reason::Refused, "{failure}");
     }
 }
+
+/// Has no invariant.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Plain(StateMachine);
+
+impl Actor for Plain {
+    const NAME: &'static str = "plain";
+    type Message = ();
+    type Timer = ();
+    type Disk = ();
+
+    fn start(_: &mut Context<'_, Self>) -> Self {
+        Self(StateMachine::default())
+    }
+
+    fn step(&mut self, event: Event<Self>, context: &mut Context<'_, Self>) {
+        if let Event::Request(request) = event
+            && let Some(output) = self
+                .0
+                .apply(request.client, request.sequence, request.command)
+        {
+            context.reply(request, output);
+        }
+    }
+}
+
+#[test]
+fn a_search_needs_clients_or_an_invariant() {
+    for search in [explore::<Plain>(), explore_opaque()] {
+        let failure = search.clone().without_clients().run().unwrap_err();
+        assert_eq!(failure.reason, Reason::Unknown, "{failure}");
+        assert!(failure.contains("Topic::Operations"), "{failure}");
+
+        search.clone().nodes(1).assert_valid();
+        let accepted = search
+            .without_clients()
+            .accept_untested([Topic::Operations]);
+        assert!(accepted.run().unwrap().to_string().contains("untested"));
+    }
+    small::<RIGHT>()
+        .timeouts(0)
+        .without_clients()
+        .assert_valid();
+    unknown(small::<RIGHT>().states(5).accept_untested(Topic::ALL));
+}
+
+#[test]
+fn a_simulation_does_not_count_the_default_invariant() {
+    let simulation = simulate::<Plain>().nodes(1).faults("none").seeds(0..2);
+    let text = simulation.run().unwrap().to_string();
+    assert!(
+        text.contains("linearizable and live\n") && !text.contains("no-panics"),
+        "{text}"
+    );
+}

@@ -57,6 +57,8 @@ mod explored_tests;
 mod explored_watch;
 mod faults;
 mod files;
+#[cfg(test)]
+mod node_tests;
 mod outcome;
 #[cfg(feature = "html")]
 mod page;
@@ -80,6 +82,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
+use tribunal_checkers::properties::{PropertyInfo, common};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::workload;
 use tribunal_histories::Logs;
@@ -92,7 +95,7 @@ use tribunal_protocols::quorum::NODES_MAX;
 use crate::calls::Calls;
 use crate::compat::conclusion::Conclusion;
 use crate::plan::Plan;
-use crate::runner::{protocol_of, runner};
+use crate::runner::{private_protocol_of, protocol_of, runner};
 use crate::runtime::sim;
 use seeds::Seeds;
 use test_run::TestRun;
@@ -106,6 +109,7 @@ pub use page::page_of;
 pub use service::{Call, Service, explore_service, simulate_service};
 #[doc(hidden)]
 pub use test_run::drop_long_table;
+pub use tribunal_engine::coverage::Topic;
 pub use tribunal_exploration::{Asked, Fairness};
 
 /// The steps that the shrinking of a failure may take.
@@ -126,6 +130,7 @@ pub struct Simulate {
     wrong_actor: Option<&'static str>,
     /// Where the files of a failure are written.
     trace_dir: Option<PathBuf>,
+    accepted: Vec<Topic>,
 }
 
 /// Simulates clusters of your own protocol. By default: five nodes, the workload `register`, all faults and a hundred
@@ -136,9 +141,15 @@ pub fn simulate<A: Actor>() -> Simulate {
     Simulate::of_actor(protocol.name, TypeId::of::<A>())
 }
 
-/// Simulates a protocol that is a [`Node`](tribunal_protocols::Node).
+/// Simulates a protocol that is a [`Node`](tribunal_protocols::Node). Besides the clients' history, it checks the
+/// [`common`] properties on whatever the nodes show: leaders, committed entries, states and step rules.
 pub fn simulate_nodes<N: Explored>() -> Simulate {
-    Simulate::named(protocol_of::<N>(type_name::<N>(), &[]).name)
+    Simulate::named(protocol_of::<N>(type_name::<N>(), common::PROPERTIES).name)
+}
+
+/// Like [`simulate_nodes`], but checks these cluster properties instead of the common ones.
+pub fn simulate_nodes_with<N: Explored>(properties: &[&'static PropertyInfo]) -> Simulate {
+    Simulate::named(private_protocol_of::<N>(type_name::<N>(), properties.to_vec().leak()).name)
 }
 
 impl Simulate {
@@ -151,6 +162,7 @@ impl Simulate {
             actor: None,
             wrong_actor: None,
             trace_dir: None,
+            accepted: Vec::new(),
         }
     }
 
@@ -305,6 +317,13 @@ impl Simulate {
         self
     }
 
+    /// Passes even if the runs did not test these topics, as `--accept-untested` does.
+    #[must_use]
+    pub fn accept_untested(mut self, topics: impl IntoIterator<Item = Topic>) -> Self {
+        self.accepted.extend(topics);
+        self
+    }
+
     /// Runs all seeds, and returns what they covered.
     ///
     /// # Errors
@@ -322,6 +341,7 @@ impl Simulate {
             actor,
             wrong_actor,
             trace_dir,
+            accepted,
         } = self.clone();
         check(&plan)?;
         if let Some(actor) = wrong_actor {
@@ -348,6 +368,7 @@ impl Simulate {
             subject: Arc::new(plan),
             what: &what,
             trace_dir: trace_dir.as_deref(),
+            accepted: &accepted,
         };
         let conclusion = test.run(seeds)?;
         Ok(Covered(Conclusion::wrap(conclusion, what)))

@@ -3,9 +3,11 @@
 use std::fmt;
 use std::ops::Deref;
 
+use tribunal_engine::conclusion::{Decision, Doubt};
 use tribunal_engine::verdict::Status;
-use tribunal_report::Report;
+use tribunal_histories::SortedSet;
 use tribunal_report::terminal::{self, Detail};
+use tribunal_report::{Fact, Report};
 
 use crate::compat::conclusion::Conclusion;
 
@@ -42,6 +44,8 @@ pub struct Failure {
     /// The category, for a test that expects a certain failure.
     pub reason: Reason,
     pub(super) text: String,
+    /// True if a run had no verdict, which further runs cannot make up for.
+    pub(super) has_undecided_run: bool,
 }
 
 /// Why a test fails, by category.
@@ -75,7 +79,11 @@ pub enum Reason {
 impl Failure {
     #[doc(hidden)]
     pub fn new(reason: Reason, text: String) -> Self {
-        Self { reason, text }
+        Self {
+            reason,
+            text,
+            has_undecided_run: false,
+        }
     }
 
     /// Returns the failure of a test that cannot run.
@@ -86,6 +94,20 @@ impl Failure {
 
     pub(super) fn unknown(why: String) -> Self {
         Self::of(Reason::Unknown, &Report::new("", Status::Unknown, why))
+    }
+
+    /// Returns an unknown verdict. It says how the test can accept its doubts, if that is possible for all of them.
+    pub(super) fn of_doubts(decision: &Decision, mut report: Report<'_>) -> Self {
+        let topics: Option<SortedSet<_>> = decision.doubts.iter().map(Doubt::topic).collect();
+        if let Some(topics) = topics.filter(|topics| !topics.is_empty()) {
+            let topics: Vec<_> = topics
+                .iter()
+                .map(|topic| format!("testing::Topic::{topic:?}"))
+                .collect();
+            let call = format!(".accept_untested([{}])", topics.join(", "));
+            report.facts.push(Fact::new("to accept", call));
+        }
+        Self::of(Reason::Unknown, &report)
     }
 
     pub(super) fn with_line(mut self, line: &str) -> Self {

@@ -5,6 +5,8 @@ use tribunal_checkers::properties::{
 };
 use tribunal_protocols::actor::{Actor, Running, caught};
 
+use crate::conditions::PANIC;
+
 /// Returns the properties of an actor.
 pub(super) const fn of<A: Actor>() -> [&'static PropertyInfo; 2] {
     const { [&no_panics::<A>(), &invariant::<A>()] }
@@ -12,7 +14,7 @@ pub(super) const fn of<A: Actor>() -> [&'static PropertyInfo; 2] {
 
 const fn no_panics<A: Actor>() -> PropertyInfo {
     PropertyInfo {
-        id: "panic",
+        id: PANIC,
         name: "no-panics",
         statement: "no node panics",
         source: "the protocol",
@@ -33,7 +35,7 @@ const fn invariant<A: Actor>() -> PropertyInfo {
     }
 }
 
-type Judge = fn(&StepContext<'_>) -> Result<(), Violation>;
+type Judge = fn(&StepContext<'_>) -> Result<bool, Violation>;
 
 /// Judges each state by itself, and remembers nothing.
 #[derive(Clone, Debug, PartialEq, Hash)]
@@ -45,27 +47,28 @@ fn watch(judge: Judge) -> Box<dyn Property> {
 
 impl Property for EachState {
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
-        (self.0.0)(context).map(|()| true)
+        (self.0.0)(context)
     }
 
     fn judge(&self, context: &StepContext<'_>) -> Option<Result<bool, Violation>> {
-        Some((self.0.0)(context).map(|()| true))
+        Some((self.0.0)(context))
     }
 }
 
-fn judge_panics<A: Actor>(context: &StepContext<'_>) -> Result<(), Violation> {
+fn judge_panics<A: Actor>(context: &StepContext<'_>) -> Result<bool, Violation> {
     match Running::<A>::of(context.now.logs).panicked() {
-        None => Ok(()),
+        // Code that does nothing does not panic either, so this is no evidence.
+        None => Ok(false),
         Some((node, panicked)) => Err(Violation {
-            property: "panic",
+            property: PANIC,
             name: "no-panics",
             sentence: format!("{node} {panicked}"),
         }),
     }
 }
 
-fn judge_invariant<A: Actor>(context: &StepContext<'_>) -> Result<(), Violation> {
-    let held = caught(|| A::invariant(&Running::of(context.now.logs)));
+fn judge_invariant<A: Actor>(context: &StepContext<'_>) -> Result<bool, Violation> {
+    let held = caught(|| Running::<A>::of(context.now.logs).check_invariant());
     let held = held.unwrap_or_else(|panicked| Err(format!("the invariant {panicked}")));
     held.map_err(|why| Violation {
         property: "invariant",

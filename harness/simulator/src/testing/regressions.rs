@@ -74,7 +74,7 @@ impl Regressions {
         for seed in self.read()? {
             // One run may cover too little for a valid verdict. The other seeds decide that.
             if let Err(failure) = run(&Seeds::only(seed))
-                && matches!(failure.reason, Reason::Invalid { .. })
+                && (failure.has_undecided_run || matches!(failure.reason, Reason::Invalid { .. }))
             {
                 return Err(failure.with_line(&format!("This seed is from {path}.")));
             }
@@ -131,6 +131,24 @@ mod tests {
     use std::cell::RefCell;
 
     use super::*;
+
+    #[test]
+    fn a_stored_seed_must_reach_a_verdict() {
+        let path = std::env::temp_dir().join(format!("tribunal-undecided-{}", std::process::id()));
+        fs::write(&path, "17 a\n").unwrap();
+        let stored = Regressions {
+            path,
+            test: "a".to_owned(),
+        };
+
+        let undecided = Failure {
+            has_undecided_run: true,
+            ..Failure::unknown(String::new())
+        };
+        let run = |seeds: &Seeds| seeds.single().map_or(Ok(()), |_| Err(undecided.clone()));
+        assert!(stored.around(&Seeds::default(), &run).is_err());
+        fs::remove_file(stored.path).unwrap();
+    }
 
     #[test]
     fn a_failing_seed_runs_first_from_then_on() {

@@ -19,7 +19,7 @@ use tribunal_report::{Fact, Report, summary};
 
 use super::outcome::text_of;
 use super::seeds::Seeds;
-use super::{Failure, Reason, files, watchdog};
+use super::{Failure, Reason, Topic, files, watchdog};
 
 /// The time limit of one run. A run that takes longer is stopped, and is not valid.
 const RUN_LIMIT: Duration = Duration::from_secs(60);
@@ -68,6 +68,8 @@ pub(super) struct TestRun<'a> {
     pub(super) what: &'a str,
     /// Where the files of a failure are written.
     pub(super) trace_dir: Option<&'a Path>,
+    /// The topics that need not be tested.
+    pub(super) accepted: &'a [Topic],
 }
 
 impl TestRun<'_> {
@@ -76,7 +78,7 @@ impl TestRun<'_> {
         let range = seeds.range.clone().unwrap_or(0..USUAL_SEEDS);
         let expected = Expectations {
             runs: (range.end < u64::MAX).then(|| range.end - range.start),
-            ..Expectations::default()
+            accept_untested: self.accepted,
         };
         let swept = self.sweep(Options {
             until: Some(Answer::Invalid),
@@ -104,10 +106,13 @@ impl TestRun<'_> {
         if conclusion.answer() == Answer::Valid {
             return Ok(conclusion);
         }
-        Err(Failure::of(
-            Reason::Unknown,
-            &Report::of_sweep("", self.what, &conclusion, Vec::new()),
-        ))
+
+        let report = Report::of_sweep("", self.what, &conclusion, Vec::new());
+        let totals = &conclusion.totals;
+        Err(Failure {
+            has_undecided_run: !totals.undecided.is_empty() || !totals.panics.is_empty(),
+            ..Failure::of_doubts(&conclusion.decision, report)
+        })
     }
 
     /// Runs the seeds. Runs that differ do not end the sweep, because a later seed may show a violation.

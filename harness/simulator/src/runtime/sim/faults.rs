@@ -157,6 +157,7 @@ impl Simulation {
     /// Kills a node, now or in the middle of its next step. `disk_loss` says what happens to unsynced writes.
     fn kill(&mut self, node: NodeId, disk_loss: DiskLoss) {
         self.kills += 1;
+        self.sim_nodes[node.index()].loses_power = disk_loss != DiskLoss::Nothing;
         // Keys below 256 are used for syncs.
         let (seed, key) = (self.settings.seed, 256 + node.index() as u64);
         let mut draw = Draw::keyed(seed, Domain::Disk, key, self.kills);

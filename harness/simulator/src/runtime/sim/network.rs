@@ -37,6 +37,10 @@ pub(super) struct SimNetwork {
     /// For each link, how many packets were sent.
     sent: Vec<u64>,
     sent_by_clients: u64,
+    /// How many packets a partition has dropped.
+    pub(super) blocked: u64,
+    /// How many packets a fault has lost, copied or delayed.
+    pub(super) disturbed: u64,
 }
 
 impl SimNetwork {
@@ -50,6 +54,8 @@ impl SimNetwork {
             cut: vec![0; nodes],
             sent: vec![0; nodes * (nodes + 1)],
             sent_by_clients: 0,
+            blocked: 0,
+            disturbed: 0,
         }
     }
 
@@ -99,9 +105,13 @@ impl SimNetwork {
         let mut arrives_ns = latency_ns(&mut draw) + draw.below(rates.delay_us_max * 1_000 + 1);
         let is_lost = draw.chance(rates.loss_ppm);
         let comes_again = draw.chance(rates.duplicate_ppm) && !is_lost;
-        if draw.chance(rates.reorder_ppm) {
+        let is_held_back = draw.chance(rates.reorder_ppm);
+        if is_held_back {
             arrives_ns += draw.below(HELD_BACK_US * 1_000);
         }
+
+        let is_delayed = is_held_back || rates.delay_us_max > 0;
+        self.disturbed += u64::from(is_lost || comes_again || is_delayed || late_ns.is_some());
 
         PacketArrivals {
             arrives_ns: (!is_lost).then_some(arrives_ns),

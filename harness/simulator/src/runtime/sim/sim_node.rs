@@ -4,6 +4,7 @@
 //! first one stays in the queue, and only the deadline moves. When the event comes and the deadline is at 350 ms, the
 //! event is scheduled again for that time.
 
+use tribunal_engine::evidence::Effect;
 use tribunal_histories::{Cause, NodeId, Role};
 use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::draw::{Domain, Draw};
@@ -38,6 +39,8 @@ pub(super) struct SimNode {
     pub(super) stall_us: u64,
     /// A crash in the middle of the next step: how many effects still take place, and what the disk loses.
     pub(super) pending_crash: Option<(u16, CrashLoss)>,
+    /// True if its next crash is more than the end of its process.
+    pub(super) loses_power: bool,
     pub(super) armed: Vec<ArmedTimer>,
     timers_set: u64,
     syncs: u64,
@@ -122,7 +125,15 @@ impl Simulation {
         sim_node.backlog.clear();
         self.loopback.retain(|(to, _)| *to != node);
 
-        self.stats.writes_lost += self.nodes[node].unsynced_count() as u64;
+        let unsynced = self.nodes[node].unsynced_count();
+        self.stats.writes_lost += unsynced as u64;
+        if loss == CrashLoss::Disk {
+            self.disk_effects.count(Effect::DisksWiped, 1);
+        } else if sim_node.loses_power {
+            self.disk_effects
+                .count_power_failure(loss.lost_of(unsynced) as u64);
+        }
+
         self.nodes[node].crash(loss);
         self.observe_node(node, Cause::Crash, &[]);
         self.driver_actions.push_back(DriverAction::Kill(node));

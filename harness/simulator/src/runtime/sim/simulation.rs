@@ -11,6 +11,7 @@
 
 use std::collections::VecDeque;
 
+use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::guide::Situations;
 use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_histories::{Cause, Digest, EventRecord, MessageView, NodeId, Observation, TraceLine};
@@ -128,6 +129,8 @@ pub struct Simulation {
     pub(super) clients: SimClients,
     /// How many nodes have been killed.
     pub(super) kills: u64,
+    /// What crashes have done to the disks.
+    pub(super) disk_effects: Evidence,
     pub(super) nodes: Nodes,
     pub(super) driver_actions: VecDeque<DriverAction>,
     pub(super) end: Option<End>,
@@ -194,6 +197,7 @@ impl Simulation {
             clients: SimClients::new(orchestrator.concurrency()),
             orchestrator,
             kills: 0,
+            disk_effects: Evidence::default(),
             nodes: started,
             driver_actions: NodeId::all(nodes).map(DriverAction::Boot).collect(),
             end: None,
@@ -218,6 +222,22 @@ impl Simulation {
         cluster.queue.push(0, SimEvent::NextOperation);
         cluster.queue.push(0, SimEvent::NextFault);
         cluster
+    }
+
+    /// Returns what the faults have done so far.
+    pub(crate) fn evidence(&self) -> Evidence {
+        let mut evidence = self.disk_effects.clone();
+        for measured in [
+            Effect::PowerFailures,
+            Effect::PowerFailuresWithLoss,
+            Effect::ChangesLost,
+            Effect::DisksWiped,
+        ] {
+            evidence.count(measured, 0);
+        }
+        evidence.count(Effect::MessagesBlocked, self.network.blocked);
+        evidence.count(Effect::MessagesDisturbed, self.network.disturbed);
+        evidence
     }
 
     /// Returns how the run ended, if it is over.
@@ -298,6 +318,7 @@ impl Simulation {
         match event {
             NodeEvent::Packet(packet) => {
                 if !sim_node.up || self.network.is_cut(packet.from, packet.to) {
+                    self.network.blocked += u64::from(sim_node.up);
                     self.stats.packets_lost += 1;
                     return None;
                 }
@@ -390,6 +411,7 @@ impl Simulation {
             return;
         }
         if self.network.is_cut(from, to) {
+            self.network.blocked += 1;
             self.stats.packets_lost += 1;
             return;
         }

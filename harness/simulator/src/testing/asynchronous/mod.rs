@@ -83,7 +83,7 @@ use tribunal_engine::quantity::counted;
 
 use super::seeds::Seeds;
 use super::test_run::TestRun;
-use super::{Failure, SelectFaults, regressions};
+use super::{Failure, SelectFaults, Topic, regressions};
 
 pub use crate::calls::Random;
 pub use callbacks::{Client, Failed, Node};
@@ -99,6 +99,7 @@ pub struct SimulateAsync<S: Spec> {
     seeds: Seeds,
     /// Where the page of a failure is written.
     trace_dir: Option<PathBuf>,
+    accepted: Vec<Topic>,
 }
 
 /// Simulates asynchronous code and checks it against a [`Spec`]. See [`asynchronous`](self).
@@ -107,6 +108,7 @@ pub fn simulate_async<S: Spec>() -> SimulateAsync<S> {
         plan: Plan::default(),
         seeds: Seeds::default(),
         trace_dir: None,
+        accepted: Vec::new(),
     }
 }
 
@@ -205,6 +207,12 @@ impl<S: Spec> SimulateAsync<S> {
         self
     }
 
+    /// Passes even if the runs did not test these topics, as `--accept-untested` does.
+    pub fn accept_untested(mut self, topics: impl IntoIterator<Item = Topic>) -> Self {
+        self.accepted.extend(topics);
+        self
+    }
+
     /// Runs all seeds, and returns what they covered.
     ///
     /// # Errors
@@ -225,6 +233,7 @@ impl<S: Spec> SimulateAsync<S> {
             subject: Arc::new(self.plan.clone()),
             what: &what,
             trace_dir: self.trace_dir.as_deref(),
+            accepted: &self.accepted,
         };
         Ok(Covered::of(test.run(seeds)?, &what))
     }

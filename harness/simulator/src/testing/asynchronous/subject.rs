@@ -2,7 +2,6 @@
 
 use tribunal_checkers::Spec;
 use tribunal_engine::coverage::Demands;
-use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{Capability, Selection};
 use tribunal_engine::script::{Attempt, Script, Scripted};
@@ -38,7 +37,7 @@ static WORKLOAD: Entry = Entry {
 };
 
 #[cfg(not(madsim))]
-fn run<S: Spec>(_: &Plan<S>, _: u64, _: Option<&Rerun>) -> (Outcomes, Script) {
+fn run<S: Spec>(_: &Plan<S>, _: u64, _: Option<&Rerun>) -> (Observed, Script) {
     unreachable!("without madsim, the plan is refused")
 }
 
@@ -73,11 +72,11 @@ impl<S: Spec> Subject for Plan<S> {
     }
 
     fn run(&self, seed: u64, _record: bool, _stop: &dyn Fn() -> bool) -> Outcomes {
-        run(self, seed, None).0
+        run(self, seed, None).0.outcomes
     }
 
-    fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        Observed::new(self.run(seed, false, stop), Evidence::default())
+    fn observe(&self, seed: u64, _stop: &dyn Fn() -> bool) -> Observed {
+        run(self, seed, None).0
     }
 
     fn command(&self, seed: u64) -> String {
@@ -102,7 +101,7 @@ impl<S: Spec> Scripted for Plan<S> {
             variation: attempt.variation,
             checks_liveness: original.violated == LIVENESS,
         };
-        Some(run(self, original.seed, Some(&rerun)).0)
+        Some(run(self, original.seed, Some(&rerun)).0.outcomes)
     }
 
     fn variations(&self) -> u64 {

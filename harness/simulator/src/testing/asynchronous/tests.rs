@@ -134,6 +134,39 @@ fn a_service_that_keeps_its_word_is_valid() {
 }
 
 #[test]
+fn the_report_says_what_disk_faults_did() {
+    let elsewhere = simulate::<RIGHT>()
+        .faults("all")
+        .seeds(0..8)
+        .run()
+        .unwrap()
+        .to_string();
+    assert!(
+        elsewhere.contains("power failures reach only"),
+        "{elsewhere}"
+    );
+
+    let with_log = |node| {
+        tokio::spawn(async {
+            loop {
+                _ = fs::write("log", "unsynced").await;
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+        });
+        serve::<RIGHT>(node)
+    };
+    let simulation = simulate::<RIGHT>()
+        .nodes(3, with_log)
+        .faults("disk,full-disk");
+    let text = simulation.seeds(0..8).run().unwrap().to_string();
+    assert!(
+        text.contains("discarded data") && !text.contains("(0 writes)"),
+        "{text}"
+    );
+    assert!(text.contains("refused"), "{text}");
+}
+
+#[test]
 fn a_lost_write_is_told_in_few_lines() {
     let failure = story::<FORGETS>("linearizability");
     assert!(failure.contains("nothing more can be removed"), "{failure}");

@@ -13,12 +13,15 @@ use madsim::plugin::simulator;
 use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::time::{TimeHandle, sleep, timeout};
 use tribunal_checkers::{Answer, Counterexample, Judgement, Recorder, Spec, Verdict};
+use tribunal_engine::conclusion::Omission;
 use tribunal_engine::deadline::Deadline;
+use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
 };
 use tribunal_engine::script::{Script, ScriptedOperation};
+use tribunal_engine::subject::Observed;
 use tribunal_histories::{BuildOptions, Digest, EventRecord, History, NodeId, ProcessReuse, Value};
 use tribunal_protocols::actor::caught;
 use tribunal_protocols::draw::{Domain, Draw};
@@ -46,7 +49,7 @@ const DRAWS_MAX: usize = 1_000;
 const PANIC: &str = "panic";
 
 /// Runs a seed, or a script of it. Returns the judged run and its own script.
-pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> (Outcomes, Script) {
+pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> (Observed, Script) {
     thread::scope(|scope| {
         let run = || World::new(plan, seed, rerun).run();
         let thread = thread::Builder::new().stack_size(STACK_BYTES);
@@ -79,6 +82,7 @@ struct Log {
     /// The number of clients that have nothing to do any more.
     done: usize,
     liveness: Liveness,
+    evidence: Evidence,
     has_disk: bool,
     has_served_early: bool,
     /// True once the supervisor has ended.
@@ -146,7 +150,7 @@ impl<S: Spec> World<S> {
     }
 
     /// Runs everything to its end, and judges it.
-    fn run(self: Arc<Self>) -> (Outcomes, Script) {
+    fn run(self: Arc<Self>) -> (Observed, Script) {
         self.tasks.watch(|| self.execute());
 
         let history = self.history();
@@ -176,7 +180,10 @@ impl<S: Spec> World<S> {
         probes.extend(log.has_disk.then_some((USES_DISK, 1)));
         probes.extend(log.has_served_early.then_some((SERVED_EARLY, 1)));
         probes.extend(self.tasks.has_panicked().then_some((TOLERATED_PANIC, 1)));
-        (outcomes, log.script.clone())
+        (
+            Observed::new(outcomes, log.evidence.clone()),
+            log.script.clone(),
+        )
     }
 
     /// Returns what clients saw, with the times.
@@ -391,8 +398,7 @@ async fn supervise<S: Spec>(world: Arc<World<S>>, handle: Handle) {
         sleep(TICK).await;
     }
 
-    let has_disk = hosts.change_disks(|_, _| {});
-    world.log().has_disk = has_disk;
+    hosts.inspect_disks();
 
     // madsim frees the tasks of killed nodes only, when they would be polled the next time.
     for host in hosts.nodes.iter().chain(&hosts.clients) {
@@ -524,7 +530,7 @@ impl<'a, S: Spec> Hosts<'a, S> {
     }
 
     /// Changes the disks of all nodes. Returns false if none of them is used.
-    fn change_disks(&self, change: impl Fn(NodeId, &mut Disk)) -> bool {
+    fn change_disks(&self, mut change: impl FnMut(NodeId, &mut Disk)) -> bool {
         let disks: Arc<Disks> = simulator();
         let mut is_used = false;
         for (node, host) in NodeId::all(self.nodes.len()).zip(&self.nodes) {
@@ -534,6 +540,26 @@ impl<'a, S: Spec> Hosts<'a, S> {
             });
         }
         is_used
+    }
+
+    /// Records what the disks have seen in the whole run.
+    fn inspect_disks(&self) {
+        let mut refused = 0;
+        let has_disk = self.change_disks(|_, disk| refused += disk.refused);
+
+        let mut log = self.world.log();
+        log.has_disk = has_disk;
+        log.evidence.count(Effect::WritesRefused, refused);
+        for measured in [
+            Effect::PowerFailures,
+            Effect::PowerFailuresWithLoss,
+            Effect::ChangesLost,
+        ] {
+            log.evidence.count(measured, 0);
+        }
+        if !has_disk && log.evidence.effect(Effect::PowerFailures) > Some(0) {
+            log.evidence.omit(Omission::AsyncDiskUnused);
+        }
     }
 
     fn kill(&mut self, node: NodeId, loss: DiskLoss) {
@@ -549,7 +575,11 @@ impl<'a, S: Spec> Hosts<'a, S> {
             node.index() as u64,
             self.kills,
         );
-        simulator::<Disks>().of(host, |disk| disk.crash(loss, draw));
+        let lost = simulator::<Disks>().of(host, |disk| disk.crash(loss, draw));
+        if loss != DiskLoss::Nothing {
+            self.world.log().evidence.count_power_failure(lost as u64);
+        }
+
         self.up.remove(&node);
         self.world.log().ended.remove(&node);
     }

@@ -87,6 +87,8 @@ pub(crate) struct Disk {
     /// The additional latency of a slow disk.
     pub(crate) delay_us: u64,
     pub(crate) is_full: bool,
+    /// How many writes failed because it was full.
+    pub(crate) refused: u64,
 }
 
 impl Disk {
@@ -95,10 +97,10 @@ impl Disk {
         self.files.is_used()
     }
 
-    /// Discards what a crash loses. Background writes die with the process.
-    pub(crate) fn crash(&mut self, loss: DiskLoss, mut draw: Draw) {
+    /// Discards what a crash loses, and returns the number of these changes. Background writes die with the process.
+    pub(crate) fn crash(&mut self, loss: DiskLoss, mut draw: Draw) -> usize {
         self.background.clear();
-        self.files.crash(loss, &mut draw);
+        self.files.crash(loss, &mut draw)
     }
 
     pub(super) fn latency(&self) -> Duration {
@@ -159,6 +161,7 @@ impl Disk {
             return Ok(());
         }
         if self.is_full {
+            self.refused += 1;
             let message = "no space left on device";
             return Err(Error::new(ErrorKind::StorageFull, message));
         }
