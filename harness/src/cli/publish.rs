@@ -34,12 +34,12 @@ pub(crate) struct Publisher<'a> {
     pub(crate) runs: u64,
     /// The JUnit test cases, if there should not be one for each property.
     pub(crate) cases: Option<Vec<TestCase>>,
-    /// Further fields of the conclusion in `verdict.json`.
-    pub(crate) details: Vec<(&'static str, Value)>,
     /// Further parts of the page.
     pub(crate) extra: Markup,
     /// The lines for `--message-format json`, if the command has its own. The default is the content of `verdict.json`.
     pub(crate) json: Option<Vec<String>>,
+    /// Further fields of the conclusion in `verdict.json`.
+    pub(crate) conclusion: Value,
 }
 
 impl<'a> Publisher<'a> {
@@ -71,9 +71,9 @@ impl<'a> Publisher<'a> {
             findings: Vec::new(),
             runs: 1,
             cases: None,
-            details: Vec::new(),
             extra: Markup::default(),
             json: None,
+            conclusion: Value::Null,
         }
     }
 
@@ -159,8 +159,8 @@ impl<'a> Publisher<'a> {
             "findings": self.findings,
             "exit_code": exit.code(),
         });
-        for (name, value) in self.details {
-            verdict["conclusion"][name] = value;
+        for (name, value) in self.conclusion.as_object().into_iter().flatten() {
+            verdict["conclusion"][name] = value.clone();
         }
 
         let ending = Ending {

@@ -1,7 +1,7 @@
 //! `--all-searches`: runs the large recommended searches one after another.
 
 use tribunal_checkers::Answer;
-use tribunal_engine::conclusion::decide;
+use tribunal_engine::conclusion::Doubt;
 use tribunal_engine::quantity::grouped;
 use tribunal_protocols::registry::PROTOCOLS;
 use tribunal_report::Report;
@@ -57,7 +57,11 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         }
 
         rows.push(row(&name, &searched));
-        cases.push(test_case(&args.report, &name, &summary(&name, &searched)));
+        cases.push(test_case(
+            &args.report,
+            &name,
+            &summary(&name, &searched, &searched.decision(args)),
+        ));
         searches.push(searched);
     }
 
@@ -68,11 +72,12 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let replays = traces.map(Replay::of).collect::<Result<Vec<_>, _>>()?;
 
     let all = presets.len();
-    let mut report = without_failures(&reporter.title, &searches, all);
+    let mut report = without_failures(&mut reporter, args, &searches, all);
     for (replay, searched) in replays.iter().zip(&failed) {
         let failure = reporter.counterexample_in_folder(replay, &searched.explored.because);
         if report.failures.is_empty() {
             report = Report::of_failure(&reporter.title, failure);
+            reporter.publisher.conclusion.take();
         } else {
             report.failures.push(failure);
         }
@@ -105,16 +110,31 @@ fn distinct_failures(searches: &[FinishedSearch]) -> Vec<&FinishedSearch> {
 }
 
 /// Returns the report if none of the searches has found a violation. `all` is the number that should have run.
-fn without_failures<'a>(title: &str, searches: &[FinishedSearch], all: usize) -> Report<'a> {
-    let is_complete = |searched: &&FinishedSearch| searched.answer() == Answer::Valid;
+fn without_failures<'a>(
+    reporter: &mut Reporter<'_>,
+    args: &Args,
+    searches: &[FinishedSearch],
+    all: usize,
+) -> Report<'a> {
+    let is_complete =
+        |searched: &&FinishedSearch| searched.decision(args).status.answer() == Answer::Valid;
     let complete = searches.iter().filter(is_complete).count();
-    let verdict = if complete == all && all > 0 {
-        Answer::Valid
-    } else {
-        Answer::Unknown
-    };
     let headline = format!("no violation found; searches completed: {complete} of {all}");
-    Report::new(title, decide(verdict, Vec::new(), &[]).status, headline)
+
+    let mut doubts =
+        Vec::from_iter((complete < all || all == 0).then(|| Doubt::Incomplete(headline.clone())));
+    for doubt in searches.iter().flat_map(FinishedSearch::doubts) {
+        if !doubts.contains(&doubt) {
+            doubts.push(doubt);
+        }
+    }
+    let tested = searches
+        .iter()
+        .flat_map(|searched| &searched.explored.tested);
+    doubts.extend(args.unexercised(&Vec::from_iter(tested)));
+
+    let decision = reporter.decide(doubts);
+    Report::of_decision(&reporter.title, &decision, headline)
 }
 
 fn row(name: &str, searched: &FinishedSearch) -> String {

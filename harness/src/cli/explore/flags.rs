@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches};
+use tribunal_engine::coverage::Topic;
 use tribunal_engine::quantity;
 use tribunal_exploration::{
     Asked, Atomicity, Budget, Fairness, Limits, Reductions, SearchOptions, Strategy, Timeouts,
@@ -92,6 +93,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[arg(allow_hyphen_values = true)]
     pub(super) properties: Vec<String>,
+
+    /// With `operations`, pass even if an operation was never answered, or a named property never exercised
+    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
+    pub(crate) accept_untested: Vec<Topic>,
 
     /// Also check liveness: from every state, with no further faults, the cluster must complete this operation within 20
     /// of its longest timeouts

@@ -99,10 +99,8 @@ fn one_search(
         .transpose()?;
     let options = args.options_with_storage(reporter.publisher.path())?;
     let searched = FinishedSearch::of(args, protocol, options, String::new())?;
-    let Some((mut deep, count)) = deep
-        .zip(count)
-        .filter(|_| searched.answer() == Answer::Valid)
-    else {
+    let passes = searched.decision(args).status.answer() == Answer::Valid;
+    let Some((mut deep, count)) = deep.zip(count).filter(|_| passes) else {
         return reporter.finish(&searched, Vec::new(), None);
     };
 

@@ -3,14 +3,14 @@
 use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_engine::command::program;
+use tribunal_engine::conclusion::{Decision, Doubt};
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_engine::verdict::Status;
 use tribunal_report::{Fact, Report};
 use tribunal_simulator::explore::deep::DeepEnd;
 
 use super::deep;
 use super::recommended::{End, Rounds};
-use super::report::{self, Reporter, not_reached, summary};
+use super::report::{self, Reporter, decided, not_reached, summary};
 use super::searched::FinishedSearch;
 use crate::cli::publish::test_case;
 use crate::cli::{Exit, interrupted, shown_name, unless_interrupted};
@@ -39,7 +39,8 @@ pub(super) fn finish(
         None => None,
     };
 
-    let mut report = report(&reporter.title, &mut rounds, stopped);
+    let decision = reporter.decide(doubts(&rounds, stopped));
+    let mut report = report(&reporter.title, &mut rounds, &decision);
     let (args, protocol) = (rounds.args, rounds.protocol);
     let mut json = rounds
         .default
@@ -75,7 +76,7 @@ pub(super) fn finish(
         .finish(report, unless_interrupted(verdict)))
 }
 
-fn report<'a>(title: &str, rounds: &mut Rounds<'_>, stopped: Option<String>) -> Report<'a> {
+fn doubts(rounds: &Rounds<'_>, stopped: Option<String>) -> Vec<Doubt> {
     // A budget always ends by stopping something. That matters only if the basic searches are not over by then.
     let is_enough = if rounds.args.all_searches {
         rounds.open.is_empty()
@@ -83,22 +84,33 @@ fn report<'a>(title: &str, rounds: &mut Rounds<'_>, stopped: Option<String>) -> 
         rounds.has_basics
     };
     let stopped = stopped.filter(|_| !is_enough || interrupted());
-    let open = (!is_enough).then(|| "not all searches were completed".to_owned());
-    let doubt = stopped.or(rounds.doubt.take()).or(open);
+    let open = (!is_enough || rounds.default.is_none())
+        .then(|| "not all searches were completed".to_owned());
+    if let Some(why) = stopped {
+        return vec![Doubt::Incomplete(why)];
+    }
 
+    let mut doubts = rounds.doubts.clone();
+    doubts.extend(open.map(Doubt::Incomplete));
+    doubts.extend(rounds.default.iter().flat_map(FinishedSearch::doubts));
+    doubts.extend(rounds.args.unexercised(rounds.tested.iter().as_slice()));
+    doubts
+}
+
+fn report<'a>(title: &str, rounds: &mut Rounds<'_>, decision: &Decision) -> Report<'a> {
     let mut report = match &mut rounds.default {
         Some(default) => {
             let proved = proved(default);
             default.explored.probes = rounds.probes.iter().copied().collect();
             default.explored.tested = rounds.tested.iter().copied().collect();
-            let mut report = summary(title, default);
-            if default.answer() == Answer::Valid {
+            let mut report = summary(title, default, decision);
+            if decision.status.answer() == Answer::Valid && default.explored.cut.is_none() {
                 report.headline = proved;
             }
             report
         }
         None => {
-            let mut report = Report::new(title, Status::Unknown, "no violation found");
+            let mut report = decided(title, decision, String::new());
             report.statistics.extend(not_reached(
                 rounds.protocol,
                 &Vec::from_iter(rounds.probes.iter().copied()),
@@ -106,10 +118,6 @@ fn report<'a>(title: &str, rounds: &mut Rounds<'_>, stopped: Option<String>) -> 
             report
         }
     };
-    if let Some(why) = doubt {
-        report.status = Status::Unknown;
-        report.headline = format!("no violation found, but {why}");
-    }
 
     report.facts.extend(other_searches(rounds));
     report.facts.push(rounds.deep.coverage.fact());

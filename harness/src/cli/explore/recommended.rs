@@ -11,13 +11,14 @@
 use std::time::Duration;
 
 use tribunal_checkers::Answer;
+use tribunal_engine::conclusion::Doubt;
 use tribunal_engine::deadline::Deadline;
 use tribunal_exploration::Cut;
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
 use tribunal_simulator::explore::deep::{DeepEnd, DeepSearch};
-use tribunal_simulator::explore::{config_of, why_cut};
+use tribunal_simulator::explore::{config_of, doubt_of, why_cut};
 use tribunal_simulator::runner::runner;
 
 use super::flags::{Args, SearchOrder};
@@ -92,8 +93,8 @@ pub(super) struct Rounds<'a> {
     pub(super) walked: usize,
     pub(super) probes: SortedSet<&'static str>,
     pub(super) tested: SortedSet<&'static str>,
-    /// The reason that a preset proves less than it should.
-    pub(super) doubt: Option<String>,
+    /// The reasons why presets prove less than they should.
+    pub(super) doubts: Vec<Doubt>,
     /// True once the first two rounds are over.
     pub(super) has_basics: bool,
 }
@@ -142,7 +143,7 @@ impl<'a> Rounds<'a> {
             walked: 0,
             probes: SortedSet::new(),
             tested: SortedSet::new(),
-            doubt: None,
+            doubts: Vec::new(),
             has_basics: false,
         })
     }
@@ -294,9 +295,11 @@ impl<'a> Rounds<'a> {
             {
                 self.pending.push(search)
             }
-            Some(cut @ (Cut::Unanswered(_) | Cut::Misfit(_))) if search.wider.is_none() => {
-                self.doubt
-                    .get_or_insert(format!("{} in search `{name}`", why_cut(&cut)));
+            Some(cut @ (Cut::Unanswered(_) | Cut::Misfit(_)))
+                if search.wider.is_none() && !is_default =>
+            {
+                let why = format!("{} in search `{name}`", why_cut(&cut));
+                self.doubts.push(doubt_of(&cut, why));
             }
             Some(_) => {}
         }

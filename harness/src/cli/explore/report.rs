@@ -2,18 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
+use tribunal_checkers::Answer;
 use tribunal_engine::command::{self, program};
-use tribunal_engine::conclusion::decide;
+use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS};
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_engine::verdict::Status;
 use tribunal_exploration::{Cut, Engine, Fairness, Shard};
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::directory::{kept, write_json};
 use tribunal_report::explain::labelled;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
-use tribunal_report::{Checked, Fact, Report};
+use tribunal_report::{Checked, Fact, Report, json};
 use tribunal_simulator::explore::deep::DeepCoverage;
 use tribunal_simulator::explore::why_cut;
 
@@ -27,6 +27,7 @@ use crate::cli::{Exit, Resolved, interrupted, shown_name, unless_interrupted};
 
 /// Reports the result of `tribunal explore`.
 pub(super) struct Reporter<'a> {
+    args: &'a Args,
     pub(super) publisher: Publisher<'a>,
     /// The name of the report, and of its JUnit suite.
     pub(super) title: String,
@@ -43,10 +44,18 @@ impl<'a> Reporter<'a> {
         };
         let default = || PathBuf::from("target/tribunal/explore.jsonl");
         Self {
+            args,
             publisher: Publisher::begin(&args.report, &format!("explore-{name}"), resolved, inputs),
             title: format!("explore.{name}"),
             output: args.output.clone().unwrap_or_else(default),
         }
+    }
+
+    /// Decides the verdict of searches without a violation, and keeps its limits for `verdict.json`.
+    pub(super) fn decide(&mut self, doubts: Vec<Doubt>) -> Decision {
+        let decision = decide(Answer::Valid, doubts, &self.args.accept_untested);
+        self.publisher.conclusion = json::limits(&decision);
+        decision
     }
 
     /// Explains a counterexample, and stores it in the run folder and in `--output`. `because` are the sentences of the
@@ -112,16 +121,32 @@ impl<'a> Reporter<'a> {
             .as_ref()
             .map(Replay::of)
             .transpose()?;
-        let mut report = summary(&self.title, searched);
+
+        let mut doubts = searched.doubts();
+        doubts.extend(
+            deep.as_ref()
+                .and_then(|(_, stopped)| stopped.clone())
+                .map(Doubt::Incomplete),
+        );
+        // Another shard may exercise what this one does not.
+        if searched.options.shard.is_none() {
+            doubts.extend(self.args.unexercised(&explored.tested));
+        }
+        if interrupted() && explored.cut.is_none() {
+            doubts.push(Doubt::Incomplete("interrupted".to_owned()));
+        }
+        let decision = if replay.is_some() {
+            searched.decision(self.args)
+        } else {
+            self.decide(doubts)
+        };
+
+        let mut report = summary(&self.title, searched, &decision);
         report.facts.extend(facts);
         let mut json = searched.json();
-        if let Some((coverage, stopped)) = deep {
+        if let Some((coverage, _)) = deep {
             report.facts.push(coverage.fact());
             json["deep"] = serde_json::json!(coverage);
-            if let Some(why) = stopped {
-                (report.status, report.headline) =
-                    (Status::Unknown, format!("no violation found, but {why}"));
-            }
         }
         if let Some((folder, shard)) = self.publisher.path().zip(searched.details.shard.as_ref()) {
             write_json(&folder.join(SHARD_FILE), shard)?;
@@ -139,7 +164,6 @@ impl<'a> Reporter<'a> {
             };
             report.links.push(Fact::new("next", next));
             if interrupted() {
-                report.status = Status::Unknown;
                 "no violation found so far".clone_into(&mut report.headline);
             }
         }
@@ -149,24 +173,31 @@ impl<'a> Reporter<'a> {
     }
 }
 
+/// Returns a report with a verdict and its doubts. The headline is for a verdict that is not unknown.
+pub(super) fn decided<'a>(title: &str, decision: &Decision, headline: String) -> Report<'a> {
+    let mut report = Report::of_decision(title, decision, headline);
+    if decision.status.answer() == Answer::Unknown {
+        report.headline.insert_str(0, "no violation found, but ");
+        report.offer_to_accept(decision);
+    }
+    report
+}
+
 /// Returns the report on a search, without its counterexample.
-pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> {
+pub(super) fn summary<'a>(
+    title: &str,
+    searched: &FinishedSearch,
+    decision: &Decision,
+) -> Report<'a> {
     let (request, explored) = (&searched.request, &searched.explored);
-    let headline = match (searched.violated(), &explored.cut) {
+    let headline = match (searched.violated(), searched.options.shard) {
         (Some(id), _) => format!("{} is violated", property_label(searched.protocol.name, id)),
-        (None, Some(cut)) => format!("no violation found, but {}", why_incomplete(cut)),
-        (None, None) => match searched.options.shard {
-            Some(Shard { index, count }) => {
-                format!("shard {index}/{count} is complete; the search needs all {count}")
-            }
-            None => "complete: every state within the bounds was visited".to_owned(),
-        },
+        (None, Some(Shard { index, count })) => {
+            format!("shard {index}/{count} is complete; the search needs all {count}")
+        }
+        (None, None) => "complete: every state within the bounds was visited".to_owned(),
     };
-    let mut report = Report::new(
-        title,
-        decide(searched.answer(), Vec::new(), &[]).status,
-        headline,
-    );
+    let mut report = decided(title, decision, headline);
     report.elapsed = searched.elapsed;
     report.checked = checked(searched);
 
@@ -182,7 +213,7 @@ pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> 
         counted(explored.progress.distinct as u64, "distinct state"),
         explored.progress.depth,
     );
-    report.facts = vec![
+    report.facts.extend([
         Fact::new(
             "ran",
             format!("{protocol}, {nodes}{bugs}; {}", describe_budget(searched)),
@@ -195,7 +226,7 @@ pub(super) fn summary<'a>(title: &str, searched: &FinishedSearch) -> Report<'a> 
                 engine(searched.details.engine)
             ),
         ),
-    ];
+    ]);
     if let Some(folder) = checkpoints(searched) {
         let resumed = match searched.details.resumed_from {
             Some(states) => format!("resumed at {}", counted(states as u64, "state")),

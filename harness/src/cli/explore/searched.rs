@@ -5,14 +5,19 @@ use std::time::Duration;
 use serde_json::json;
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_engine::conclusion::{Decision, Doubt, Omission, decide};
 use tribunal_exploration::{SearchDetails, SearchOptions};
 use tribunal_protocols::registry::Protocol;
-use tribunal_simulator::explore::{Exploration, ExploreRequest, explore_protocol_with};
+use tribunal_report::explain::labelled;
+use tribunal_simulator::explore::{
+    Exploration, ExploreRequest, doubt_of, explore_protocol_with, omissions,
+};
 use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
+use super::report::why_incomplete;
 use super::watch::Watcher;
-use crate::cli::Failure;
+use crate::cli::{Failure, protocol_named};
 
 pub(super) struct FinishedSearch {
     pub(super) protocol: &'static Protocol,
@@ -75,6 +80,24 @@ impl FinishedSearch {
         }
     }
 
+    /// Lists why the search may have missed a violation.
+    pub(super) fn doubts(&self) -> Vec<Doubt> {
+        let cut = self
+            .explored
+            .cut
+            .iter()
+            .map(|cut| doubt_of(cut, why_incomplete(cut)));
+        cut.chain(omissions(&self.details)).collect()
+    }
+
+    /// Decides the verdict of this search by itself.
+    pub(super) fn decision(&self, args: &Args) -> Decision {
+        match self.violated() {
+            Some(_) => decide(Answer::Invalid, Vec::new(), &[]),
+            None => decide(Answer::Valid, self.doubts(), &args.accept_untested),
+        }
+    }
+
     pub(super) fn properties(&self) -> &'static [&'static PropertyInfo] {
         properties_for(self.protocol.name).unwrap_or_default()
     }
@@ -100,6 +123,27 @@ impl FinishedSearch {
             "cpu_ms": u64::try_from(self.cpu.as_millis()).unwrap_or(u64::MAX),
             "peak_bytes": self.peak_bytes,
         })
+    }
+}
+
+impl Args {
+    /// Returns the doubt if `--properties` names some that are not among these.
+    pub(crate) fn unexercised(&self, tested: &[impl AsRef<str>]) -> Option<Doubt> {
+        let is_missing = |info: &&&PropertyInfo| {
+            let mut names = self.properties.iter().map(|name| name.trim());
+            names.any(|name| info.id.eq_ignore_ascii_case(name) || info.name == name)
+                && tested.iter().all(|id| id.as_ref() != info.id)
+        };
+
+        let all = properties_for(protocol_named(&self.protocol).ok()?.name)?;
+        let properties: Vec<_> = all
+            .iter()
+            .filter(is_missing)
+            .map(|info| labelled(info.name, info.id))
+            .collect();
+        (!properties.is_empty()).then_some(Doubt::Omitted(Omission::PropertiesNotExercised {
+            properties,
+        }))
     }
 }
 

@@ -168,7 +168,7 @@ impl Args {
         }
 
         publisher.runs = trials.runs;
-        publisher.details.push(("controls", json!(rows)));
+        publisher.conclusion = json!({ "controls": rows });
         let exit = unless_interrupted(report.status);
         Ok(publisher.finish(report, exit))
     }
