@@ -19,9 +19,13 @@ fn shards_add_up_to_one_long_run() {
          0 campaign status plan => 2 of 4 shards
          0 campaign status plan => tribunal campaign run plan --shards 1,3
          1 campaign run plan --shards 1,3
-         1 campaign merge plan
-         1 {settings} --quiet"
+         1 campaign merge plan"
     ));
+    let effects = || place.json("verdict.json")["conclusion"]["effects"].take();
+    let summed = effects();
+    place.run(&format!("{settings} --quiet")).with(1);
+    assert!(summed["power_failures"].as_u64() > Some(0), "{summed}");
+    assert_eq!(summed, effects());
 
     let merged: Value = serde_json::from_str(&place.read("plan/merged.json")).unwrap();
     let verdict = place.json("verdict.json");
@@ -43,4 +47,56 @@ fn shards_add_up_to_one_long_run() {
     fs::create_dir(place.path().join("other/shards")).unwrap();
     place.write("other/shards/0.json", place.read("plan/shards/0.json"));
     place.run("campaign merge other").with(64);
+}
+
+#[test]
+fn the_verdicts_of_parts_count_and_not_their_exit_codes() {
+    let command = "simulate raft --nodes 1 --faults partition --seeds 0..2";
+    Place::new().run_all(&format!(
+        "0 campaign plan lenient --shards 1 -- {command} --fail-on invalid
+         2 campaign run lenient
+         0 campaign plan expected --shards 1 --grid expect=unknown,valid -- {command}
+         2 campaign run expected
+         0 campaign plan accepted --shards 1 -- {command} --accept-untested faults
+         0 campaign run accepted => accepted with untested faults
+         0 campaign plan partly --shards 1 --grid accept-untested=faults,nodes -- {command}
+         2 campaign run partly"
+    ));
+}
+
+#[test]
+fn a_plan_without_work_does_not_pass() {
+    Place::new().run_all(
+        "0 campaign plan first --shards 1 -- explore paxos
+         0 campaign next first second
+         2 campaign run second => nothing to run",
+    );
+}
+
+#[test]
+fn a_shard_of_an_earlier_release_is_merged_with_a_remark() {
+    let place = Place::new();
+    place.run_all(
+        "0 campaign plan plan --shards 1 -- simulate raft --faults none --seeds 0..2
+         0 campaign run-shard plan 0",
+    );
+
+    let mut shard: Value = serde_json::from_str(&place.read("plan/shards/0.json")).unwrap();
+    shard.as_object_mut().unwrap().remove("build").unwrap();
+    place.write("plan/shards/0.json", shard.to_string());
+    place.run_all("0 campaign merge plan => an earlier build");
+}
+
+#[test]
+fn a_campaign_spares_the_files_of_others() {
+    let place = Place::with("slurm.sh", "mine");
+    fs::create_dir_all(place.path().join("plan/shards")).unwrap();
+    place.write("plan/shards/0.json", "mine");
+
+    place.run_all(
+        "64 campaign plan . --shards 1 -- simulate raft --seeds 0..2 => slurm.sh
+         0 campaign plan plan --shards 1 -- simulate raft --seeds 0..2
+         64 campaign run-shard plan 0 => 0.json",
+    );
+    assert_eq!(place.read("plan/shards/0.json"), "mine");
 }

@@ -101,6 +101,72 @@ fn a_checkpoint_is_resumed_only_by_its_own_search() {
     ));
 }
 
+/// Linux runs an executable with further bytes at its end, which makes a second build.
+#[cfg(target_os = "linux")]
+#[test]
+fn checkpoints_and_shards_are_tied_to_the_content_of_the_executable() {
+    use std::process::Command;
+
+    use super::invocation::Ended;
+
+    let place = Place::new();
+    let shell = |script: &str| {
+        let mut command = Command::new("sh");
+        command.args(["-c", script, env!("CARGO_BIN_EXE_tribunal")]);
+        Ended::from(command.current_dir(place.path()).output().unwrap())
+    };
+    let search = "explore paxos --ballots 2 --op 'propose 1' --timeouts 0";
+    place.run_all(&format!(
+        "2 {search} --checkpoint states --max-states 20
+         0 campaign plan night --shards 2 -- {search}
+         0 campaign run-shard night 0"
+    ));
+
+    let resume = format!("./copy {search} --checkpoint states --resume");
+    shell(r#"cp "$0" copy"#).with(0);
+    shell(&resume).with(0).says("resumed at");
+    shell("./copy campaign run night").with(0);
+
+    shell("echo >>copy").with(0);
+    shell(&resume).with(64).says("states at depth");
+    shell("./copy campaign merge night")
+        .with(2)
+        .says("a different build ran 2 shards");
+    shell("./copy campaign run-shard night 1").with(0);
+    place.run_all("2 campaign merge night => a different build ran 1 shard (1)");
+}
+
+#[test]
+fn a_named_property_must_be_exercised() {
+    let search = "explore raft --nodes 1 --terms 1 --timeouts 1 --client 'write x 1' --properties";
+    Place::new().run_all(&format!(
+        "0 {search} RI1
+         2 {search} RI1,RI4 => no state exercised log-matching (RI4)
+         0 {search} RI4 --accept-untested operations => log-matching (RI4)
+         0 campaign plan night --shards 2 -- {search} RI4
+         2 campaign run night => log-matching (RI4)
+         0 campaign plan whole --shards 1 -- {search} RI4 --accept-untested operations
+         0 campaign run whole => log-matching (RI4)"
+    ));
+}
+
+#[test]
+fn writes_that_were_not_reordered_are_reported() {
+    let search = "explore gossip --nodes 1 --timeouts 0 --sync explicit --unordered-disks --crashes 1 --max-states 3000";
+    let clients = (3..8).map(|key| format!(" --client 'write k{key} 1'"));
+    let ended = Place::new().run(&format!("{search}{}", String::from_iter(clients)));
+    ended.says("only the oldest 4 were reordered");
+}
+
+#[test]
+fn a_history_without_a_verdict_is_no_evidence() {
+    let search = "explore gossip --nodes 2 --timeouts 1 --client 'write x 1'";
+    Place::new().run_all(&format!(
+        "0 {search} => had no verdict
+         2 {search} --properties none => had no verdict"
+    ));
+}
+
 #[test]
 fn a_divided_search_is_valid_only_with_all_shards() {
     Place::new().run_all(

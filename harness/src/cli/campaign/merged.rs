@@ -1,26 +1,28 @@
 //! The verdict of a campaign, which combines the files of its shards in any order.
 
 use std::fs;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
+use tribunal_checkers::Answer;
 use tribunal_engine::command::{of_trace, program};
-use tribunal_engine::conclusion::decide;
+use tribunal_engine::conclusion::{Decision, Doubt, Omission, decide};
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_engine::verdict::Status;
-use tribunal_exploration::ShardSummary;
-use tribunal_histories::{SortedMap, SortedSet};
+use tribunal_engine::sweep::Run;
+use tribunal_exploration::{ShardSummary, this_build};
+use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
+use tribunal_report::summary::{effects, reason};
 use tribunal_report::{Fact, Report, escape};
-use tribunal_simulator::explore::{gap, why_cut};
+use tribunal_simulator::explore::{doubt_of, gap, why_cut};
 
+use super::limits::{Limits, field};
 use super::numbers::{Numbers, listed};
 use super::plan::ShardPlan;
 use super::schedulers::{resubmit, shell_word};
-use super::shard::{FindingResult, PartResult, ShardResult, file};
-use crate::cli::{Exit, Failure};
+use super::shard::{self, FindingResult, PartResult};
+use crate::cli::{Exit, Failure, explore};
 
 /// The numbers in `verdict.json` that say how much was done, and their names for people.
 const COUNTS: [(&str, &str); 3] = [
@@ -53,6 +55,11 @@ pub(super) struct Merged {
     /// For each divided search, the sum of its shards.
     #[serde(skip)]
     searches: SortedMap<usize, ShardSummary>,
+    #[serde(skip)]
+    limits: Limits,
+    /// The runs that were different when they were repeated.
+    #[serde(skip)]
+    differing: SortedSet<Run>,
 }
 
 /// Returns the length of a failure's trace. If there is no trace, failures are compared by their first seed.
@@ -108,38 +115,73 @@ impl Merged {
             ..Self::default()
         };
 
+        let mut builds = Vec::new();
         for shard in 0..plan.shards {
-            let path = file(directory, shard);
-            let text = match fs::read(&path) {
-                Err(error) if error.kind() == ErrorKind::NotFound => {
-                    merged.missing.insert(shard);
-                    continue;
-                }
-                text => text.map_err(Failure::cannot("read", &path))?,
+            let Some(result) = shard::read(plan, directory, shard)? else {
+                merged.missing.insert(shard);
+                continue;
             };
-            let wrong = |why: String| Failure::usage(format!("{}: {why}", path.display()));
-            let result = serde_json::from_slice(&text);
-            let result: ShardResult = result.map_err(|error| wrong(error.to_string()))?;
-            // The seeds of two plans overlap, so their counts must not be added.
-            if (result.plan, result.shard) != (plan.digest(), shard) {
-                return Err(wrong(
-                    "this result belongs to another plan; remove it and run the shard again"
-                        .to_owned(),
-                ));
-            }
+            builds.push((shard, result.build));
             for part in result.parts {
                 merged.add(shard, part);
             }
         }
 
+        merged.check_builds(&builds)?;
         if merged.missing.is_empty() {
-            let gaps = merged
-                .searches
-                .values()
-                .filter_map(|all| gap(all.has_judged, &all.silent));
-            merged.unknown.extend(gaps.map(|cut| why_cut(&cut)));
+            merged.check_searches(plan)?;
+            if merged.shown.is_empty() {
+                merged
+                    .unknown
+                    .insert("the plan has nothing to run".to_owned());
+            }
         }
         Ok(merged)
+    }
+
+    /// Notes the shards that another executable has run.
+    fn check_builds(&mut self, builds: &[(usize, Option<Digest>)]) -> Result<(), Failure> {
+        if builds.iter().all(|(_, build)| build.is_none()) {
+            if !builds.is_empty() {
+                self.limits
+                    .doubts
+                    .push(Doubt::Omitted(Omission::BuildNotRecorded));
+            }
+            return Ok(());
+        }
+
+        let own = Some(this_build().map_err(Failure::io)?);
+        let others = builds.iter().filter(|(_, build)| *build != own);
+        let others: Numbers = others.map(|(shard, _)| *shard).collect();
+        if !others.is_empty() {
+            self.unknown.insert(format!(
+"a different build ran {} ({}): use one executable throughout, or repeat each with `campaign run-shard`",
+counted(others.len() as u64, "shard"), listed(&others)));
+        }
+        Ok(())
+    }
+
+    /// Notes what no shard of a divided search has tested.
+    fn check_searches(&mut self, plan: &ShardPlan) -> Result<(), Failure> {
+        for (number, cell) in plan.cells.iter().enumerate() {
+            let Some(all) = self.searches.get(&number) else {
+                continue;
+            };
+            let args = explore::Args::parse(&cell.arguments[1..])?;
+            let cut = gap(all.has_judged, &all.silent);
+            let mut doubts = Vec::from_iter(cut.map(|cut| doubt_of(&cut, why_cut(&cut))));
+            doubts.extend(
+                all.tested
+                    .as_ref()
+                    .and_then(|tested| args.unexercised(tested)),
+            );
+
+            let decision = decide(Answer::Valid, doubts.clone(), &args.accept_untested);
+            self.unknown.extend(decision.doubts.iter().map(reason));
+            self.limits.accepted.extend(decision.accepted());
+            self.limits.doubts.extend(doubts);
+        }
+        Ok(())
     }
 
     fn add_share(&mut self, cell: usize, share: &ShardSummary) {
@@ -171,12 +213,18 @@ impl Merged {
     fn add(&mut self, shard: usize, part: PartResult) {
         let totals = &part.conclusion["totals"];
         let headline = part.text.lines().next().unwrap_or_default();
-        self.is_nondeterministic |= part.exit == 3;
-        if part.exit == 2 {
-            let why = part.conclusion["reasons"][0].as_str();
-            let why = why.unwrap_or(headline.trim());
-            self.unknown.insert(why.to_owned());
+        let answer = part.answer();
+        if part.exit == 3 {
+            self.is_nondeterministic = true;
+            self.differing
+                .extend(field::<Vec<Run>>(totals, "differing"));
         }
+        if answer == Answer::Unknown {
+            let why = part.conclusion["reasons"][0].as_str();
+            self.unknown
+                .insert(why.unwrap_or(headline.trim()).to_owned());
+        }
+        self.limits.add(part.cell, &part.conclusion);
 
         if let Some(share) = &part.share {
             self.add_share(part.cell, share);
@@ -189,7 +237,7 @@ impl Merged {
         }
 
         add(&mut self.totals, totals);
-        if part.findings.is_empty() && part.exit == 1 {
+        if part.findings.is_empty() && answer == Answer::Invalid {
             // Shards of earlier releases have only the text of a search.
             let finding = json!({"headline": headline, "seeds": []});
             let trace = None;
@@ -228,16 +276,61 @@ impl Merged {
         (0..settings).map(late).collect()
     }
 
-    pub(super) fn exit(&self) -> Exit {
-        if !self.failures.is_empty() {
-            Exit::Invalid
-        } else if self.is_nondeterministic {
-            Exit::Nondeterministic
-        } else if self.missing.is_empty() && self.unknown.is_empty() {
-            Exit::Valid
+    /// Says what the shards have found so far.
+    fn headline(&self) -> String {
+        let found = match self.failures.len() {
+            0 => "no violation".to_owned(),
+            count => counted(count as u64, "distinct failure"),
+        };
+        let done = self.shards - self.missing.len();
+        format!(
+            "{found} in {done} of {}",
+            counted(self.shards as u64, "shard")
+        )
+    }
+
+    fn decision(&self) -> Decision {
+        let found = if self.failures.is_empty() {
+            Answer::Valid
         } else {
-            Exit::Unknown
+            Answer::Invalid
+        };
+        let mut doubts = Vec::new();
+        if self.is_nondeterministic {
+            doubts.push(Doubt::Nondeterministic(self.differing.clone()));
         }
+        if found == Answer::Valid && !self.missing.is_empty() {
+            doubts.push(Doubt::Incomplete(self.headline()));
+        }
+
+        // A part without a verdict stays a doubt, even if another part accepts the same topic.
+        let Limits {
+            doubts: typed,
+            accepted,
+            ..
+        } = &self.limits;
+        let listed = decide(found, typed.clone(), accepted).doubts;
+        let unknown = self
+            .unknown
+            .iter()
+            .filter(|why| listed.iter().all(|doubt| reason(doubt) != **why));
+        doubts.extend(unknown.cloned().map(Doubt::Incomplete));
+        doubts.extend_from_slice(typed);
+        decide(found, doubts, accepted)
+    }
+
+    pub(super) fn exit(&self) -> Exit {
+        self.decision().status.into()
+    }
+
+    /// Returns the fields of `verdict.json` that say what was tested.
+    pub(super) fn conclusion(&self) -> Json {
+        let mut json = tribunal_report::json::limits(&self.decision());
+        json["effects"] = json!(self.limits.evidence.effects);
+        if let Some(untested) = json["untested"].as_array_mut() {
+            untested.extend(self.limits.untested().into_iter().map(Json::from));
+        }
+        json
     }
 
     pub(super) fn runs(&self) -> u64 {
@@ -248,6 +341,7 @@ impl Merged {
     pub(super) fn json(&self) -> String {
         let mut json = json!(self);
         json["answer"] = self.exit().answer().name().into();
+        json["conclusion"] = self.conclusion();
         if !self.searches.is_empty() {
             let counts =
                 |all: &ShardSummary| json!({"visited": all.states, "distinct": all.distinct()});
@@ -260,24 +354,7 @@ impl Merged {
     /// help.
     pub(super) fn report<'a>(&self, directory: &Path) -> Report<'a> {
         let (place, program) = (shell_word(directory), program());
-        let done = format!(
-            "{} of {}",
-            self.shards - self.missing.len(),
-            counted(self.shards as u64, "shard")
-        );
-        let headline = match self.exit() {
-            Exit::Invalid => format!(
-                "{} in {done}",
-                counted(self.failures.len() as u64, "distinct failure")
-            ),
-            Exit::Nondeterministic => "two runs of the same seed differ".to_owned(),
-            _ => format!("no violation in {done}"),
-        };
-        let status = match self.exit() {
-            Exit::Nondeterministic => Status::Nondeterministic,
-            exit => decide(exit.answer(), Vec::new(), &[]).status,
-        };
-        let mut report = Report::new("campaign", status, headline);
+        let mut report = Report::of_decision("campaign", &self.decision(), self.headline());
 
         for (fingerprint, failure) in &self.failures {
             let finding = &failure.shortest.finding;
@@ -306,9 +383,13 @@ impl Merged {
                 report.links.push(Fact::new("reproduce", command));
             }
         }
-        report
-            .facts
-            .extend(self.unknown.iter().map(|why| Fact::new("unknown", why)));
+
+        let untested = Vec::from_iter(self.limits.untested());
+        if !untested.is_empty() {
+            report
+                .facts
+                .push(Fact::new("untested", untested.join(", ")));
+        }
 
         let counts = COUNTS
             .iter()
@@ -317,6 +398,7 @@ impl Merged {
         if !counts.is_empty() {
             report.facts.push(Fact::new("ran", counts.join(", ")));
         }
+        report.facts.extend(effects(&self.limits.evidence));
         report.facts.extend(self.repetition());
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);

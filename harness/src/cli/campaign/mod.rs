@@ -5,6 +5,7 @@
 //! either completely or not at all. So it may run twice, on any machine that sees the plan's directory. [`merged`]
 //! combines the files in any order.
 
+mod limits;
 mod merged;
 mod numbers;
 mod plan;
@@ -240,6 +241,7 @@ fn publish(
         kept(write_text(&folder.join(TRACE_FILE), trace));
     }
     publisher.runs = merged.runs();
+    publisher.conclusion = merged.conclusion();
     publisher.json = Some(vec![merged.json()]);
     publisher.finish(merged.report(directory), exit)
 }

@@ -155,14 +155,21 @@ impl ShardPlan {
     }
 
     pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
-        let path = directory.join(FILE);
-        if path.exists() {
+        let paths = [
+            FILE,
+            "merged.json",
+            "slurm.sh",
+            "kubernetes.yaml",
+            "github.yml",
+        ]
+        .map(|name| directory.join(name));
+        if let Some(path) = paths.iter().find(|path| path.exists()) {
             let path = path.display();
             let why = format!("{path} already exists; choose another directory");
             return Err(Failure::usage(why));
         }
         fs::create_dir_all(directory).map_err(Failure::cannot("create", directory))?;
-        write_json(&path, self)
+        write_json(&directory.join(FILE), self)
     }
 
     /// Returns the digest that shows that a shard's file belongs to this plan.

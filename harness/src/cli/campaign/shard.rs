@@ -1,14 +1,16 @@
 //! Runs a shard. Its parts run one after another as separate commands, and their results go into a single file.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
-use tribunal_exploration::ShardSummary;
+use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::Digest;
 use tribunal_report::directory::write_whole;
 
@@ -21,6 +23,8 @@ use crate::cli::{Failure, corpus};
 pub(super) struct ShardResult {
     pub(super) plan: Digest,
     pub(super) shard: usize,
+    /// The digest of the executable that ran it. Earlier releases did not record it.
+    pub(super) build: Option<Digest>,
     pub(super) parts: Vec<PartResult>,
 }
 
@@ -43,6 +47,18 @@ pub(super) struct PartResult {
     pub(super) share: Option<ShardSummary>,
 }
 
+impl PartResult {
+    /// Returns its verdict. `--expect` and `--fail-on` change the exit code, so that counts only for the searches of early
+    /// releases, which have no conclusion.
+    pub(super) fn answer(&self) -> Answer {
+        match (self.conclusion["answer"].as_str(), self.exit) {
+            (Some("valid"), 0 | 1) | (None, 0) => Answer::Valid,
+            (Some("invalid"), _) | (None, 1) => Answer::Invalid,
+            _ => Answer::Unknown,
+        }
+    }
+}
+
 /// A failure, with a trace that shows it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct FindingResult {
@@ -51,8 +67,35 @@ pub(super) struct FindingResult {
     pub(super) trace: Option<String>,
 }
 
-pub(super) fn file(directory: &Path, shard: usize) -> PathBuf {
+fn file(directory: &Path, shard: usize) -> PathBuf {
     directory.join("shards").join(format!("{shard}.json"))
+}
+
+/// Reads the result of a shard, if it has one.
+pub(super) fn read(
+    plan: &ShardPlan,
+    directory: &Path,
+    shard: usize,
+) -> Result<Option<ShardResult>, Failure> {
+    let path = file(directory, shard);
+    let text = match fs::read(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        text => text.map_err(Failure::cannot("read", &path))?,
+    };
+
+    let wrong = |why: &str| {
+        Failure::usage(format!(
+            "{}: {why}; remove it and run the shard again",
+            path.display()
+        ))
+    };
+    let result: ShardResult = serde_json::from_slice(&text)
+        .map_err(|error| wrong(&format!("this is not the result of a shard ({error})")))?;
+    // The seeds of two plans overlap, so their counts must not be added.
+    if (result.plan, result.shard) != (plan.digest(), shard) {
+        return Err(wrong("this result belongs to another plan"));
+    }
+    Ok(Some(result))
 }
 
 /// Returns the file with what earlier rounds have learned about a setting. All shards begin with it.
@@ -86,6 +129,10 @@ pub(super) fn pass_on_corpus(
 }
 
 pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::Result<()> {
+    // Only an earlier result of this shard may be replaced.
+    read(plan, directory, shard)?;
+    let build = this_build().map_err(Failure::io)?;
+
     // The same shard may be running elsewhere, even with the same process id. So each run works in a folder with a
     // random name, and the last result remains.
     let (work, file) = (directory.join("work"), file(directory, shard));
@@ -101,6 +148,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
     let result = ShardResult {
         plan: plan.digest(),
         shard,
+        build: Some(build),
         parts: parts?,
     };
 
