@@ -29,6 +29,10 @@ def save(key: str, value: str) -> None:
         file.flush()
         os.fsync(file.fileno())
     os.replace("draft", key)
+    # A rename survives a power failure only once its folder is synced.
+    folder = os.open(".", os.O_RDONLY)
+    os.fsync(folder)
+    os.close(folder)
 
 
 def execute(request: str) -> str:
