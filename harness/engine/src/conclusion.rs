@@ -4,7 +4,6 @@
 //! verdict is unknown. A violation is always invalid, whatever else was not tested.
 
 mod doubt;
-mod omission;
 
 use std::time::Duration;
 
@@ -12,7 +11,6 @@ use tribunal_checkers::{Answer, CheckerEntry};
 use tribunal_histories::SortedSet;
 
 pub use doubt::{Decision, Doubt, Pass, decide};
-pub use omission::Omission;
 
 use crate::coverage::Topic;
 use crate::judge::{LINEARIZABILITY, violated_by};

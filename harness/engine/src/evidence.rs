@@ -4,11 +4,13 @@
 //! `PowerFailures: 5`, `PowerFailuresWithLoss: 0` and the omission `DataOutsideDisk`. A sweep adds up the evidence of its
 //! runs, and [`decide`](crate::conclusion::decide) turns this omission into an unknown verdict.
 
+mod omission;
+
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{SortedMap, SortedSet};
 
+pub use self::omission::Omission;
 use crate::assertions::Assertions;
-use crate::conclusion::Omission;
 
 /// Something that faults have done, or that they could act on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -15,9 +15,8 @@ use tribunal_checkers::properties::PropertyInfo;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_histories::NodeId;
 
-use crate::conclusion::Omission;
 use crate::coverage::Demands;
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Omission};
 use crate::guide::{Corpus, Situations};
 use crate::judge::Outcomes;
 use crate::script::Scripted;

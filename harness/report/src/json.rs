@@ -4,7 +4,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use tribunal_engine::anomaly::{decisive, involved};
-use tribunal_engine::conclusion::{Conclusion, Decision, Doubt, Omission};
+use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::finding::{Finding, Replay};
 
 use crate::explanation::{Explanation, replay_command};

@@ -4,8 +4,9 @@ pub mod deep;
 
 use serde::Serialize;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
-use tribunal_engine::conclusion::{Doubt, Omission};
+use tribunal_engine::conclusion::Doubt;
 use tribunal_engine::coverage::{Gap, Topic};
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::judge::LINEARIZABILITY;
 use tribunal_engine::quantity::counted;
 use tribunal_exploration::{

@@ -18,9 +18,8 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
-use tribunal_engine::conclusion::Omission;
 use tribunal_engine::disk::{Change, Entry, FileId, Unsynced};
-use tribunal_engine::evidence::Effect;
+use tribunal_engine::evidence::{Effect, Omission};
 use tribunal_engine::nemesis::DiskLoss;
 use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};

@@ -5,8 +5,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tribunal_engine::conclusion::Omission;
 use tribunal_engine::coverage::Demands;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{
     FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection, WITHOUT_COPIES,
 };

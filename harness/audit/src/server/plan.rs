@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tribunal_checkers::Limits;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_checkers::verdict::Judgement;
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{
     Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };

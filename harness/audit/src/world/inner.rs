@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::conclusion::{Conclusion, Expectations, Omission};
+use tribunal_engine::conclusion::{Conclusion, Expectations};
 use tribunal_engine::coverage::Topic;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::sweep::Finish;
 use tribunal_engine::totals::Totals;

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
-use tribunal_engine::conclusion::{Decision, Doubt, Omission, decide};
+use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::coverage::{Coverage, Topic};
-use tribunal_engine::evidence::Evidence;
+use tribunal_engine::evidence::{Evidence, Omission};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Operations, Outcomes, history_of};
 use tribunal_engine::subject::Observed;

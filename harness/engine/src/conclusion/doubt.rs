@@ -4,9 +4,8 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::Answer;
 use tribunal_histories::SortedSet;
 
-use super::Omission;
 use crate::coverage::{Gap, Operations, Topic};
-use crate::evidence::Effect;
+use crate::evidence::{Effect, Omission};
 use crate::nemesis::Capability;
 use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, Run};

@@ -1,6 +1,6 @@
 //! What a test has left out, as sentences.
 
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::quantity::{counted, grouped};
 
 /// Describes an omission on one line, with what the user can do about it.

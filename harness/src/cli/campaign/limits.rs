@@ -2,9 +2,9 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
-use tribunal_engine::conclusion::{Doubt, Omission};
+use tribunal_engine::conclusion::Doubt;
 use tribunal_engine::coverage::{Gap, Topic};
-use tribunal_engine::evidence::{Effect, Evidence};
+use tribunal_engine::evidence::{Effect, Evidence, Omission};
 use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::summary::reason;
 

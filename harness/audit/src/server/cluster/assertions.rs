@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::assertions::{AssertionKind, VIOLATED};
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::Fault;
 use tribunal_engine::system::SystemUnderTest;
 use tribunal_histories::NodeId;

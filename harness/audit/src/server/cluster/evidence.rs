@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
-use tribunal_engine::conclusion::Omission;
 use tribunal_engine::coverage::Coverage;
-use tribunal_engine::evidence::Effect;
+use tribunal_engine::evidence::{Effect, Omission};
 use tribunal_engine::nemesis::Fault;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{OutsideUse, files_outside};

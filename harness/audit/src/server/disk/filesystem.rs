@@ -16,7 +16,7 @@ use fuser::{
 };
 use rustix::fs::{CWD, FallocateFlags, FileType as Kind, Mode, RawMode, renameat_with};
 use rustix::io::Errno;
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 
 use tribunal_virtual_time::nodes::{Disk, DiskCall, SyncScope};
 

@@ -9,7 +9,7 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError, Weak};
 
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 use tribunal_virtual_time::nodes::{Disk, SyncScope};
 
 use super::state::DiskState;

@@ -11,8 +11,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
-use tribunal_engine::conclusion::Omission;
-use tribunal_engine::evidence::{Effect, Evidence};
+use tribunal_engine::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
 use tribunal_engine::subject::Observed;

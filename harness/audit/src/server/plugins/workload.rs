@@ -21,7 +21,7 @@ use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::generator::{Call, Generator, calls, once, seq};
 use tribunal_engine::workload::{Options, Workload, retried};
 

@@ -11,8 +11,7 @@ use std::ops::Range;
 use serde::Serialize;
 use tribunal_checkers::transactions::level::Precedence;
 use tribunal_checkers::{Answer, CheckerEntry};
-use tribunal_engine::conclusion::Omission;
-use tribunal_engine::evidence::Effect;
+use tribunal_engine::evidence::{Effect, Omission};
 use tribunal_engine::nemesis::Capability;
 use tribunal_engine::sweep::Sweep;
 

@@ -13,9 +13,8 @@ use madsim::plugin::simulator;
 use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::time::{TimeHandle, sleep, timeout};
 use tribunal_checkers::{Answer, Counterexample, Judgement, Recorder, Spec, Verdict};
-use tribunal_engine::conclusion::Omission;
 use tribunal_engine::deadline::Deadline;
-use tribunal_engine::evidence::{Effect, Evidence};
+use tribunal_engine::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,

@@ -10,7 +10,7 @@ use tribunal_audit::server::{
     entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, register_named,
 };
 use tribunal_audit::world::{ARGUMENTS, is_in_world};
-use tribunal_engine::conclusion::Omission;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::spelling;
