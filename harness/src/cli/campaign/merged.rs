@@ -155,9 +155,11 @@ impl Merged {
         let others = builds.iter().filter(|(_, build)| *build != own);
         let others: Numbers = others.map(|(shard, _)| *shard).collect();
         if !others.is_empty() {
+            let (count, numbers) = (counted(others.len() as u64, "shard"), listed(&others));
+            let advice = "use one executable throughout, or repeat each with `campaign run-shard`";
             self.unknown.insert(format!(
-"a different build ran {} ({}): use one executable throughout, or repeat each with `campaign run-shard`",
-counted(others.len() as u64, "shard"), listed(&others)));
+                "a different build ran {count} ({numbers}): {advice}"
+            ));
         }
         Ok(())
     }
@@ -399,7 +401,10 @@ counted(others.len() as u64, "shard"), listed(&others)));
         if !counts.is_empty() {
             report.facts.push(Fact::new("ran", counts.join(", ")));
         }
-        report.facts.extend(effects(&self.limits.evidence));
+        let had_partitions = self.totals["faults"]["partition"].is_u64();
+        report
+            .facts
+            .extend(effects(&self.limits.evidence, had_partitions));
         report.facts.extend(self.repetition());
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);
