@@ -1,7 +1,7 @@
 //! Finds the changes of a file that is mapped into memory, which no system call announces.
 //!
 //! For example, a server maps a sparse file of 1 GiB, stores a byte at 9,000, and calls `msync` for 8,192 to 12,288.
-//! Only that block is compared with its copy, and the difference becomes a write. Holes are never read or copied.
+//! Only that block is compared with its copy, and the difference becomes a write. Holes are skipped.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -10,13 +10,10 @@ use std::ops::Range;
 
 use tribunal_engine::disk::{BLOCK, Change, FileId, whole_blocks};
 
-use super::tree::{extents, read};
+use super::tree::{CHUNK, extents, read};
 
 /// All bytes of a file.
 pub(super) const WHOLE: Range<u64> = 0..u64::MAX;
-
-/// The most bytes that are read at once.
-const CHUNK: u64 = 16 * BLOCK;
 
 static ZEROS: [u8; BLOCK as usize] = [0; BLOCK as usize];
 

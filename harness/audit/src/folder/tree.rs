@@ -8,9 +8,12 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{SeekFrom, seek};
-use tribunal_engine::disk::{Change, Entry, FileId, Files};
+use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Files};
 use tribunal_histories::{SortByIndex, SortedSet};
 use tribunal_virtual_time::nodes::Loss;
+
+/// A number of bytes that is cheap to read.
+pub(super) const CHUNK: u64 = 16 * BLOCK;
 
 /// Gives files their ids. An id is the number of the inode, unless that belonged to a folder that was removed.
 #[derive(Debug, Default)]
@@ -180,7 +183,7 @@ pub(crate) fn read(file: &File, offset: u64, count: u64) -> io::Result<Vec<u8>> 
     Ok(bytes)
 }
 
-/// Returns the parts of a range of a file that are not holes.
+/// Returns the parts of a range of a file that may have data.
 pub(super) fn extents(file: &File, mut within: Range<u64>) -> io::Result<Vec<Range<u64>>> {
     let mut parts = Vec::new();
     while !within.is_empty() {
@@ -189,7 +192,12 @@ pub(super) fn extents(file: &File, mut within: Range<u64>) -> io::Result<Vec<Ran
             Ok(start) if start >= within.end => break,
             start => start?,
         };
-        within.start = seek(file, SeekFrom::Hole(start))?.min(within.end);
+        // The search for a hole may run to the end of a large file.
+        within.start = if within.end - start <= CHUNK {
+            within.end
+        } else {
+            seek(file, SeekFrom::Hole(start))?.min(within.end)
+        };
         parts.push(start..within.start);
     }
     Ok(parts)
