@@ -16,6 +16,7 @@ use crate::output::shown;
 use crate::server::assertions::{CHANNEL_IN_CONTAINER, Failed, MESSAGES};
 use crate::server::process::failure::failed;
 use crate::server::process::program::{ProgramStart, TICK};
+use crate::world::given_script;
 
 /// The timeout for listing the assertions of a container.
 const CATALOG_TIMEOUT: Duration = Duration::from_secs(30);
@@ -125,7 +126,9 @@ impl Cluster {
     /// Withdraws the failure of a run that began without the end of the setup, if that turns out to come late.
     pub(crate) fn await_late_setup(&mut self, stop: &dyn Fn() -> bool) {
         let waited_s = self.plan.settings.tables.template.timeout().as_secs();
+        // A failure that is being shrunk has passed this check.
         if self.violated.is_none()
+            || given_script(self.plan.time).is_some()
             || !self
                 .evidence
                 .omissions
