@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -30,8 +31,12 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
         _ => 50_000,
     };
 
-    // Other processes of this program begin at other ports.
-    let begin = std::process::id().wrapping_mul(97);
+    // Other processes of this program begin at other ports. Each audit with namespaces is process 1 in its own.
+    let identity = match std::process::id() {
+        1 => fs::metadata("/proc/self/ns/pid")?.ino() as u32,
+        id => id,
+    };
+    let begin = identity.wrapping_mul(97);
     let next = || begin.wrapping_add(NEXT_PORT.fetch_add(1, Ordering::Relaxed)) % PORTS;
     let ports = (0..PORTS).map(|_| first + next() as u16);
     let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
