@@ -27,6 +27,7 @@ mod invocation;
 mod junit;
 mod list;
 mod live;
+mod matrix;
 mod meanings;
 mod nearest;
 mod own;

@@ -1,0 +1,46 @@
+//! Every fault has an effect in every way of testing, or is refused.
+//!
+//! Each cell of the table is a test. For example, `matrix::compose::disk` runs a server that does not sync. It must be
+//! invalid under `disk`, and valid under `kill` and without faults. The same server with its sync must be valid under
+//! `disk`.
+//!
+//! | cell | meaning |
+//! |---|---|
+//! | `push` | runs on each push |
+//! | `night` | runs in `ci/nightly.sh` |
+//! | `fuse` | the same, and needs `/dev/fuse` |
+//! | `no` | the fault is not supported, so it must be refused |
+
+mod cell;
+mod completeness;
+mod subjects;
+mod table;
+
+table::matrix! {
+    faults:             [clock corruption disk  full_disk kill  late  packet partition pause sync_error wipe ]
+
+    built_in:           [night no         push  no        push  night night  night     night no         night]
+    live:               [no    no         no    no        night no    night  night     night no         no   ]
+    actor:              [push  no         push  no        push  push  push   push      push  no         no   ]
+    node:               [night no         night no        push  night night  night     night no         push ]
+    asynchronous:       [no    no         push  push      push  no    push   push      push  no         no   ]
+    #[needs(python3)]
+    maelstrom_stepped:  [no    no         no    no        night no    push   push      push  no         no   ]
+    #[needs(python3, ptrace)]
+    maelstrom_virtual:  [no    no         no    no        night no    night  night     night no         no   ]
+    #[needs(python3)]
+    maelstrom_real:     [no    no         no    no        night no    night  night     night no         no   ]
+    #[needs(python3, ptrace)]
+    server_virtual:     [push  push       push  push      night no    push   push      push  push       night]
+    #[needs(python3)]
+    server_real:        [night fuse       fuse  fuse      night no    night  night     night fuse       night]
+    #[needs(python3, ptrace)]
+    compose:            [night night      push  night     night no    night  night     night night      night]
+    #[needs(python3, ptrace)]
+    #[ignore = "needs `ci/install.sh linters`; ci/nightly.sh runs it"]
+    pytest:             [night night      night night     night no    night  night     night night      night]
+    #[needs(python3, ptrace)]
+    replay:             [night night      night push      night no    night  night     night night      night]
+    #[needs(python3, ptrace)]
+    campaign:           [push  night      night night     night no    night  night     night night      night]
+}
