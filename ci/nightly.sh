@@ -2,7 +2,7 @@
 # What is too long for every push: many seeds, every planted bug from the command line, the whole grid of explorations,
 # failures brought to the shortest trace, benchmarks (some beside checkers of others), memory over 100,000 runs, a
 # minute of real processes, audits of real servers and of nodes behind ssh, libraries of others, histories in columns,
-# and the supply chain.
+# the slow cells of the fault matrix, and the supply chain.
 # usage: ci/nightly.sh [SEEDS]      (default 100000)
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -11,7 +11,13 @@ seeds=${1:-100000}
 
 step() { printf '\n== %s\n' "$*"; "$@"; }
 
-step ci/install.sh tools
+step ci/install.sh tools linters
+matrix=(matrix:: --ignored --test-threads 1) # cells in real time must not disturb each other
+if [ ! -w /dev/fuse ]; then
+    echo "warning: without /dev/fuse, the fault matrix leaves out disk faults in real time"
+    matrix+=(--skip with_fuse)
+fi
+step cargo test --quiet -p tribunal --test it -- "${matrix[@]}"
 step cargo build --release --quiet
 step target/release/tribunal simulate --workload register,kv,append --seeds "0..$seeds"
 step target/release/tribunal simulate --workload any --seeds "0..$((seeds / 10))"
