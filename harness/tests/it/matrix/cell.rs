@@ -11,6 +11,9 @@ use crate::invocation::Ended;
 /// The most batches of seeds in which a mistake must be found. Most cells need one.
 const BATCHES_MAX: u64 = 30;
 
+/// A subject that should be valid fails its cell after this many batches with an unknown verdict.
+const UNKNOWN_BATCHES_MAX: u64 = 4;
+
 /// One way of testing and one fault.
 pub(super) struct Cell {
     way: &'static str,
@@ -28,27 +31,22 @@ impl Cell {
     pub(super) fn assert_effective(&self) {
         let failing = self.find_failure();
 
-        self.expect(
-            Verdict::Valid,
-            Trial {
-                is_broken: false,
-                ..failing
-            },
-        );
+        self.assert_valid(Trial {
+            is_broken: false,
+            ..failing
+        });
         for faults in ["none"].into_iter().chain(self.neighbour()) {
-            self.expect(Verdict::Valid, Trial { faults, ..failing });
+            self.assert_valid(Trial { faults, ..failing });
         }
     }
 
     /// Requires that the fault is refused by its name.
     pub(super) fn assert_refused(&self) {
-        let text = self.expect(
-            Verdict::Refused,
-            Trial {
-                is_broken: false,
-                ..self.trial(0)
-            },
-        );
+        let Outcome { verdict, text } = self.outcome(Trial {
+            is_broken: false,
+            ..self.trial(0)
+        });
+        assert_eq!(verdict, Verdict::Refused, "{text}");
         assert!(text.contains(&format!("fault `{}`", self.fault)), "{text}");
     }
 
@@ -92,10 +90,14 @@ impl Cell {
         panic!("`{}` did not break its subject:\n{text}", self.fault);
     }
 
-    fn expect(&self, expected: Verdict, trial: Trial) -> String {
-        let Outcome { verdict, text } = self.outcome(trial);
-        assert_eq!(verdict, expected, "{trial:?}\n{text}");
-        text
+    /// Requires a valid verdict. A few short runs may cover too little for one, and then the next batch decides.
+    fn assert_valid(&self, trial: Trial) {
+        let batches = trial.batch..trial.batch + UNKNOWN_BATCHES_MAX;
+        let mut outcomes = batches.map(|batch| self.outcome(Trial { batch, ..trial }));
+        let decided = outcomes.find(|outcome| outcome.verdict != Verdict::Unknown);
+
+        let Outcome { verdict, text } = decided.expect("some batch has a verdict");
+        assert_eq!(verdict, Verdict::Valid, "{trial:?}\n{text}");
     }
 
     fn outcome(&self, trial: Trial) -> Outcome {

@@ -26,10 +26,10 @@ fn bug(fault: &str) -> &str {
 
 /// Returns a planted bug that clients notice, because real processes are judged only by their history.
 fn visible_bug(fault: &str) -> &str {
-    if fault == "packet" {
-        "no-sessions"
-    } else {
-        "reply-before-commit"
+    match fault {
+        "kill" => "failover-loses-state",
+        "packet" => "no-sessions",
+        _ => "reply-before-commit",
     }
 }
 
