@@ -12,15 +12,15 @@ fn shards_add_up_to_one_long_run() {
     let settings = "simulate raft --seeds 0..60 --bugs RD1";
     let plan = format!("campaign plan plan --shards 4 -- {settings}");
     place.run(&plan).with(0);
-    place.run_all(&format!(
+    place.run_all(
         "0 campaign run-shard plan 0
          0 campaign run-shard plan 2
          0 campaign run-shard plan 2
          0 campaign status plan => 2 of 4 shards
          0 campaign status plan => tribunal campaign run plan --shards 1,3
          1 campaign run plan --shards 1,3
-         1 campaign merge plan"
-    ));
+         1 campaign merge plan",
+    );
     let effects = || place.json("verdict.json")["conclusion"]["effects"].take();
     let summed = effects();
     place.run(&format!("{settings} --quiet")).with(1);

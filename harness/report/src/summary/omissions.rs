@@ -4,6 +4,10 @@ use tribunal_engine::evidence::Omission;
 use tribunal_engine::quantity::{counted, grouped};
 
 /// Describes an omission on one line, with what the user can do about it.
+#[expect(
+    clippy::too_many_lines,
+    reason = "it is a table with one sentence for each variant"
+)]
 pub(super) fn describe(omission: &Omission) -> String {
     match omission {
         Omission::DataOutsideDisk { node, file } => {

@@ -100,6 +100,7 @@ impl Cell {
         assert_eq!(verdict, Verdict::Valid, "{trial:?}\n{text}");
     }
 
+    #[expect(clippy::print_stdout, reason = "a failing test shows all its trials")]
     fn outcome(&self, trial: Trial) -> Outcome {
         let outcome = (self.run)(trial);
         println!(

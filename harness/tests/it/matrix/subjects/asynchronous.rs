@@ -61,6 +61,7 @@ async fn serve(node: Node, mistake: &str) -> Result<()> {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "madsim simulates this clock")]
 async fn issue(last: &mut u64, mistake: &str) -> u64 {
     let (ticket, reserved) = (*last + 1, Instant::now());
     sleep(WORK).await;

@@ -130,6 +130,24 @@ impl Nodes {
         self.draws = Draws::new(seed, Domain::Nodes);
     }
 
+    fn add(&mut self, node: Node) -> Result<(), Errno> {
+        let open =
+            |folder: &DiskFolder| self.open_disk.ok_or(Errno::ENODEV)?(folder).map_err(errno);
+        let disk = node.disk.as_ref().map(open).transpose()?;
+        let shared = node.shared.as_ref().map(open).transpose()?;
+        self.nodes.push(NodeState {
+            node,
+            disk,
+            shared,
+            outside: OutsideFiles::default(),
+            changes: 0,
+            synced: 0,
+            can_tear: false,
+            activity: Activity::default(),
+        });
+        Ok(())
+    }
+
     fn index_of(&self, host: Host) -> Option<usize> {
         self.nodes.iter().position(|state| state.node.host == host)
     }
@@ -143,23 +161,7 @@ impl Supervisor {
     /// Carries out an order that a process has given.
     pub(crate) fn obey_nodes(&mut self, order: NodeOrder) -> Result<(), Errno> {
         match order {
-            NodeOrder::Add(node) => {
-                let open = |folder: &DiskFolder| {
-                    self.nodes.open_disk.ok_or(Errno::ENODEV)?(folder).map_err(errno)
-                };
-                let disk = node.disk.as_ref().map(open).transpose()?;
-                let shared = node.shared.as_ref().map(open).transpose()?;
-                self.nodes.nodes.push(NodeState {
-                    node,
-                    disk,
-                    shared,
-                    outside: OutsideFiles::default(),
-                    changes: 0,
-                    synced: 0,
-                    can_tear: false,
-                    activity: Activity::default(),
-                });
-            }
+            NodeOrder::Add(node) => self.nodes.add(node)?,
             NodeOrder::Begin(timing, hits) => {
                 let watcher = self.processes.get(&self.first).ok_or(Errno::ESRCH)?;
                 let pipe = watcher.descriptors.get(&hits).ok_or(Errno::EBADF)?.object;
