@@ -190,6 +190,9 @@ pub(crate) fn has_result(workload: &Entry, call: &Call) -> bool {
     is_read(call) || is_token || WITH_RESULT.contains(&function_of(call))
 }
 
+/// The operation that makes a client end, with an unknown outcome. Another client takes its place.
+pub(crate) const CRASH: &str = "crash";
+
 /// The operations that change nothing.
 pub(crate) const READS: [&str; 3] = ["read", "poll", "assign"];
 

@@ -19,7 +19,7 @@ use tribunal_histories::{EventRecord, Kind, NodeId, SortedMap, Value};
 
 use super::Cluster;
 use super::client::{ClientLine, client_name};
-use super::codec::{self, is_read};
+use super::codec::{self, CRASH, is_read};
 use crate::Time;
 use crate::embedded;
 use crate::output::shown;
@@ -31,9 +31,6 @@ use crate::server::process::program::TICK;
 
 /// If this many clients exit before any client has replied, the run is aborted.
 const SILENT_EXITS_MAX: usize = 5;
-
-/// The operation that makes a client end, with an unknown outcome. Another client takes its place.
-const CRASH: &str = "crash";
 
 const MAY_BE_CUT: &str = "a node went down during a reply without a length";
 

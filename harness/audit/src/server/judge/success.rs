@@ -8,6 +8,7 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{EventRecord, History, Kind, Outcome, SortedMap};
 
 use crate::output::shown;
+use crate::server::cluster::codec::CRASH;
 
 /// The property that some operation succeeds.
 const SUCCESS: &str = "success";
@@ -86,6 +87,10 @@ pub(super) fn unanswered_final(history: &History, since: usize) -> Option<String
         let function = history
             .function(operation.function)
             .trim_start_matches("final-");
+        if function == CRASH {
+            continue;
+        }
+
         let object = history.value(if function == "txn" {
             operation.input
         } else {
@@ -145,6 +150,33 @@ mod tests {
         let (verdict, _) = succeeded(&history_of(events.collect()));
         let (answer, sentences) = (verdict.answer().name(), verdict.sentences.join("; "));
         format!("{answer}: {sentences}")
+    }
+
+    #[test]
+    fn a_final_operation_needs_one_answer() {
+        let unanswered = |function, end| {
+            let operations = (0..).zip([
+                ("read", "x", Kind::Fail),
+                ("read", "x", Kind::Ok),
+                (function, "y", end),
+            ]);
+            let events = operations.flat_map(|(client, (function, key, end))| {
+                [Kind::Invoke, end].map(|kind| {
+                    EventRecord::new(
+                        Process::Client(client),
+                        kind,
+                        function,
+                        Value::text(key),
+                        Value::Nil,
+                    )
+                })
+            });
+            unanswered_final(&history_of(events.collect()), 0)
+        };
+        assert_eq!(unanswered("read", Kind::Fail).unwrap(), "read y");
+        assert_eq!(unanswered("release", Kind::Info).unwrap(), "release y");
+        assert_eq!(unanswered("release", Kind::Fail), None);
+        assert_eq!(unanswered(CRASH, Kind::Info), None);
     }
 
     #[test]
