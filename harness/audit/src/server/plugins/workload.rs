@@ -35,8 +35,14 @@ use crate::server::process::program::ProgramStart;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The most lines that are read beyond those that a run needs, and the longest time for that.
-const EXTRA_LINES_MAX: usize = 250_000;
-const EXTRA_TIME: Duration = Duration::from_secs(2);
+const EXTRA_LINES_MAX: usize = 50_000;
+const EXTRA_TIME: Duration = Duration::from_secs(5);
+
+/// The same limit for a program that has already listed a final operation, as an endless one must.
+const EXTRA_LINES_AFTER_FINAL: usize = 5_000;
+
+/// Lines are taken in batches of this size, because a switch of threads for each is slow in virtual time.
+const BATCH: usize = 256;
 
 /// The most different names that operations can have.
 const NAMES_MAX: usize = 100;
@@ -96,12 +102,20 @@ fn read_operations(
     wanted: usize,
 ) -> Result<(Vec<OperationLine>, Listing), String> {
     let (sender, receiver) = channel();
-    // The receiver is gone once there are enough operations.
-    let mut program = start.spawn(Some(Box::new(move |line| drop(sender.send(line)))))?;
+    let mut taken: usize = 0;
+    let mut program = start.spawn(Some(Box::new(move |line| {
+        // The receiver is gone once there are enough operations.
+        let _ = sender.send(line);
+        taken += 1;
+        if taken.is_multiple_of(BATCH) {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    })))?;
 
     let mut deadline = Instant::now() + TIMEOUT;
     let (mut operations, mut count) = (Vec::new(), 0);
-    for _ in 0..wanted.saturating_add(EXTRA_LINES_MAX) {
+    let mut lines = 0..wanted.saturating_add(EXTRA_LINES_MAX);
+    while lines.next().is_some() {
         let next = receiver
             .try_recv()
             .or_else(|_| receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())));
@@ -140,6 +154,9 @@ fn read_operations(
             format!("wrote {line}; expected an operation such as {{\"f\": \"read\"}} ({error})")
         })?;
         count += usize::from(!operation.is_final);
+        if operation.is_final && count < wanted {
+            lines.end = wanted.saturating_add(EXTRA_LINES_AFTER_FINAL);
+        }
         if count == wanted {
             deadline = Instant::now() + EXTRA_TIME;
         }
