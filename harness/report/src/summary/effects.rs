@@ -37,14 +37,11 @@ pub fn effects(evidence: &Evidence, had_partitions: bool) -> Option<Fact> {
 
 fn power_failures(evidence: &Evidence, all: u64) -> String {
     let count = |effect| evidence.effect(effect).unwrap_or(0);
-    let lost = match evidence.effect(Effect::ChangesSeen) {
-        Some(seen) => format!(
-            "{} of {}",
-            grouped(count(Effect::ChangesLost)),
-            counted(seen, "write")
-        ),
-        None => counted(count(Effect::ChangesLost), "write"),
-    };
+    let mut lost = format!("{} lost", counted(count(Effect::ChangesLost), "write"));
+    if let Some(seen) = evidence.effect(Effect::ChangesSeen) {
+        lost += &format!(", {} made during the test", grouped(seen));
+    }
+
     let with_loss = grouped(count(Effect::PowerFailuresWithLoss));
     format!(
         "{with_loss} of {} discarded data ({lost})",
