@@ -52,6 +52,7 @@ pub mod shrinking;
 pub mod spelling;
 #[doc(hidden)]
 pub mod steps;
+pub mod stored;
 #[doc(hidden)]
 pub mod story;
 #[doc(hidden)]
