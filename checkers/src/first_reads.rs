@@ -10,8 +10,7 @@
 
 use rustc_hash::FxHashMap;
 use tribunal_histories::{
-    BuildOptions, EventRecord, History, Kind, Order, Outcome, Process, ProcessReuse, SortByIndex,
-    Value, ValueId,
+    BuildOptions, EventRecord, History, Kind, Order, Outcome, Process, ProcessReuse, Value, ValueId,
 };
 
 use crate::entry::CheckerEntry;
@@ -35,7 +34,7 @@ struct Findings {
 impl Findings {
     /// Returns the initial value, and the position of the operation that found it.
     fn first(&mut self) -> Option<(Value, usize)> {
-        self.found.order_by_key(|(returned, ..)| *returned);
+        self.found.sort_by_key(|(returned, ..)| *returned);
         let is_early =
             |begun: Option<&usize>, returned: usize| begun.is_some_and(|begun| *begun < returned);
         for (returned, value, invoked) in &self.found {

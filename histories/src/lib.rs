@@ -93,6 +93,7 @@ pub use renamings::{Fingerprints, Renamings};
 #[doc(inline)]
 pub use rule::RuleBroken;
 #[doc(hidden)]
+#[allow(deprecated, reason = "it is released")]
 pub use sort::SortByIndex;
 #[doc(hidden)]
 pub use sorted::{SortedMap, SortedSet};

@@ -16,7 +16,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 use tribunal_histories::{
     BuildOptions, EventRecord, History, Kind, Operation, Order, Outcome, Process, ProcessReuse,
-    SortByIndex, Value,
+    Value,
 };
 
 use super::{judge, model_of};
@@ -231,7 +231,7 @@ impl WrittenOut {
                 for at in &mut core.operations {
                     *at = place(*at);
                 }
-                core.operations.order_fast();
+                core.operations.sort_unstable();
                 core.operations.dedup();
                 core.impossible = place(core.impossible);
                 core.prefix = place(core.prefix - 1) + 1;

@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, SortByIndex, Value};
+use tribunal_histories::{History, Value};
 
 use super::monitors::{NEVER, OpRecord, by_key};
 
@@ -124,11 +124,11 @@ impl<'a> Numbers<'a> {
             by_key(op_records.len(), |index| op_records[index].value)
         } else {
             let mut numbers: Vec<_> = values.collect();
-            numbers.order_fast();
+            numbers.sort_unstable();
             numbers.dedup();
             let valued = numbers.iter().map(|number| (self.value(*number), *number));
             let mut sorted: Vec<_> = valued.collect();
-            sorted.order_fast();
+            sorted.sort_unstable();
             let sorted = (0..).zip(sorted);
             let ranks: FxHashMap<u32, u32> =
                 sorted.map(|(rank, (_, number))| (number, rank)).collect();

@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, Operation, Outcome, Process, SortByIndex, Value, ValueId};
+use tribunal_histories::{History, Operation, Outcome, Process, Value, ValueId};
 
 use super::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
 use super::numbers::Numbers;
@@ -91,7 +91,7 @@ pub(crate) fn split(model: &AnyModel, history: &History) -> Result<Split, CheckE
             values,
         })
         .collect();
-    partitions.order_by(|a, b| a.key.cmp(&b.key));
+    partitions.sort_by(|a, b| a.key.cmp(&b.key));
     Ok(Split {
         partitions,
         op_records,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::register::merge_unobserved;
 use super::{Call, Calls, CompactOp, Misfit, Model, Recorded, Semantics, Shape};
@@ -271,7 +271,7 @@ impl Model for Deque {
         let informed = self.with_exits(&calls);
         let mut returns = calls.clone();
         returns.retain(|(_, call)| call.required);
-        returns.order_by_key(|(_, call)| call.returned());
+        returns.sort_by_key(|(_, call)| call.returned());
 
         let mut begun = calls.iter().peekable();
         let mut supply: FxHashMap<&Value, usize> = FxHashMap::default();

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::{Calls, CompactOp, Misfit, Model, ObjectKind, OpKind, Recorded, Semantics, Shape};
 
@@ -118,7 +118,7 @@ impl<N: NondeterministicModel> PowerSet<N> {
             bytes += self.0.bytes(&state);
             kept.push(state);
             if kept.len() > STATES_MAX || bytes > STATES_BYTES_MAX {
-                kept.order();
+                kept.sort();
                 kept.dedup();
                 bytes = kept.iter().map(|state| self.0.bytes(state)).sum();
                 // Half of the space must be free, or the duplicates would have to be removed again soon.
@@ -127,7 +127,7 @@ impl<N: NondeterministicModel> PowerSet<N> {
                 }
             }
         }
-        kept.order();
+        kept.sort();
         kept.dedup();
         Possible::Among(kept)
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 /// The values that operations saw. A text also stands for its prefixes.
 ///
@@ -17,7 +17,7 @@ pub(super) struct Prefixes {
 impl Prefixes {
     pub(super) fn new(observed: impl IntoIterator<Item = Value>) -> Self {
         let mut observed: Vec<_> = observed.into_iter().collect();
-        observed.order_fast();
+        observed.sort_unstable();
         observed.dedup();
         let observed = Arc::new(observed);
         Self { observed }

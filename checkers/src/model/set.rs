@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::shared_map::SharedSet;
 use super::snapshot::Snapshot;
@@ -170,7 +170,7 @@ impl Model for LinearizableSet {
 
     fn within(&self, parts: &[Value]) -> Option<Self> {
         let mut within = parts.to_vec();
-        within.order_fast();
+        within.sort_unstable();
         within.dedup();
         let initial = within
             .iter()

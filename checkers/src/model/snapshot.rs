@@ -7,7 +7,7 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::shared_map::SharedSet;
 
@@ -49,7 +49,7 @@ impl From<Arc<[Value]>> for Snapshot {
             recorded
         } else {
             let mut sorted = recorded.to_vec();
-            sorted.order_fast();
+            sorted.sort_unstable();
             sorted.dedup();
             sorted.into()
         };

@@ -1,6 +1,6 @@
 //! The common part of plain checkers: passes operations to them, and judges each key by itself.
 
-use tribunal_histories::{History, Operation, SortByIndex, SortedMap, Value, ValueId};
+use tribunal_histories::{History, Operation, SortedMap, Value, ValueId};
 
 use crate::model::{Misfit, Shape};
 use crate::request::{CheckError, Stop, stopped};
@@ -58,7 +58,7 @@ pub(crate) fn by_key<T: Default>(
     let mut named: Vec<_> = objects
         .map(|(key, object)| (history.value(key), object))
         .collect();
-    named.order_by(|a, b| a.0.cmp(&b.0));
+    named.sort_by(|a, b| a.0.cmp(&b.0));
     let verdicts = named.into_iter().map(|(key, object)| judge(&key, object));
     Ok(Verdict::of_parts(checker.0, verdicts.collect()))
 }

@@ -7,7 +7,7 @@
 //! timestamps in the wrong order. In the workload, each value is written only once, and readers read everything.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, Value, ValueId};
+use tribunal_histories::{History, Operation, Outcome, Value, ValueId};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, items};
@@ -94,7 +94,7 @@ fn reversed(group: &Group) -> Option<Verdict> {
         .iter()
         .filter(|(_, write)| write.outcome == Outcome::Ok);
     let mut acknowledged: Vec<_> = acknowledged.collect();
-    acknowledged.order_by_key(|(_, write)| returned(write));
+    acknowledged.sort_by_key(|(_, write)| returned(write));
 
     group.reads.iter().find_map(|(read, seen)| {
         let seen_writes = group.writes.iter().filter(|(value, _)| seen.contains(value));
@@ -113,7 +113,7 @@ fn reversed(group: &Group) -> Option<Verdict> {
             ),
         ];
         let mut operations = vec![first.invoked, last.invoked, read.invoked];
-        operations.order_fast();
+        operations.sort_unstable();
         let counterexample = Counterexample::Contradiction {
             key: Value::Nil,
             operations,

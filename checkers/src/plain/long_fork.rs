@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, Value};
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape};
@@ -162,7 +162,7 @@ impl Transactions {
 
 /// Finds two reads of the same keys that form a fork.
 fn fork(reads: &mut [ReadValues]) -> Result<Option<Verdict>, String> {
-    reads.order_by_key(|read| read.values.len());
+    reads.sort_by_key(|read| read.values.len());
     for pair in reads.windows(2) {
         let [less, more] = pair else { continue };
         for (key, value) in &less.values {

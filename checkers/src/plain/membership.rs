@@ -5,7 +5,7 @@
 //! both return its number. These numbers show which of two operations at different nodes came last. Nobody listens to a
 //! node that was removed, so a change that it acknowledged may be lost.
 
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedMap, SortedSet, Value};
+use tribunal_histories::{History, Operation, Outcome, SortedMap, SortedSet, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape};
@@ -329,7 +329,7 @@ fn wrong_about(
     let asked = changes.joined.keys();
     let removed = changes.removed.iter().map(|(member, _)| member);
     let mut members: Vec<_> = seen.members.keys().chain(asked).chain(removed).collect();
-    members.order();
+    members.sort();
     members.dedup();
 
     let wrong = |member: &Value, headline: &str, because: String| WrongTable {

@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, Value};
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, items};
@@ -129,7 +129,7 @@ impl SetHistory {
     fn unfounded(&self, key: &Value) -> Option<Verdict> {
         self.reads.iter().find_map(|(read, seen)| {
             let mut sorted: Vec<_> = seen.iter().collect();
-            sorted.order_fast();
+            sorted.sort_unstable();
             let mut duplicated: Vec<_> = sorted
                 .windows(2)
                 .filter(|pair| pair[0] == pair[1])
@@ -158,7 +158,7 @@ impl SetHistory {
     fn missing(&mut self, history: &History, key: &Value) -> Option<Verdict> {
         for (read, seen) in &self.reads {
             let mut seen: Vec<_> = seen.iter().collect();
-            seen.order_fast();
+            seen.sort_unstable();
             let mut lost = Vec::new();
             for (value, element) in &mut self.elements {
                 let was_known = element.known.is_some_and(|known| known < read.invoked);
@@ -185,7 +185,7 @@ impl SetHistory {
         let reads = self.reads.iter();
         let finals = reads.filter(|(read, _)| self.final_reads.is_final(history, read));
         let mut shown: Vec<_> = finals.flat_map(|(_, seen)| seen).collect();
-        shown.order_fast();
+        shown.sort_unstable();
         shown.dedup();
         shown.len()
     }
@@ -205,7 +205,7 @@ impl SetHistory {
                 )
             })
             .collect();
-        delays.order();
+        delays.sort();
         delays
     }
 }

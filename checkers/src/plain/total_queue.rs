@@ -6,7 +6,7 @@
 //! the queue or found it empty after the last acknowledged enqueue. Otherwise, they may still be in it.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, Value};
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, items};
@@ -123,7 +123,7 @@ impl Queue {
         let those = |is_one: &dyn Fn(&ElementCounts) -> bool| {
             let elements = self.elements.iter().filter(|(_, counts)| is_one(counts));
             let mut elements: Vec<Value> = elements.map(|(element, _)| element.clone()).collect();
-            elements.order();
+            elements.sort();
             elements
         };
         let unexpected = those(&|counts| counts.attempted == 0);

@@ -1,6 +1,6 @@
 //! Anomalies, with Elle's names.
 
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::level::Level;
 use crate::verdict::{Counterexample, Dependency, DependencyKind};
@@ -106,7 +106,7 @@ pub(super) struct Anomaly {
 impl Anomaly {
     pub(super) fn explained(&self) -> Explained {
         let mut transactions = self.transactions.clone();
-        transactions.order_fast();
+        transactions.sort_unstable();
         transactions.dedup();
         Explained {
             name: self.kind.name().to_owned(),

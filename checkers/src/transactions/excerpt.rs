@@ -7,8 +7,6 @@
 //! broken in the history. A level that holds in the excerpt still has to be judged on the whole. But the order
 //! that was found there mostly fits between the others, and otherwise it is a better first guess.
 
-use tribunal_histories::SortByIndex;
-
 use super::graph::TxnId;
 use super::level::Level;
 use super::precedence::Point;
@@ -91,7 +89,7 @@ impl Excerpt {
             .filter_map(|txn| self.numbers[txn as usize])
             .collect();
         let mut own: Vec<_> = txns.iter().map(|txn| ranks[*txn as usize]).collect();
-        own.order_fast();
+        own.sort_unstable();
 
         for (txn, rank) in txns.into_iter().zip(own) {
             ranks[txn as usize] = rank;

@@ -4,7 +4,7 @@
 //! missed T1's write to key y, so T2 precedes T1: a cycle."
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, SortByIndex, Value};
+use tribunal_histories::{History, Value};
 
 use super::anomaly::{Explained, LOST_UPDATE, name_of_cycles};
 use super::graph::{Edge, TxnId, Why};
@@ -174,7 +174,7 @@ impl<'a> TransactionNames<'a> {
             [link.from, link.to].into_iter().chain(reader)
         });
         let mut txns: Vec<_> = ends.collect();
-        txns.order_fast();
+        txns.sort_unstable();
         txns.dedup();
         Self { store, txns }
     }

@@ -6,8 +6,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_histories::SortByIndex;
-
 /// The index of a committed transaction.
 pub(super) type TxnId = u32;
 
@@ -208,12 +206,12 @@ impl<E: Directed> Graph<E> {
                     members
                         .iter()
                         .for_each(|member| is_open[*member as usize] = false);
-                    members.order_fast();
+                    members.sort_unstable();
                     found.push(members);
                 }
             }
         }
-        found.order();
+        found.sort();
         found
     }
 }

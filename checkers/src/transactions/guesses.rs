@@ -13,7 +13,7 @@ use std::collections::BinaryHeap;
 
 use batsat::{BasicSolver, Lit, SolverInterface, Var, lbool};
 use rustc_hash::FxHashMap;
-use tribunal_histories::{SortByIndex, SortedMap};
+use tribunal_histories::SortedMap;
 
 use super::graph::{Edge, TxnId, Why};
 
@@ -93,7 +93,7 @@ impl<'a> Guesses<'a> {
             .map(|guess| !self.literal(guess))
             .collect();
 
-        clause.order();
+        clause.sort();
         clause.dedup();
         self.solver.add_clause_reuse(&mut clause)
     }
@@ -107,7 +107,7 @@ impl<'a> Guesses<'a> {
 
             let mut wrong = Vec::new();
             let mut keys: Vec<_> = self.pairs.keys().copied().collect();
-            keys.order();
+            keys.sort();
             for key in keys {
                 // The solver only knows pairs. It does not know that T1 < T2 and T2 < T3 imply T1 < T3. So a cycle of
                 // pairs is forbidden like any other cycle.

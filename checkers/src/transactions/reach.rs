@@ -6,8 +6,6 @@
 
 use std::ops::Range;
 
-use tribunal_histories::SortByIndex;
-
 use super::graph::Graph;
 
 /// How many sources one pass follows.
@@ -99,7 +97,7 @@ impl Reachability {
             .map(|source| self.place(*source) as usize)
             .zip(0..)
             .collect();
-        begun.order();
+        begun.sort();
 
         let first = begun.first().map_or(0, |(place, _)| *place);
         // Edges lead forward, so nodes after the last one in `asked` do not matter.

@@ -10,8 +10,6 @@
 //! dependencies, the commit of one comes before the start of the other. There is no such graph for parallel snapshot
 //! isolation. There, a cycle is forbidden if it has at most one read of an overwritten state.
 
-use tribunal_histories::SortByIndex;
-
 use super::graph::{Edge, Graph, PathSearch, TxnId, Why};
 use super::guesses::{Guesses, Solved, guess_of};
 use super::level::Level;
@@ -290,7 +288,7 @@ pub(super) fn judge(
         loose: store.keys.iter().map(|key| key.loose.clone()).collect(),
     };
     for loose in &mut attempt.loose {
-        loose.order_by_key(|txn| (ranks[*txn as usize], *txn));
+        loose.sort_by_key(|txn| (ranks[*txn as usize], *txn));
     }
 
     let txns = attempt.layout.txns;
@@ -341,7 +339,7 @@ fn needed(mut cycles: Cases, ranks: &[u64], txns: u32, loose: &[Vec<TxnId>]) -> 
             || matches!(guesses.solve(&mut orders), Solved::Impossible)
     };
 
-    cycles.order_by_key(Vec::len);
+    cycles.sort_by_key(Vec::len);
     // One or two short cycles may be enough.
     let mut size = cycles.len().min(2);
     while size < cycles.len() && !is_impossible(&cycles[..size].iter().collect::<Vec<_>>()) {

@@ -10,7 +10,6 @@
 //! all demands and known dependencies together have no cycle.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::SortByIndex;
 
 use super::graph::TxnId;
 use super::graph::{Edge, Graph, PathSearch, Why};
@@ -253,7 +252,7 @@ impl Weak<'_> {
         }
 
         let mut found: Vec<_> = demands.known.into_iter().collect();
-        found.order_fast();
+        found.sort_unstable();
         known.extend_from_slice(follows);
         known.extend(found.into_iter().map(|((from, to), (key, reader))| Edge {
             from,
@@ -326,7 +325,7 @@ impl Weak<'_> {
         };
         let mut reach = Reachability::new(&graph).ok_or("session order and reads form a cycle")?;
         // Writers with similar positions are followed together, and only as far as there are readers of their keys.
-        writers.order_fast_by_key(|writer| reach.place(*writer));
+        writers.sort_by_key(|writer| reach.place(*writer));
         let mut of_key = vec![Sources::default(); self.store.keys.len()];
         for block in writers.chunks(SOURCES) {
             if (self.stop)() {
@@ -340,7 +339,7 @@ impl Weak<'_> {
                     keys.push(*key as usize);
                 }
             }
-            keys.order_fast();
+            keys.sort_unstable();
             keys.dedup();
 
             let asked = keys.iter().flat_map(|key| &reads[*key]);

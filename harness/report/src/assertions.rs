@@ -9,7 +9,6 @@
 
 use tribunal_engine::assertions::{Assertion, AssertionKind, Assertions};
 use tribunal_engine::quantity::counted;
-use tribunal_histories::SortByIndex;
 
 /// The most rows that a terminal shows without `--verbose`.
 const ROWS_MAX: usize = 20;
@@ -53,7 +52,7 @@ pub fn table(assertions: &Assertions) -> Vec<String> {
         return Vec::new();
     }
     let mut ordered: Vec<_> = assertions.iter().collect();
-    ordered.order_by_key(|it| (!it.has_failed(), !it.is_missed()));
+    ordered.sort_by_key(|it| (!it.has_failed(), !it.is_missed()));
     let heading = ["", "kind", "assertion", "result", "example", "location"].map(str::to_owned);
     let rows: Vec<_> = [heading]
         .into_iter()

@@ -20,7 +20,7 @@ use serde::Serialize;
 use serde_json::Value;
 use tribunal_engine::command::{program, quoted};
 use tribunal_engine::finding::{Finding, Replay};
-use tribunal_histories::{Format, History, SortByIndex, Trace};
+use tribunal_histories::{Format, History, Trace};
 
 use crate::directory::{kept, latest, run_directory, write_json, write_text, write_whole};
 use crate::exit::{Exit, Failure};
@@ -325,7 +325,7 @@ impl RunFolder {
 
         let mut logs: Vec<_> = logs.collect();
         // The logs of nodes have shorter names than those of clients, and matter more.
-        logs.order_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+        logs.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
         logs.truncate(LOGS_MAX);
         logs
     }

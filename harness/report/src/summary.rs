@@ -15,7 +15,7 @@ use tribunal_engine::guide::Searched;
 use tribunal_engine::nemesis::{Fault, Grudge};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Finish;
-use tribunal_histories::{SortByIndex, SortedSet};
+use tribunal_histories::SortedSet;
 
 pub use doubts::{reason, untested};
 pub use effects::effects;
@@ -254,7 +254,7 @@ fn covered(conclusion: &Conclusion) -> String {
         grouped(totals.operations.ok),
     );
     let mut faults: Vec<_> = totals.injected_faults().into_iter().collect();
-    faults.order_by_key(|(_, count)| Reverse(*count));
+    faults.sort_by_key(|(_, count)| Reverse(*count));
     let faults: Vec<_> = faults
         .iter()
         .map(|(name, count)| format!("{name} {}", grouped(*count)))

@@ -22,7 +22,7 @@ use tribunal_engine::finding::Finding;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::story::{DOWN, NO_RETURN, Story, listed};
 use tribunal_engine::timeline::Timeline;
-use tribunal_histories::{History, Outcome, Process, SortByIndex};
+use tribunal_histories::{History, Outcome, Process};
 
 use crate::columns::column_of;
 use crate::explain::{shortened, what, whole};
@@ -140,7 +140,7 @@ pub fn of_history(
 ) -> Vec<String> {
     let mut rows = faults(history);
     rows.extend(operations(history, verdict, node_of));
-    rows.order_by_key(|row| row.began);
+    rows.sort_by_key(|row| row.began);
     let mut events: Vec<usize> = rows
         .iter()
         .flat_map(|row| [Some(row.began), row.ended])

@@ -1,6 +1,6 @@
 //! Runs scenarios: each command becomes steps of a cluster, and the text gets their effects.
 
-use tribunal_histories::{EventRecord, Kind, NodeId, SortByIndex};
+use tribunal_histories::{EventRecord, Kind, NodeId};
 
 use super::{Scenario, expect, setup, show};
 use crate::any::Implementation;
@@ -200,7 +200,7 @@ impl ScenarioCluster {
     /// Returns the latest event of each client.
     pub(super) fn latest(&self) -> impl Iterator<Item = &EventRecord> {
         let mut latest: Vec<_> = self.events.iter().rev().collect();
-        latest.order_by_key(|event| event.process);
+        latest.sort_by_key(|event| event.process);
         latest.dedup_by_key(|event| event.process);
         latest.into_iter()
     }

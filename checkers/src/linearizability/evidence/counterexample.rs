@@ -4,7 +4,7 @@
 //! both finds 3. These three are the core: without any one of them there is an order. The history up to the return of
 //! the read is the shortest prefix that has none.
 
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::brute_force::{EveryOrder, try_every_order};
 use super::minimal::{BRUTE_FORCE_STEPS_MAX, Disagreement, Minimizer, Prefix, confirm};
@@ -49,7 +49,7 @@ impl Judge<'_> {
         decided: Option<usize>,
     ) -> (Result<Core, Disagreement>, u64) {
         // The partition whose failure was noticed first usually fails first.
-        stuck.order_by_key(|one| one.position);
+        stuck.sort_by_key(|one| one.position);
         let mut stuck = stuck.into_iter();
         let first = stuck.next().expect("some partition is stuck");
         let parts = matches!(&first.reason, Reason::Search { operations, .. } | Reason::Bound(operations)
@@ -257,7 +257,7 @@ impl Judge<'_> {
         });
         let mut positions = suspects.clone();
         positions.extend(in_flight.map(|one| one.invoked as usize));
-        positions.order_fast();
+        positions.sort_unstable();
         positions.dedup();
         let calls = calls(&within, history, &positions);
         let calls = calls.map(|call| call.required_if(suspects.contains(&call.invoked())));
@@ -321,7 +321,7 @@ impl Judge<'_> {
         let core = minimizer.core(&partition.key, &window.calls, prefix, &|_| true);
         let core = core.and_then(|mut core| {
             core.operations.push(window.anchor);
-            core.operations.order_fast();
+            core.operations.sort_unstable();
             (core.earliest, core.minimal) = (false, false);
             let calls = calls(&self.model, self.history, &core.operations);
             confirm(&self.model, &calls, core)
@@ -398,7 +398,7 @@ impl Judge<'_> {
             .find(|op_record| op_record.returned == end);
         if let Some(last) = last.filter(|last| !operations.contains(&last.invoked)) {
             operations.push(last.invoked);
-            operations.order_fast();
+            operations.sort_unstable();
             let puts = records.op_records.iter();
             let puts = puts
                 .filter(|op_record| op_record.is(RecordKind::Put) && op_record.value == last.value);

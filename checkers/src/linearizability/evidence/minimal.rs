@@ -9,7 +9,7 @@
 //! 3. Three operations are left: `write 1`, `write 2` and `read → 1`. Brute force tries all their orders and confirms
 //!    that none is legal.
 
-use tribunal_histories::{History, SortByIndex, Value};
+use tribunal_histories::{History, Value};
 
 use super::brute_force::{EveryOrder, try_every_order};
 use crate::linearizability::exact::{Found, Outcome, search, search_from_any};
@@ -143,7 +143,7 @@ impl<'a> Minimizer<'a> {
     fn earliest_end(&mut self, calls: &Calls<AnyOp>, stuck: usize, is_exact: bool) -> usize {
         let returns = calls.as_slice().iter().filter_map(Call::returned);
         let mut returns: Vec<_> = returns.collect();
-        returns.order_fast();
+        returns.sort_unstable();
         let Some(mut last) = returns.len().checked_sub(1) else {
             return stuck;
         };
@@ -252,7 +252,7 @@ impl<'a> Minimizer<'a> {
             .filter(|index| *index > 0)?;
         // Calls return in about the order of their invocations, so hardly any but the last ones matter.
         let last = &mut returns[index.saturating_sub(window)..];
-        last.order_fast();
+        last.sort_unstable();
         let from = last[last.len() - window];
         let within = calls.as_slice().iter();
         let within = within.filter(|call| call.returned().is_none_or(|returned| returned >= from));
@@ -293,7 +293,7 @@ impl<'a> Minimizer<'a> {
         }
 
         strict.extend(last);
-        strict.order_fast();
+        strict.sort_unstable();
         strict
     }
 

@@ -12,7 +12,7 @@
 //! optional. **Not complete.**
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::{History, SortByIndex};
+use tribunal_histories::History;
 
 use super::{Outcome, search};
 use crate::linearizability::methods::{Method, Object};
@@ -93,7 +93,7 @@ fn slide(
         // The sooner an anchor returns, the fewer calls are optional.
         let mut anchors = anchors.to_vec();
         anchors.retain(|call| call.required);
-        anchors.order_by_key(|call| call.returned_or_never() - call.name());
+        anchors.sort_by_key(|call| call.returned_or_never() - call.name());
         let mut windows = anchors.iter();
         let Some(window) = windows.find_map(|call| after(model, object.history(), all, call))
         else {

@@ -16,9 +16,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{
-    EventRecord, Kind, Process, ProcessReuse, RuleBroken, SortByIndex, Value,
-};
+use tribunal_histories::{EventRecord, Kind, Process, ProcessReuse, RuleBroken, Value};
 
 use super::{model_of, named};
 use crate::model::any::{AnyModel, AnyOp};
@@ -422,7 +420,7 @@ impl Follower {
     fn not_judged(&self) -> Vec<String> {
         let mut parts = Vec::new();
         let mut objects: Vec<_> = self.objects.iter().collect();
-        objects.order_by(|one, other| one.key.cmp(&other.key));
+        objects.sort_by(|one, other| one.key.cmp(&other.key));
         for object in objects {
             let key = named(&object.key);
             if let Some((lost, events)) = &object.lost {

@@ -13,7 +13,6 @@ use std::collections::BinaryHeap;
 use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::SortByIndex;
 
 use crate::model::Call;
 
@@ -124,7 +123,7 @@ pub(crate) fn complete<R: Round>(
         next = round.extend(&branch);
     }
 
-    done.order_by_key(|(cost, _)| *cost);
+    done.sort_by_key(|(cost, _)| *cost);
     let mut best: Vec<R::Branch> = Vec::new();
     for (_, branch) in done {
         if best.len() == width {
@@ -246,7 +245,7 @@ fn events(calls: impl Iterator<Item = Call>) -> (Vec<CallEvent>, Vec<u8>) {
             }));
         }
     }
-    events.order();
+    events.sort();
     (events, slots)
 }
 

@@ -1,7 +1,5 @@
 //! The interface of monitors: what they are asked, and what they answer.
 
-use tribunal_histories::SortByIndex;
-
 use super::record::NEVER;
 
 /// What a monitor is asked for.
@@ -38,7 +36,7 @@ impl Conflict {
     pub(super) fn new(operations: Vec<u32>, helpers: Vec<u32>) -> Self {
         let [mut operations, mut helpers] = [operations, helpers].map(|mut list| {
             list.retain(|operation| *operation != NEVER);
-            list.order_fast();
+            list.sort_unstable();
             list.dedup();
             list
         });
@@ -54,7 +52,7 @@ impl Conflict {
     pub(crate) fn positions(&self) -> Vec<usize> {
         let both = self.operations.iter().chain(&self.helpers);
         let mut positions: Vec<_> = both.map(|position| *position as usize).collect();
-        positions.order_fast();
+        positions.sort_unstable();
         positions.dedup();
         positions
     }

@@ -9,7 +9,7 @@
 //! repeats until there is no conflict, or until the crashed dequeues cannot have removed all such elements in time.
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::{SortByIndex, SortedMap};
+use tribunal_histories::SortedMap;
 
 use super::answer::{Conflict, MonitorAnswer};
 use super::ordering::by_key;
@@ -296,7 +296,7 @@ impl UnknownRemovals {
     fn assign(&self, contents: &mut Contents) -> bool {
         let due = self.deadlines.iter();
         let mut due: Vec<_> = due.map(|(name, deadline)| (*deadline, *name)).collect();
-        due.order_fast();
+        due.sort_unstable();
         let mut takers = self.invoked.iter();
         due.into_iter().all(|(deadline, name)| {
             let elements = &mut contents.elements;
@@ -336,7 +336,7 @@ impl Contents {
     fn without_assigned(&self, conflict: &ElementConflict) -> Self {
         let sorted = |places: &[u32]| {
             let mut places = places.to_vec();
-            places.order_fast();
+            places.sort_unstable();
             places
         };
 

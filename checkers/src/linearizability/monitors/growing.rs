@@ -15,7 +15,7 @@
 //! these two alone. The time is proportional to the total length of all reads.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use crate::linearizability::methods::{Method, Object};
 use crate::linearizability::{Found, Reason};
@@ -111,7 +111,7 @@ impl<'a> GrowingSet<'a> {
             let element = number(&mut set, element);
             set.on_elements[element].push((*call, op));
         }
-        set.reads.order_by_key(|(_, elements)| elements.len());
+        set.reads.sort_by_key(|(_, elements)| elements.len());
         Some(set).filter(|set| !set.reads.is_empty())
     }
 
@@ -376,7 +376,7 @@ impl Schedule {
     }
 
     fn order(mut self) -> Vec<u32> {
-        self.0.order_fast();
+        self.0.sort_unstable();
         self.0.into_iter().map(|(.., call)| call).collect()
     }
 }

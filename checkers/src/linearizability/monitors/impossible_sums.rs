@@ -11,8 +11,6 @@
 
 use rustc_hash::FxHashMap;
 
-use tribunal_histories::SortByIndex;
-
 use crate::linearizability::heuristics::sums::{self, Effect, Sums};
 use crate::linearizability::methods::{Method, Object};
 use crate::linearizability::{Found, Reason};
@@ -62,7 +60,7 @@ fn find(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<WrongSum> {
         })
         .collect();
     // Of all wrong reads, the one that returned first tells how early the history fails.
-    reads.order_by_key(|(returned, ..)| *returned);
+    reads.sort_by_key(|(returned, ..)| *returned);
 
     let accounts = (0..sums.least.len()).map(|account| Account::of(&sums, account));
     let accounts: Vec<_> = accounts.collect();
@@ -134,7 +132,7 @@ impl Account {
             return true;
         }
         let mut others: Vec<_> = others.into_iter().collect();
-        others.order();
+        others.sort();
         adds_up(missing, &others)
     }
 
@@ -161,7 +159,7 @@ impl Account {
         }
 
         sure.push(read.invoked());
-        sure.order();
+        sure.sort();
         sure
     }
 }

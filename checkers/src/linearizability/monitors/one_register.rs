@@ -8,7 +8,7 @@
 //! written only once. Reads of other values are ignored, which can only make more orders legal.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{History, SortByIndex, Value};
+use tribunal_histories::{History, Value};
 
 use super::{Conflict, MonitorAnswer, NEVER, OpRecord, OpRecords, Question, RecordKind};
 use crate::linearizability::methods::{Method, Object};
@@ -105,7 +105,7 @@ fn find(model: &AnyModel, history: &History, all: &Calls<AnyOp>) -> Option<(Valu
     registers.into_iter().find_map(|(register, mut positions)| {
         let one = model.within(std::slice::from_ref(register))?;
         positions.extend(&on_all);
-        positions.order_fast();
+        positions.sort_unstable();
         let calls = calls(&one, history, &positions);
         Some((register.clone(), judge(&one, register, &calls)?))
     })

@@ -2,8 +2,6 @@
 
 use std::array;
 
-use tribunal_histories::SortByIndex;
-
 /// Sorts the numbers from 0 to `len - 1` by each of their `N` positions. No two numbers share a position, except
 /// `u32::MAX`, which comes last.
 pub(super) fn by_positions<const N: usize>(
@@ -75,7 +73,7 @@ fn indices_by_key(mut sorted: Vec<(u32, u32)>) -> Vec<u32> {
     const DIGITS: usize = 1 << BITS;
     let len = sorted.len();
     if len < FEW {
-        sorted.order_fast();
+        sorted.sort_unstable();
         return sorted.into_iter().map(|(_, index)| index).collect();
     }
 

@@ -9,8 +9,6 @@
 //! found nothing come last, as if they removed the greatest element. (Lee and Mathur remove the greatest element first.
 //! This order needs only one pass with a union-find.)
 
-use tribunal_histories::SortByIndex;
-
 use super::answer::Question;
 use super::contents::{Conflicts, Contents, ElementConflict, ElementTimes, cover};
 use super::record::NEVER;
@@ -57,7 +55,7 @@ impl Free {
         // so the events are numbered.
         let positions = (range > SPREAD_MAX * count + 64).then(|| {
             let mut positions: Vec<_> = all.collect();
-            positions.order_fast();
+            positions.sort_unstable();
             positions.dedup();
             positions
         });
@@ -147,7 +145,7 @@ pub(super) fn place(
         .map(|(at, element)| (element.value, at))
         .collect();
     if next == NextElement::Least {
-        ascending.order_fast();
+        ascending.sort_unstable();
     }
 
     let mut free = Free::new(contents);

@@ -15,8 +15,6 @@
 //! After Abdulla and others 2025, who call the bottom an extreme value. Each level of the stack takes one pass over the
 //! elements above it, so a stack that is always high takes longest.
 
-use tribunal_histories::SortByIndex;
-
 use super::answer::Question;
 use super::contents::{Conflicts, Contents, ElementConflict, ElementTimes, cover};
 use super::ordering::by_positions;
@@ -111,7 +109,7 @@ pub(super) fn arrange(contents: &Contents, question: Question) -> Result<Vec<u32
         extras.extend([(moment, element.put_invoked), (moment, element.take)]);
     }
 
-    extras.order_by_key(|(moment, _)| *moment);
+    extras.sort_by_key(|(moment, _)| *moment);
     Ok(merge(&line, &extras))
 }
 

@@ -8,7 +8,6 @@
 //! - Some request has put every entry, and some request has deleted every key that is gone.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::SortByIndex;
 
 use super::EtcdOp;
 use super::requests::{Content, EtcdRequest, EtcdResponse, EtcdResult, EtcdStep, KeyRange};
@@ -58,7 +57,7 @@ struct Store<'a> {
 pub(super) fn violated(calls: &[(&EtcdOp, &Call)]) -> Option<usize> {
     let mut returns = calls.to_vec();
     returns.retain(|(_, call)| call.required);
-    returns.order_by_key(|(_, call)| call.returned());
+    returns.sort_by_key(|(_, call)| call.returned());
 
     let mut store = Store::default();
     let mut begun = calls.iter().peekable();

@@ -5,7 +5,7 @@
 //! same value, its author is unknown.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{Process, SortByIndex, SortedMap, Value};
+use tribunal_histories::{Process, SortedMap, Value};
 
 use super::{ConvergenceOp, Op};
 
@@ -44,7 +44,7 @@ pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> SortedMap<
         moments.extend(op.operation.returned.map(|returned| (returned, op)));
     }
 
-    moments.order_by_key(|(position, _)| *position);
+    moments.sort_by_key(|(position, _)| *position);
     let authors = authors(ops);
     let mut known: SortedMap<Process, Past> = SortedMap::new();
     let mut pasts: SortedMap<usize, Past> = SortedMap::new();

@@ -11,7 +11,7 @@
 
 use std::cmp::Ordering;
 
-use tribunal_histories::{SortByIndex, SortedMap, Value};
+use tribunal_histories::{SortedMap, Value};
 
 use super::seen::{NAME, Seen, order, refuted};
 use crate::verdict::Verdict;
@@ -88,7 +88,7 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         }
     }
     for answers in by_counter.values_mut() {
-        answers.order_by(|one, other| order(&one.0, &other.0));
+        answers.sort_by(|one, other| order(&one.0, &other.0));
         let values: Vec<_> = answers
             .chunk_by(|one, other| order(&one.0, &other.0) == Ordering::Equal)
             .collect();
@@ -149,7 +149,7 @@ fn in_real_time(seen: &Seen, graph: &mut Precedence) {
         );
     }
 
-    moments.order();
+    moments.sort();
     let mut last = None;
     for (_, returns, node) in moments {
         match (returns, last) {

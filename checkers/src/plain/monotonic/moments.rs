@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use tribunal_histories::{Process, SortByIndex, SortedMap, Value};
+use tribunal_histories::{Process, SortedMap, Value};
 
 use super::seen::{NAME, Observation, Seen, order, refuted};
 use crate::verdict::Verdict;
@@ -47,7 +47,7 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         .filter(|one| one.function != "read")
         .filter_map(|one| Some((moment(one)?, one)))
         .collect();
-    by_time.order_by(|((one, _), _), ((other, _), _)| order(one, other));
+    by_time.sort_by(|((one, _), _), ((other, _), _)| order(one, other));
     for pair in by_time.windows(2) {
         let [((before, earlier), one), ((time, later), other)] = pair else {
             continue;

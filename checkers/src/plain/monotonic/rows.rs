@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use super::seen::{NAME, Seen, field, order, refuted};
 use crate::plain::wrong_elements::listed;
@@ -27,7 +27,7 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
     let mut rows: Vec<(Value, Value)> = { read.value.as_items().unwrap_or_default().iter() }
         .filter_map(|row| Some((field(row, "sts")?, field(row, "val")?)))
         .collect();
-    rows.order_by(|one, other| order(&one.0, &other.0));
+    rows.sort_by(|one, other| order(&one.0, &other.0));
 
     let at = read.operation.invoked;
     for pair in rows.windows(2) {

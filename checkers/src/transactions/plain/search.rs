@@ -8,7 +8,7 @@
 //! 2017).
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::{History, Outcome, Process, SortByIndex, ValueId};
+use tribunal_histories::{History, Outcome, Process, ValueId};
 
 use crate::model::any::{AnyModel, AnyOp, AnyState};
 use crate::request::{CheckError, CheckRequest, Stop};
@@ -219,7 +219,7 @@ impl<'a> Search<'a> {
         let mut waiting: Vec<_> = { all.filter_map(|index| self.next_call(index)) }
             .map(|call| call.invoked)
             .collect();
-        waiting.order_fast();
+        waiting.sort_unstable();
         waiting
     }
 
@@ -267,7 +267,7 @@ impl<'a> Search<'a> {
             Some((call.invoked, index))
         });
         let mut all: Vec<_> = all.collect();
-        all.order();
+        all.sort();
         (skipped..all.len()).find(|rank| self.advance(all[*rank].1))
     }
 }

@@ -5,7 +5,6 @@
 //! `[1 3]`, and 2 came later, T1 would have written both before and after T2.
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::SortByIndex;
 
 use super::KeyWriters;
 use super::recorded::{Longest, NIL, TransactionReader, narrowed};
@@ -32,7 +31,7 @@ impl TransactionReader<'_> {
             loose.extend(unlisted.map(|written| ids[written.by as usize]));
             // More elements of the last writer directly follow those that were seen.
             loose.retain(|id| *id != NIL && chain.last() != Some(id));
-            loose.order_fast();
+            loose.sort_unstable();
             loose.dedup();
         }
 

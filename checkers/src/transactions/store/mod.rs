@@ -11,7 +11,7 @@ mod versions;
 
 use std::ops::Range;
 
-use tribunal_histories::{History, Operation, Process, SortByIndex, Value};
+use tribunal_histories::{History, Operation, Process, Value};
 
 use super::anomaly::Anomaly;
 use super::graph::TxnId;
@@ -114,7 +114,7 @@ impl CommittedStore {
         // Plain numbers are sorted several times as fast as pairs.
         let joined = |(txn, id): (&Txn, u64)| u64::from(txn.returned) << u32::BITS | id;
         let mut ends: Vec<_> = self.txns.iter().zip(0..).map(joined).collect();
-        ends.order_fast();
+        ends.sort_unstable();
         ends.into_iter().map(|joined| joined as TxnId).collect()
     }
 

@@ -2,7 +2,7 @@
 //!
 //! For example, T1 crashed while it wrote 1 to x. If T2 has read that 1, T1 committed. Otherwise it is left out.
 
-use tribunal_histories::{Outcome, SortByIndex, Value, ValueId};
+use tribunal_histories::{Outcome, Value, ValueId};
 
 use super::reads::{ReadSources, Seen};
 use super::recorded::{NIL, TransactionReader, TxnStep, narrowed};
@@ -72,7 +72,7 @@ impl TransactionReader<'_> {
                 .iter()
                 .filter(|(_, step)| matches!(step, TxnStep::Write { .. }));
             writes.extend(written.map(|(key, _)| *key));
-            writes.order_fast();
+            writes.sort_unstable();
             writes.dedup();
             if self.objects == Objects::Registers {
                 for key in &writes {

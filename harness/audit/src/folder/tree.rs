@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{SeekFrom, seek};
 use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Files};
-use tribunal_histories::{SortByIndex, SortedSet};
+use tribunal_histories::SortedSet;
 use tribunal_virtual_time::nodes::Loss;
 
 /// A number of bytes that is cheap to read.
@@ -118,7 +118,7 @@ impl Tree {
         let mut files: Vec<_> = files
             .filter(|(path, _)| path.is_file() && !path.is_symlink())
             .collect();
-        files.order();
+        files.sort();
         files
     }
 

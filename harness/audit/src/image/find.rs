@@ -7,7 +7,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use tribunal_histories::SortByIndex;
 use tribunal_report::progress::note;
 
 use super::store::{Listed, Store, is_layout};
@@ -157,7 +156,7 @@ impl Finder {
             let entries = fs::read_dir(&place).map_err(cannot("read", &place))?;
             let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
             paths.retain(|path| stem(path).is_some());
-            paths.order();
+            paths.sort();
             found.extend(paths);
         }
         Ok(found)

@@ -13,7 +13,7 @@ use std::iter::repeat_n;
 use std::time::Duration;
 
 use anyhow::Context;
-use tribunal_histories::{NodeId, SortByIndex, SortedMap};
+use tribunal_histories::{NodeId, SortedMap};
 use tribunal_protocols::cluster::{Setup, SharedPacket, SyncMode};
 use tribunal_protocols::{Address, Cluster, CrashLoss, Step};
 use tribunal_simulator::replay::ObservedCluster;
@@ -129,7 +129,7 @@ fn difference(
     let shown = shown(&cluster.view(node), &timers.collect());
     let sent = sent.iter().filter(|one| one.from == Address::Node(node));
     let sorted = |mut packets: Vec<String>| {
-        packets.order();
+        packets.sort();
         packets.join("\n    ")
     };
     let sent = sorted(sent.map(ToString::to_string).collect());

@@ -10,7 +10,7 @@ use std::fmt;
 use clap::ValueEnum;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use tribunal_histories::{SortByIndex, SortedMap};
+use tribunal_histories::SortedMap;
 
 use super::exact::canonical;
 use super::members::{Members, Node};
@@ -184,7 +184,7 @@ pub(super) fn unordered(value: &serde_json::Value) -> String {
         ),
         other => return other.to_string(),
     };
-    parts.order();
+    parts.sort();
     format!("{open}{}{close}", parts.join(","))
 }
 

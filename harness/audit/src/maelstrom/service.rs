@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde_json::value::RawValue;
-use tribunal_histories::{SortByIndex, SortedMap};
+use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::error_code::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
@@ -91,7 +91,7 @@ fn reply(in_reply_to: Option<&str>, answer: Answer) -> String {
     });
     fields.push(("type", quoted(kind)));
     fields.push(("in_reply_to", in_reply_to.unwrap_or("null").to_owned()));
-    fields.order();
+    fields.sort();
     let fields = fields
         .iter()
         .map(|(name, value)| format!("{name:?}:{value}"));

@@ -15,7 +15,7 @@ use tribunal_engine::nemesis::{
     Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
 };
 use tribunal_engine::workload;
-use tribunal_histories::{NodeId, SortByIndex};
+use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 
 use super::cluster::client::client_of_log;
@@ -135,7 +135,7 @@ impl Plan {
             }
         }
 
-        clients.order();
+        clients.sort();
         let latest = clients.split_off(clients.len().saturating_sub(CLIENT_LOGS_MAX));
         let latest = latest.into_iter().map(|(_, name)| name);
         [format!("{node}.log")].into_iter().chain(latest).collect()

@@ -5,7 +5,7 @@ use tribunal_engine::judge::Outcomes;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Affinity;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
-use tribunal_histories::{History, Operation, Outcome, Process, SortByIndex, SortedMap};
+use tribunal_histories::{History, Operation, Outcome, Process, SortedMap};
 use tribunal_report::explain::{asked, shortened, whole};
 use tribunal_virtual_time::hosts::{Host, NOWHERE};
 use tribunal_virtual_time::journal::{self, Entry};
@@ -359,7 +359,7 @@ fn without_colours(line: &str) -> String {
 /// Sorts events by their times. At equal times, they keep their order.
 fn sort(events: &mut Vec<Event>) {
     let mut order: Vec<(i64, usize)> = events.iter().map(|event| event.at_ns).zip(0..).collect();
-    order.order_fast();
+    order.sort_unstable();
     let mut places = vec![0; order.len()];
     for (place, (_, index)) in order.iter().enumerate() {
         places[*index] = place;

@@ -7,7 +7,6 @@ use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::guide::Timeline;
-use tribunal_histories::SortByIndex;
 use tribunal_virtual_time::nodes::{self, Reached};
 
 /// The files that the supervisor and the judge write.
@@ -85,7 +84,7 @@ impl Blocks {
         let mut blocks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(blocks) = blocks.as_mut().filter(|_| !decoded.is_empty()) {
             blocks.extend(decoded);
-            blocks.order_fast();
+            blocks.sort_unstable();
             blocks.dedup();
         }
     }

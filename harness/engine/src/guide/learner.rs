@@ -5,7 +5,6 @@
 //! states, the lower it gets, and other runs are varied instead (after AFLFast: Böhme and others, CCS 2016).
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::SortByIndex;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::{Part, Recipe, Situations};
@@ -132,7 +131,7 @@ impl Learner {
         if self.runs.is_multiple_of(RATED_EVERY) {
             let kept = &mut self.kept;
             kept.iter_mut().for_each(|run| run.rate(&self.reached_by));
-            kept.order_by(|one, other| other.rating.total_cmp(&one.rating));
+            kept.sort_by(|one, other| other.rating.total_cmp(&one.rating));
             kept.truncate(KEPT_MAX);
         }
     }

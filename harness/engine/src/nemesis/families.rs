@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_histories::{NodeId, SortByIndex};
+use tribunal_histories::NodeId;
 
 use super::family::PickNodes;
 use super::fault::{Capability, DiskLoss, Fault, PacketRates};
@@ -175,7 +175,7 @@ fn crash(round: &mut RoundContext<'_>, target: PickNodes, loss: DiskLoss) -> Pla
         (at_us, Fault::Restart { nodes })
     };
     let mut restarts: Plan = nodes.iter().map(restart).collect();
-    restarts.order();
+    restarts.sort();
     restarts.insert(0, (0, Fault::Kill { nodes, loss }));
     restarts
 }
@@ -338,7 +338,7 @@ pub(super) const LEADERS_HALF: Variant =
     Variant::new("halves", "the leader is in the smaller half", |round| {
         let leaders = round.context.leaders.clone();
         let mut nodes = round.shuffled();
-        nodes.order_by_key(|node| !leaders.contains(node));
+        nodes.sort_by_key(|node| !leaders.contains(node));
         let half = (nodes.len().saturating_sub(1) / 2).max(1);
         let grudge = Grudge::between(&nodes, |at, from| (at < half) != (from < half));
         round.lasting(Fault::Partition(grudge), Fault::Heal)

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{NodeId, SortByIndex, SortedMap};
+use tribunal_histories::{NodeId, SortedMap};
 
 use super::NodeNames;
 
@@ -95,7 +95,7 @@ impl Grudge {
     /// Returns the groups if the grudge is complete, or `None` if it is not, or if too few nodes are named to tell.
     fn groups(&self) -> Option<Vec<Vec<NodeId>>> {
         let mut groups: Vec<_> = self.cuts().into_values().collect();
-        groups.order();
+        groups.sort();
         (*self == Self::complete(&groups)).then_some(groups)
     }
 }

@@ -16,7 +16,7 @@
 //! leader. If the leader is unknown, each node is hit in turn. The first fault of disks is a power failure of all
 //! nodes at once, because a node that kept its writes would send them to the others.
 
-use tribunal_histories::{NodeId, SortByIndex};
+use tribunal_histories::NodeId;
 use tribunal_protocols::draw::Draw;
 
 use super::families::{BLACKOUT, LEADERS_HALF, PRIMARIES};
@@ -79,7 +79,7 @@ impl Turns {
         mut families: Vec<(&'static Family, Vec<&'static Variant>)>,
         time: RealTime,
     ) -> Self {
-        families.order_by_key(|(family, _)| !family.is_cut());
+        families.sort_by_key(|(family, _)| !family.is_cut());
         let time = time.shared_by(families.len());
         Self { families, time }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use tribunal_histories::{NodeId, NodeSet, SortByIndex, SortedSet};
+use tribunal_histories::{NodeId, NodeSet, SortedSet};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::families::PRIMARIES;
@@ -48,7 +48,7 @@ impl Nemesis {
     /// them.
     pub fn scripted(faults: impl IntoIterator<Item = (u64, Fault)>) -> Self {
         let mut plan: Vec<(u64, Fault)> = faults.into_iter().collect();
-        plan.order_by_key(|(at_us, _)| *at_us);
+        plan.sort_by_key(|(at_us, _)| *at_us);
         Self::of([Lane {
             plan: plan.into(),
             ..Lane::default()
@@ -117,7 +117,7 @@ impl Nemesis {
             plan.retain(|(at_us, fault)| *fault != Fault::Heal || at_us <= from_us);
         }
         plan.extend(round);
-        plan.make_contiguous().order_by_key(|(at_us, _)| *at_us);
+        plan.make_contiguous().sort_by_key(|(at_us, _)| *at_us);
     }
 
     /// Returns whether faults are prolonged until the other nodes have continued.

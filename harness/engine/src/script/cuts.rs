@@ -9,7 +9,7 @@
 //! | the beginning | the last three faults, moved to the start. Another node leads there, so the nodes swap roles. |
 //! | lanes | no pauses, only one key, only two clients |
 
-use tribunal_histories::{NodeId, SortByIndex};
+use tribunal_histories::NodeId;
 
 use super::parts::Part;
 use super::shrink::{Failing, Shrinker};
@@ -37,7 +37,7 @@ const ENDINGS: [(usize, u64); 9] = [
 fn fault_times(parts: &[Part]) -> Vec<u64> {
     let faults = parts.iter().filter(|part| part.fault_kind().is_some());
     let mut times: Vec<_> = faults.map(Part::at_us).collect();
-    times.order();
+    times.sort();
     times
 }
 
@@ -165,7 +165,7 @@ impl Shrinker<'_> {
     fn cut_faults(&mut self, best: &mut Failing) {
         let operations = best.parts.iter().filter_map(Part::operation).count();
         self.fixed = best.parts.drain(..operations).collect();
-        best.parts.order_by_key(Part::at_us);
+        best.parts.sort_by_key(Part::at_us);
         if !best.parts.is_empty() {
             self.without_runs(best);
         }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_histories::{NodeId, SortByIndex};
+use tribunal_histories::NodeId;
 
 use super::{Hold, Script, ScriptedOperation, nodes_of};
 use crate::nemesis::{Fault, Grudge};
@@ -180,10 +180,10 @@ impl Script {
         }
 
         // Several faults may share an end.
-        faults.order_by_key(|(at_us, index, _)| (*at_us, *index));
+        faults.sort_by_key(|(at_us, index, _)| (*at_us, *index));
         faults.dedup();
         script.faults = faults.iter().map(|it| (it.0, it.2.clone())).collect();
-        script.holds.order_by_key(|hold| hold.at_us);
+        script.holds.sort_by_key(|hold| hold.at_us);
         script
     }
 
@@ -197,7 +197,7 @@ impl Script {
                 _ => others.push(part),
             }
         }
-        holds.order_by_key(|(hold, _)| hold.at_us);
+        holds.sort_by_key(|(hold, _)| hold.at_us);
         *self = self.with(&others);
         holds
     }

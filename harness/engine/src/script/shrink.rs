@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use tribunal_histories::{Digest, Process, SortByIndex, SortedSet};
+use tribunal_histories::{Digest, Process, SortedSet};
 
 use super::parts::Part;
 use super::trials::{Trials, cores, in_parallel};
@@ -297,7 +297,7 @@ impl Shrinker<'_> {
             }
         }
 
-        indexes.order();
+        indexes.sort();
         Culprits {
             indexes,
             end_us: ends.max().map(|ns| ns / 1_000),

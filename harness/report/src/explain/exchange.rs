@@ -12,7 +12,6 @@
 use std::ops::Range;
 
 use tribunal_engine::story::Story;
-use tribunal_histories::SortByIndex;
 
 use super::operation::shortened;
 
@@ -136,7 +135,7 @@ impl Exchange {
             [Some(asked.at), answered]
         });
         let mut steps: Vec<_> = [self.begins].into_iter().chain(ends.flatten()).collect();
-        steps.order();
+        steps.sort();
         steps.dedup();
         steps
     }
@@ -267,7 +266,7 @@ fn asked(
     let last = last.or_else(|| all.iter().max_by_key(|one| one.sent));
     let last = last.map(|one| one.kind.clone());
     all.retain(|one| Some(&one.kind) == last.as_ref());
-    all.order_by_key(|one| one.node);
+    all.sort_by_key(|one| one.node);
     all
 }
 

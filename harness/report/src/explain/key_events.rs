@@ -5,7 +5,7 @@
 //! like it become lighter, and so on.
 
 use tribunal_engine::timeline::{Event, Kind, Timeline, shape};
-use tribunal_histories::{Digest, SortByIndex, SortedMap, SortedSet};
+use tribunal_histories::{Digest, SortedMap, SortedSet};
 
 use crate::timeline::{gist, overtaker, turning_events};
 
@@ -67,7 +67,7 @@ pub(super) fn key_events(timeline: &Timeline, updates: &[Update]) -> Vec<usize> 
     };
     let events = &timeline.events;
     let mut candidates = Scale::new(timeline, failure, updates).candidates();
-    candidates.order_by(|one, other| other.weight.total_cmp(&one.weight));
+    candidates.sort_by(|one, other| other.weight.total_cmp(&one.weight));
     candidates.truncate(CANDIDATES_MAX);
 
     let mut key = Vec::new();
@@ -91,7 +91,7 @@ pub(super) fn key_events(timeline: &Timeline, updates: &[Update]) -> Vec<usize> 
         }
         key.push(chosen.index);
     }
-    key.order();
+    key.sort();
     key
 }
 

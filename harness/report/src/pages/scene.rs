@@ -6,7 +6,6 @@
 use maud::{Markup, PreEscaped, html};
 use tribunal_checkers::Answer;
 use tribunal_engine::verdict::word;
-use tribunal_histories::SortByIndex;
 
 use super::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene};
 use crate::escape;
@@ -189,7 +188,7 @@ impl Drawing<'_> {
             .iter()
             .partition(|bar| matches!(bar.look, BarLook::Leads | BarLook::Fault));
         let mut arrows: Vec<_> = arrows.iter().collect();
-        arrows.order_by_key(|arrow| arrow.look);
+        arrows.sort_by_key(|arrow| arrow.look);
         let mut taken = Vec::new();
         html! {
             @for lane in 0..lanes.len() {
@@ -307,7 +306,7 @@ impl Drawing<'_> {
             .iter()
             .filter(|bar| bar.lane == lane)
             .collect();
-        bars.order_by_key(|bar| bar.from);
+        bars.sort_by_key(|bar| bar.from);
         let letters = (self.layout.width - 2.0 * MARGIN) / (self.layout.font * LETTER);
         let mut room = (letters as usize).saturating_sub(name.chars().count());
         let mut labels = Vec::new();

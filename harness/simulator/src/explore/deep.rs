@@ -18,7 +18,7 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject, erased};
 use tribunal_engine::sweep::{self, Run};
 use tribunal_exploration::{Cut, DeepState, Found, Neighbourhood, Surroundings};
-use tribunal_histories::{Kind, SortByIndex, SortedMap, SortedSet, Trace, TraceLine, Value};
+use tribunal_histories::{Kind, SortedMap, SortedSet, Trace, TraceLine, Value};
 use tribunal_protocols::Step;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::Setup;
@@ -313,7 +313,7 @@ impl DeepSearch {
         let has_leases: Vec<_> = self.plans.iter().map(trusts_clocks).collect();
         let mut candidates: Vec<_> = reached.iter().collect();
         candidates
-            .order_by(|(_, one), (_, other)| (one.runs, one.first).cmp(&(other.runs, other.first)));
+            .sort_by(|(_, one), (_, other)| (one.runs, one.first).cmp(&(other.runs, other.first)));
 
         let (mut places, mut chosen) = (Vec::new(), SortedMap::<Run, Vec<u64>>::new());
         for (

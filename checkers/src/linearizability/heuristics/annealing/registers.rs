@@ -6,7 +6,6 @@
 use std::ops::{Range, RangeInclusive};
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::SortByIndex;
 
 use super::noise::Noise;
 use super::object::{Object, Others};
@@ -72,7 +71,7 @@ impl Registers {
             .chain(stored)
             .map(|(register, _)| *register)
             .collect();
-        touched.order();
+        touched.sort();
         touched.dedup();
         self.touched.push(touched);
     }

@@ -2,8 +2,6 @@
 
 use std::ops::Range;
 
-use tribunal_histories::SortByIndex;
-
 use super::effort::Effort;
 use super::noise::{Noise, Temperature};
 use super::object::{NEVER, Object, Others, Schedule, Span, WRONG};
@@ -33,7 +31,7 @@ pub(super) fn first_order(spans: &[Span]) -> Vec<u32> {
     let returning = (0..).zip(spans).filter(|(_, span)| span.returned != NEVER);
     let middles = returning.map(|(call, span)| (span.invoked.midpoint(span.returned), call));
     let mut middles: Vec<(u32, u32)> = middles.collect();
-    middles.order_fast();
+    middles.sort_unstable();
     middles.into_iter().map(|(_, call)| call).collect()
 }
 

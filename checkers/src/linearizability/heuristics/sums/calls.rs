@@ -4,7 +4,7 @@
 //! 8 and 12 finds the sums -2 and 2.
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::{SortByIndex, Value};
+use tribunal_histories::Value;
 
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, SumOp};
@@ -105,7 +105,7 @@ impl Sums {
             } else {
                 let mut changed = by;
                 changed.retain(|(_, change)| *change != 0);
-                changed.order();
+                changed.sort();
                 if *reads.entry(digest).or_insert_with(|| changed.clone()) != changed {
                     return None; // two states share a digest
                 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::net::IpAddr;
 use std::path::{Component, Path, PathBuf};
 
-use tribunal_histories::{SortByIndex, SortedSet};
+use tribunal_histories::SortedSet;
 use tribunal_virtual_time::containers::resolve;
 
 use super::error::{Text, literal};
@@ -246,7 +246,7 @@ impl Group {
         }
         container
             .volumes
-            .order_by_key(|volume| volume.target.components().count());
+            .sort_by_key(|volume| volume.target.components().count());
         container.root = root;
         container.working_dir = container.working_dir.take().or(config.working_dir);
         container.user = container.user.take().or(config.user);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use toml::Spanned;
-use tribunal_histories::{NodeId, SortByIndex, SortedMap};
+use tribunal_histories::{NodeId, SortedMap};
 
 use super::container::{ContainerSpec, Volume};
 use super::error::{CommandLine, ConfigError, Text, ensure, named, wrong};
@@ -354,7 +354,7 @@ impl Tables {
         }
 
         let mut tables: Vec<_> = self.group.iter().collect();
-        tables.order_by_key(|(name, _)| name.span().start);
+        tables.sort_by_key(|(name, _)| name.span().start);
         for (name, table) in &tables {
             let text = name.get_ref();
             let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use tribunal_engine::quantity::counted;
 use tribunal_engine::spelling;
-use tribunal_histories::{NodeId, SortByIndex};
+use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
 
 use super::error::{ConfigError, Text};
@@ -216,7 +216,7 @@ impl Settings {
                 group.place,
             )
         };
-        self.groups.order_by_key(order);
+        self.groups.sort_by_key(order);
         self.nodes = 0;
         for group in &mut self.groups {
             group.nodes = self.nodes..self.nodes + group.nodes.len();

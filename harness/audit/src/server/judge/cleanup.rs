@@ -4,7 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::quantity::size;
-use tribunal_histories::SortByIndex;
 use tribunal_report::progress::note;
 
 /// The most bytes that are kept of the nodes' data of a run.
@@ -41,7 +40,7 @@ pub(crate) fn tidy(folder: &Path, is_evidence: bool) {
 
 /// Returns the largest of these folders, as many as must be removed so that the others are within the limit.
 fn excess(mut data: Vec<(u64, PathBuf)>, kept_max: u64) -> Vec<(PathBuf, u64)> {
-    data.order();
+    data.sort();
     let mut kept = 0;
     data.retain(|(bytes, _)| {
         kept += bytes;

@@ -13,9 +13,7 @@ use std::path::{Path, PathBuf};
 use tribunal_checkers::Verdict;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
 use tribunal_engine::quantity::grouped;
-use tribunal_histories::{
-    Cause, LogRecord, LogView, Logs, MessageView, NodeId, Observation, SortByIndex, View,
-};
+use tribunal_histories::{Cause, LogRecord, LogView, Logs, MessageView, NodeId, Observation, View};
 
 /// The result of checking the logs of all nodes.
 pub(crate) struct JudgedLogs {
@@ -110,6 +108,6 @@ pub(super) fn files(folder: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Resu
             files.push(entry.path());
         }
     }
-    files.order_by_key(|file| (file.as_os_str().len(), file.clone()));
+    files.sort_by_key(|file| (file.as_os_str().len(), file.clone()));
     Ok(files)
 }

@@ -12,9 +12,7 @@ use std::io;
 use std::path::PathBuf;
 
 use tribunal_checkers::properties::zab::{agreement, global_primary_order, total_order};
-use tribunal_histories::{
-    Cause, Digest, Facet, LogRecord, NodeId, PrimariesView, SortByIndex, View, Zxid,
-};
+use tribunal_histories::{Cause, Digest, Facet, LogRecord, NodeId, PrimariesView, View, Zxid};
 
 use super::{JudgedLogs, files};
 
@@ -50,7 +48,7 @@ pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
     let mut logs: Vec<_> = logs.collect();
 
     // Logs that have everything come first. Then the transactions that others got in a snapshot are known.
-    logs.order_by_key(|(_, log)| log.first().map(|(place, _)| *place));
+    logs.sort_by_key(|(_, log)| log.first().map(|(place, _)| *place));
     let properties = [
         &total_order::INFO,
         &agreement::INFO,

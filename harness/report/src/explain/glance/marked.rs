@@ -4,7 +4,7 @@ use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_engine::anomaly::decisive;
 use tribunal_engine::culprits::{culprits, wrong_answer};
-use tribunal_histories::{History, Operation, SortByIndex};
+use tribunal_histories::{History, Operation};
 
 /// How many operations of a counterexample are shown at most.
 const OPERATIONS_MAX: usize = 8;
@@ -42,7 +42,7 @@ impl MarkedOperations {
         let others = all.filter(|invoked| wrong.is_none_or(|wrong| wrong.invoked != *invoked));
         let others = others.filter_map(|invoked| history.operation(invoked));
         let mut operations: Vec<_> = others.take(most - 1).chain(wrong).collect();
-        operations.order_by_key(|operation| operation.invoked);
+        operations.sort_by_key(|operation| operation.invoked);
         let is_final_read = |it: &Operation| history.function(it.function) == "final-read";
         let is_disagreement = matches!(counterexample, Counterexample::Tables { .. })
             || operations.iter().all(is_final_read);

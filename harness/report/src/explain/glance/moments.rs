@@ -2,7 +2,7 @@
 
 use tribunal_engine::story::words::numbered;
 use tribunal_engine::story::{CrashLoss, NO_RETURN};
-use tribunal_histories::{History, Operation, Outcome, SortByIndex, SortedSet};
+use tribunal_histories::{History, Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
 use super::marked::MarkedOperations;
@@ -117,10 +117,10 @@ fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
     }
 
     // Among equally important moments, the later ones say more.
-    moments.order_by_key(|(importance, moment)| (*importance, std::cmp::Reverse(moment.number)));
+    moments.sort_by_key(|(importance, moment)| (*importance, std::cmp::Reverse(moment.number)));
     moments.truncate(MOMENTS_MAX);
     let mut moments: Vec<_> = moments.into_iter().map(|(_, moment)| moment).collect();
-    moments.order_by_key(|moment| moment.number);
+    moments.sort_by_key(|moment| moment.number);
     moments
 }
 
@@ -139,7 +139,7 @@ fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
     });
     let moments = waits.chain(of_lost_disks(failure)).chain(repeated);
     let mut moments: Vec<_> = moments.take(MOMENTS_MAX).collect();
-    moments.order_by_key(|moment| moment.number);
+    moments.sort_by_key(|moment| moment.number);
     moments
 }
 

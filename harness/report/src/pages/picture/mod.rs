@@ -18,9 +18,7 @@ use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_histories::{
-    History, Operation, OutcomeCounts, SortByIndex, SortedMap, Value, ValueId,
-};
+use tribunal_histories::{History, Operation, OutcomeCounts, SortedMap, Value, ValueId};
 
 use super::{Glance, culprits, load, page as pages, scene, shortened};
 pub use crate::columns;
@@ -286,7 +284,7 @@ impl DrawnObject {
         };
         let mut others: Vec<_> = of_keys.into_iter().map(object).collect();
         others.retain(|other| other.key.as_ref() != Some(own));
-        others.order_by_key(|other| Reverse(other.operations.len()));
+        others.sort_by_key(|other| Reverse(other.operations.len()));
         others
     }
 }

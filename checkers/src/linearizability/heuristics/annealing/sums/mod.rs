@@ -10,7 +10,6 @@ mod prices;
 use std::ops::{Range, RangeInclusive};
 
 use rustc_hash::FxHashMap;
-use tribunal_histories::SortByIndex;
 
 use super::noise::Noise;
 use super::object::{Object, Others, Schedule};
@@ -73,7 +72,7 @@ impl Accounts {
             is_read.push(matches!(step, Step::Read(_)));
             match step {
                 Step::Update(mut by) => {
-                    by.order();
+                    by.sort();
                     for (account, by) in &by {
                         accounts[*account].numbers[call] = *by;
                     }

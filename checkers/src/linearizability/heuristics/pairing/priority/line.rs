@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_histories::SortByIndex;
-
 use super::{Blocked, OfValue, Round, Span};
 
 /// An operation in flight: the moment before which it must take effect, its invocation, and its first moment.
@@ -103,7 +101,7 @@ impl Round<'_> {
         let takes = removals.iter();
         events.extend(takes.flat_map(|span| [begins(span, false), ends(span, false)]));
         // Two removals may have to happen before the same moment.
-        events.order_fast();
+        events.sort_unstable();
 
         let crashed = &removals[of_value.removals.len()..];
         let is_crashed = |removal| crashed.iter().any(|(_, _, other)| *other == removal);

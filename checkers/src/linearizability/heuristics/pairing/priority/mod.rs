@@ -20,7 +20,7 @@ mod line;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_histories::{SortByIndex, SortedMap};
+use tribunal_histories::SortedMap;
 
 use crate::linearizability::monitors::Question;
 use crate::linearizability::monitors::priority_queue::{Free, by_moment};
@@ -141,7 +141,7 @@ fn in_the_way(presence: &Presence, &Blocked(deadline): &Blocked) -> Option<(u32,
 /// there are too few.
 fn assigned(due: &[(u32, u32, u32)], crashed: &[(u32, u32)]) -> Option<Vec<(u32, Span)>> {
     let mut due = due.to_vec();
-    due.order();
+    due.sort();
     let mut crashed = crashed.iter();
     let assigned = due.into_iter().map(|(deadline, since, value)| {
         let (from, invoked) = crashed.next().filter(|(from, _)| *from < deadline)?;

@@ -10,8 +10,6 @@
 
 use std::rc::Rc;
 
-use tribunal_histories::SortByIndex;
-
 use super::{Done, Pair, Pairing, PairsDone, Place};
 
 /// How many guesses are kept in the first try. Each further try keeps four times as many.
@@ -97,7 +95,7 @@ fn search(pairing: &Pairing, width: usize, left: &mut usize) -> (Option<Vec<Pair
 
 /// Keeps the cheapest guesses. Of those that have paired the same operations, it keeps only some.
 fn cheapest(mut guesses: Vec<Guess>, width: usize) -> Vec<Guess> {
-    guesses.order_by_key(|guess| guess.cost);
+    guesses.sort_by_key(|guess| guess.cost);
 
     let mut kept: Vec<Guess> = Vec::new();
     let mut seen = rustc_hash::FxHashMap::<(Done, Done), Vec<u32>>::default();

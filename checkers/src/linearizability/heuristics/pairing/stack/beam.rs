@@ -8,7 +8,6 @@
 //! back some pops and keeps more.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use tribunal_histories::SortByIndex;
 
 use super::progress::{Operations, Progress};
 use crate::linearizability::heuristics::pairing::apart;
@@ -105,7 +104,7 @@ impl Beam<'_> {
             choices.extend(own.map(|choice| (guess.unlikely + choice.unlikely, index, choice)));
         }
         self.left = self.left.checked_sub(choices.len())?;
-        choices.order_by_key(|(unlikely, ..)| *unlikely);
+        choices.sort_by_key(|(unlikely, ..)| *unlikely);
 
         let mut kept = Vec::new();
         let (mut seen, mut alike) = (FxHashSet::default(), FxHashMap::<u64, usize>::default());
