@@ -12,15 +12,12 @@
 use std::fmt;
 
 use clap::ValueEnum;
-use tribunal_engine::nemesis::PacketRates;
+use tribunal_engine::nemesis::{PacketFaults, PacketRates};
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::message::{Endpoint, HARNESS, MessageKey};
 use crate::output::show_choice;
-
-/// The longest time, in microseconds, for which a message is held back so that others can overtake it.
-const HELD_BACK_US: u64 = 60_000;
 
 /// How latencies are distributed around their mean. After Maelstrom's `--latency-dist`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -121,20 +118,20 @@ impl VirtualNetwork {
         };
         let link = place(from) << 32 | place(to);
         let mut draw = Draw::keyed(self.seed, Domain::Link, link, ordinal.into());
-        let mut arrives_ns = self.latency.draw_ns(&mut draw);
+        let latency_ns = self.latency.draw_ns(&mut draw);
+        let faults = PacketFaults::draw(self.rates, &mut draw);
+        let arrives_ns = latency_ns + faults.delay_ns;
+
         let is_between = |kind: fn(&Endpoint) -> bool| kind(&from) && kind(&to);
         let is_near = !is_between(|end| !matches!(end, Endpoint::Client(_)));
         let are_nodes = is_between(|end| matches!(end, Endpoint::Node(_)));
         let may_be_lost = is_between(|end| !matches!(end, Endpoint::Service(_)))
             && !(is_near && self.spares_clients);
-        arrives_ns += draw.below(self.rates.delay_us_max * 1_000 + 1);
-        let is_lost = draw.chance(self.rates.loss_ppm) && may_be_lost;
-        let is_doubled = draw.chance(self.rates.duplicate_ppm) && are_nodes;
-        if draw.chance(self.rates.reorder_ppm) {
-            arrives_ns += draw.below(HELD_BACK_US * 1_000);
-        }
 
-        match (is_lost, is_doubled) {
+        match (
+            faults.is_lost && may_be_lost,
+            faults.is_duplicated && are_nodes,
+        ) {
             (true, _) => Vec::new(),
             _ if is_near => vec![0],
             (false, false) => vec![arrives_ns],

@@ -6,15 +6,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tribunal_engine::evidence::{Effect, Evidence};
-use tribunal_engine::nemesis::{Fault, Grudge, PacketRates};
+use tribunal_engine::nemesis::{Fault, Grudge, PacketFaults, PacketRates};
 use tribunal_histories::{NodeId, SortedSet};
 use tribunal_protocols::draw::{Domain, Draw};
 
 /// A directed link: its sender and its receiver.
 pub type LinkEnds = (NodeId, NodeId);
-
-/// The longest delay of a message that others should overtake.
-const OVERTAKEN_US_MAX: u64 = 20_000;
 
 /// The current partitions and packet faults.
 #[derive(Clone, Debug, Default)]
@@ -36,30 +33,14 @@ impl Conditions {
     /// Returns the delay of each copy of a message. There is no copy if the message is lost. The message is identified
     /// by the key of its link and its number on the link.
     pub(crate) fn copies(&self, seed: u64, link: u64, number: u64) -> Vec<Duration> {
-        let rates = self.rates.now;
-        if rates == PacketRates::default() {
-            return vec![Duration::ZERO];
-        }
+        let mut rng = Draw::keyed(seed, Domain::Link, link, number);
+        let faults = PacketFaults::draw(self.rates.now, &mut rng);
+        self.rates.note_effect(u64::from(faults.has_effect()));
 
-        let mut draw = Draw::keyed(seed, Domain::Link, link, number);
-        let count = if draw.chance(rates.loss_ppm) {
-            0
-        } else {
-            1 + u64::from(draw.chance(rates.duplicate_ppm))
-        };
-        let delay = |_| {
-            let mut delay_us = draw.between(0, rates.delay_us_max);
-            if draw.chance(rates.reorder_ppm) {
-                delay_us += draw.between(1, OVERTAKEN_US_MAX);
-            }
-            Duration::from_micros(delay_us)
-        };
-        let copies: Vec<Duration> = (0..count).map(delay).collect();
-        // The disturbance has changed something, so it counts as a fault.
-        if copies != [Duration::ZERO] {
-            self.rates.note_effect(1);
+        if faults.is_lost {
+            return Vec::new();
         }
-        copies
+        vec![Duration::from_nanos(faults.delay_ns); 1 + usize::from(faults.is_duplicated)]
     }
 
     /// Adds the messages that faults have hit so far to the evidence.

@@ -3,13 +3,10 @@
 //! Every decision about a packet depends only on its link and its number on the link. So removing a fault does not
 //! change what happens to other packets.
 
-use tribunal_engine::nemesis::PacketRates;
+use tribunal_engine::nemesis::{PacketFaults, PacketRates};
 use tribunal_histories::NodeId;
 use tribunal_protocols::Address;
 use tribunal_protocols::draw::{Domain, Draw};
-
-/// The longest extra delay of a packet that others should overtake, in microseconds.
-const HELD_BACK_US: u64 = 60_000;
 
 /// The longest delay of a late copy, in microseconds: ten times the longest default election timeout.
 pub(super) const LATE_US: u64 = 3_000_000;
@@ -101,20 +98,14 @@ impl SimNetwork {
             _ => None,
         };
 
-        let rates = self.rates;
-        let mut arrives_ns = latency_ns(&mut draw) + draw.below(rates.delay_us_max * 1_000 + 1);
-        let is_lost = draw.chance(rates.loss_ppm);
-        let comes_again = draw.chance(rates.duplicate_ppm) && !is_lost;
-        let is_held_back = draw.chance(rates.reorder_ppm);
-        if is_held_back {
-            arrives_ns += draw.below(HELD_BACK_US * 1_000);
-        }
+        let usual_ns = latency_ns(&mut draw);
+        let faults = PacketFaults::draw(self.rates, &mut draw);
+        self.disturbed += u64::from(faults.has_effect() || late_ns.is_some());
 
-        let is_delayed = is_held_back || rates.delay_us_max > 0;
-        self.disturbed += u64::from(is_lost || comes_again || is_delayed || late_ns.is_some());
-
+        let arrives_ns = usual_ns + faults.delay_ns;
+        let comes_again = faults.is_duplicated && !faults.is_lost;
         PacketArrivals {
-            arrives_ns: (!is_lost).then_some(arrives_ns),
+            arrives_ns: (!faults.is_lost).then_some(arrives_ns),
             again_ns: comes_again.then(|| arrives_ns + latency_ns(&mut draw) * 4),
             late_ns,
         }
