@@ -17,7 +17,7 @@ use tribunal_histories::NodeId;
 
 use crate::coverage::Demands;
 use crate::evidence::{Evidence, Omission};
-use crate::guide::{Corpus, Situations};
+use crate::guide::{Corpus, Feedback};
 use crate::judge::Outcomes;
 use crate::script::Scripted;
 use crate::steps::Steps;
@@ -41,17 +41,6 @@ pub trait Subject: Send + Sync {
     /// Runs a seed for a sweep. This has no default, so that each kind of subject must account for its evidence.
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed;
 
-    /// Like [`observe`](Self::observe), in a [search](Sampling::Search). The feedback may leave out the basic blocks that
-    /// are known, which are sorted.
-    fn observe_in_search(
-        &self,
-        seed: u64,
-        _known_blocks: &[u64],
-        stop: &dyn Fn() -> bool,
-    ) -> Observed {
-        self.observe(seed, stop)
-    }
-
     /// Returns what earlier searches have learned.
     fn corpus(&self) -> Corpus {
         Corpus::default()
@@ -68,7 +57,6 @@ pub trait Subject: Send + Sync {
     }
 
     /// Returns the number of nodes that are real programs, including those without clients.
-    #[doc(hidden)]
     fn node_count(&self) -> usize {
         self.describe().affinity.map_or(0, |it| it.nodes)
     }
@@ -92,7 +80,7 @@ pub struct Observed {
     /// What the faults did, and what was left out.
     pub evidence: Evidence,
     /// The feedback for the [guide](crate::guide).
-    pub situations: Situations,
+    pub feedback: Feedback,
 }
 
 impl Observed {
@@ -101,7 +89,7 @@ impl Observed {
         Self {
             outcomes,
             evidence,
-            situations: Situations::default(),
+            feedback: Feedback::default(),
         }
     }
 }

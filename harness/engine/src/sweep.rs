@@ -24,9 +24,9 @@ use tribunal_protocols::draw::{Domain, Draw};
 
 use crate::divergence::Divergence;
 use crate::evidence::Evidence;
-use crate::guide::{Guide, Searched, Situations, Turn};
+use crate::guide::{Feedback, Guide, Searched, Turn};
 use crate::judge::Outcomes;
-use crate::subject::{Description, Observed, Sampling, Subject};
+use crate::subject::{Description, Sampling, Subject};
 pub use crate::totals::{Ended, Run};
 use crate::totals::{RepeatedRun, Totals};
 
@@ -264,14 +264,10 @@ fn work(shared: &SweepState<'_>, sender: &SyncSender<Message>) {
         let subject = shared.subjects[run.plan];
         let searching = turn.as_ref().filter(|_| shared.is_search);
         let number = searching.map(|turn| turn.number);
-        let once = |subject: &dyn Subject| match searching {
-            Some(turn) => subject.observe_in_search(run.seed, &turn.known_blocks, &stop),
-            None => subject.observe(run.seed, &stop),
-        };
-        let (ended, reached) = attempt(subject, run, shared.options.twice_every, &once, &stop);
+        let (ended, feedback) = attempt(subject, run, shared.options.twice_every, &stop);
         if let Some(turn) = turn {
             let events = ended.outcomes.as_ref().map_or(0, |ran| ran.tally.events);
-            shared.guide.finish(turn, reached, events);
+            shared.guide.finish(turn, feedback, events);
         }
 
         // The worker ends the sweep itself. Otherwise, it would begin another run before the caller's thread has seen
@@ -290,16 +286,16 @@ fn attempt(
     subject: &dyn Subject,
     run: Run,
     twice_every: u64,
-    once: &dyn Fn(&dyn Subject) -> Observed,
     stop: &dyn Fn() -> bool,
-) -> (Ended, Situations) {
+) -> (Ended, Feedback) {
     let once = |subject: &dyn Subject| {
-        catch_unwind(AssertUnwindSafe(|| once(subject))).map_err(|payload| panic_message(&*payload))
+        catch_unwind(AssertUnwindSafe(|| subject.observe(run.seed, stop)))
+            .map_err(|payload| panic_message(&*payload))
     };
 
-    let (outcomes, evidence, reached) = match once(subject) {
-        Ok(run) => (Ok(run.outcomes), run.evidence, run.situations),
-        Err(message) => (Err(message), Evidence::default(), Situations::default()),
+    let (outcomes, evidence, feedback) = match once(subject) {
+        Ok(run) => (Ok(run.outcomes), run.evidence, run.feedback),
+        Err(message) => (Err(message), Evidence::default(), Feedback::default()),
     };
     let round = round_of(subject, run.seed, twice_every);
     let repeated = outcomes
@@ -326,7 +322,7 @@ fn attempt(
         evidence,
         repeated,
     };
-    (ended, reached)
+    (ended, feedback)
 }
 
 /// Returns the number of a seed among those that run twice, if it is one of them.

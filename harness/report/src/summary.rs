@@ -118,19 +118,14 @@ impl<'a> Report<'a> {
 impl Report<'_> {
     /// Adds what a search rests on, and whether it was still reaching new behaviour.
     pub fn add_search(&mut self, searched: &Searched) {
-        let (runs, (situations, blocks)) = (searched.news.len(), searched.reached());
-        let mut text = format!(
-            "{} ({} branched), faults aimed at {}, {}",
+        let (runs, features) = (searched.news.len(), searched.features());
+        let text = format!(
+            "{} ({} branched), faults aimed at {}, {} reached",
             counted(runs as u64, "run"),
             grouped(searched.branches),
             counted(searched.aimed.len() as u64, "place"),
-            counted(situations, "situation"),
+            counted(features, "coverage feature"),
         );
-        if blocks > 0 {
-            text += &format!(" and {} reached", counted(blocks, "basic block"));
-        } else {
-            text += " reached";
-        }
 
         let last = &searched.news[runs - runs.div_ceil(4)..];
         let when = format!("the last {}", counted(last.len() as u64, "run"));
@@ -138,7 +133,7 @@ impl Report<'_> {
             0 => format!("nothing new in {when}"),
             new => format!(
                 "still finding new behaviour: {} in {when}",
-                counted(new, "situation")
+                counted(new, "feature")
             ),
         };
 

@@ -4,7 +4,7 @@ use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::properties::settled::Settled;
 use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::generator::{Generator, phases, sleep};
-use tribunal_engine::guide::Situations;
+use tribunal_engine::guide::StepCoverage;
 use tribunal_engine::judge::{
     Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
 };
@@ -22,7 +22,7 @@ use crate::runtime::sim::{
     self, End, RunObserver, Scheduler, Settings, Settling, Simulation, USUAL_US, Unanswered,
 };
 
-/// Runs a seed of a plan. Only a guided run has the situations that nodes were in.
+/// Runs a seed of a plan. Only a guided run has feedback.
 ///
 /// # Panics
 /// If the plan is impossible, for example because of its faults. [Check](crate::runner::Runner::check) it first.
@@ -52,9 +52,9 @@ pub(crate) fn run(
     cluster.pace = plan.pace();
     cluster.observer = RunObserver::of(protocol.name(), plan.properties);
     cluster.observer.watched.conditions = plan.conditions.clone();
-    cluster.situations = plan
+    cluster.step_coverage = plan
         .is_guided
-        .then(|| Situations::new(setup.config.trusts_clocks()));
+        .then(|| StepCoverage::new(setup.config.trusts_clocks()));
     cluster.echoes = plan.echoes(seed);
     if plan.is_guided && plan.properties && !plan.stay_down {
         cluster.settling = Settled::of(protocol.name()).map(Settling::new);
@@ -62,13 +62,13 @@ pub(crate) fn run(
     (cluster.calm_after, cluster.optional) = (calm_after, plan.workload.optional);
 
     let (mut cluster, end) = sim::run(cluster, plan.driver, stop);
-    let situations = cluster.situations.take().unwrap_or_default();
+    let coverage = cluster.step_coverage.take().unwrap_or_default();
     let evidence = cluster.evidence();
     let outcomes = judge(plan, &setup, cluster, end, stop);
     Observed {
         outcomes: Outcomes { seed, ..outcomes },
         evidence,
-        situations,
+        feedback: coverage.into_feedback(),
     }
 }
 

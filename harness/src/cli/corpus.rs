@@ -17,7 +17,7 @@ pub(crate) fn read(path: &Path) -> Result<Corpus, Failure> {
     };
     serde_json::from_slice(&bytes).map_err(|error| {
         Failure::usage(format!(
-            "{} is not a corpus ({error}); remove it, or choose another file",
+            "{} is not a corpus that can be read ({error}); remove it, or choose another file",
             path.display()
         ))
     })

@@ -8,6 +8,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::{phases, sleep};
+use tribunal_engine::guide::Feedback;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::drive::{Driven, Options, drive};
 use tribunal_histories::{EventRecord, Kind};
@@ -20,7 +21,7 @@ use super::network::addresses::Addresses;
 use super::plan::Plan;
 use super::process::failure::{Crash, failed};
 use crate::ending::ending;
-use crate::world::{Feedback, as_scripted, keep_script};
+use crate::world::{as_scripted, keep_script};
 
 /// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
 const FINAL_PAUSE_US: u64 = 100_000;

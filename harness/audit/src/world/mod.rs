@@ -7,7 +7,7 @@
 //! replay` uses it.
 
 mod environment;
-mod feedback;
+pub(crate) mod feedback;
 mod inner;
 mod inputs;
 mod inspect;
@@ -27,7 +27,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tribunal_checkers::Answer;
 use tribunal_engine::guide::{Corpus, Lineage};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::script::{Attempt, Script, Scripted};
@@ -39,8 +38,6 @@ use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
 pub(crate) use environment::is_recorded;
-use feedback::Blocks;
-pub(crate) use feedback::Feedback;
 pub use inner::{JudgedApart, inner_run, is_in_world};
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
@@ -74,7 +71,6 @@ pub struct InVirtualTime<E> {
     tried: Arc<Mutex<Option<Observed>>>,
     /// The corpus of earlier searches, if this is a search.
     corpus: Option<Arc<Corpus>>,
-    blocks: Arc<Blocks>,
     /// The locks for the folders of seeds, which all plans share.
     folders: Arc<Mutex<BTreeMap<u64, Arc<Mutex<()>>>>>,
 }
@@ -84,10 +80,6 @@ pub struct InVirtualTime<E> {
 struct Extras<'a> {
     script: Option<(&'a Script, Attempt)>,
     patience: Option<Duration>,
-    /// The basic blocks to watch.
-    blocks: Option<Vec<u64>>,
-    /// True if it must start from the beginning, and not from a snapshot.
-    is_from_start: bool,
 }
 
 /// Returns the same plans, but with a world for each run. A run is aborted after `limit` of virtual time. `folder`
@@ -105,17 +97,16 @@ pub fn in_virtual_time<E: Subject>(
         limit,
         tried: Arc::default(),
         corpus: None,
-        blocks: Arc::default(),
         folders: Arc::clone(&folders),
     };
     plans.map(in_world).collect()
 }
 
-/// Makes a sweep over these plans a search that continues from a corpus. With `covers`, it watches basic blocks.
-pub fn as_search<E>(plans: &mut [InVirtualTime<E>], corpus: Corpus, covers: bool) {
-    let (corpus, blocks) = (Arc::new(corpus), Arc::new(Blocks::new(covers)));
+/// Makes a sweep over these plans a search that continues from a corpus.
+pub fn as_search<E>(plans: &mut [InVirtualTime<E>], corpus: Corpus) {
+    let corpus = Arc::new(corpus);
     for plan in plans {
-        (plan.corpus, plan.blocks) = (Some(Arc::clone(&corpus)), Arc::clone(&blocks));
+        plan.corpus = Some(Arc::clone(&corpus));
     }
 }
 
@@ -180,8 +171,7 @@ impl<E: Subject> InVirtualTime<E> {
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
-        (recipe.patience, recipe.blocks, recipe.is_replay) =
-            (extras.patience, extras.blocks, extras.is_from_start);
+        recipe.patience = extras.patience;
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the
         // root of its seed, and its folder is renamed afterwards.
@@ -202,29 +192,10 @@ impl<E: Subject> InVirtualTime<E> {
             let _ = fs::remove_dir_all(own);
         }
 
-        let (timeline, decoded) = feedback::take(&folder);
-        self.blocks.add(decoded);
+        let feedback = feedback::take(&folder);
         let mut run = lived?.run;
-        (run.outcomes.seed, run.situations) = (seed, timeline.into());
+        (run.outcomes.seed, run.feedback) = (seed, feedback);
         Ok(run)
-    }
-
-    /// Makes the run of a seed, unless it was made before the sweep.
-    fn run_with(&self, seed: u64, extras: Extras<'_>, stop: &dyn Fn() -> bool) -> Observed {
-        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(run) = tried.take_if(|tried| tried.outcomes.seed == seed) {
-            return run;
-        }
-        drop(tried);
-
-        // Two workloads that ran a seed at once could read each other's verdict.
-        let mut folders = self.folders.lock().unwrap_or_else(PoisonError::into_inner);
-        let folder = Arc::clone(folders.entry(seed).or_default());
-        drop(folders);
-        let _turn = folder.lock();
-
-        let lived = self.live(seed, extras, &self.folder, stop);
-        lived.unwrap_or_else(|why| outcomes::none(seed, why).run)
     }
 }
 
@@ -249,53 +220,22 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         self.observe(seed, stop).outcomes
     }
 
+    /// Makes the run of a seed, unless it was made before the sweep.
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        self.run_with(seed, Extras::default(), stop)
-    }
-
-    fn observe_in_search(
-        &self,
-        seed: u64,
-        known_blocks: &[u64],
-        stop: &dyn Fn() -> bool,
-    ) -> Observed {
-        let is_first = self
-            .tried
-            .lock()
-            .is_ok_and(|tried| tried.as_ref().is_some_and(|it| it.outcomes.seed == seed));
-        let blocks = self.blocks.except(known_blocks).filter(|_| !is_first);
-        let is_covered = blocks.is_some();
-        let run = self.run_with(
-            seed,
-            Extras {
-                blocks,
-                ..Extras::default()
-            },
-            stop,
-        );
-        if !is_covered || run.outcomes.verdict.answer() == Answer::Valid || stop() {
+        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(run) = tried.take_if(|tried| tried.outcomes.seed == seed) {
             return run;
         }
+        drop(tried);
 
-        // Coverage changes the programs' code. Only a failure of the unchanged programs counts.
-        let _ = fs::remove_dir_all(self.folder.join(seed.to_string()));
-        let confirmed = self.run_with(
-            seed,
-            Extras {
-                is_from_start: true,
-                ..Extras::default()
-            },
-            stop,
-        );
-        if confirmed.outcomes.digest != run.outcomes.digest && !stop() && self.blocks.switch_off() {
-            note(&format!(
-                "note: seed {seed} ran differently with coverage, so the search continues without"
-            ));
-        }
-        Observed {
-            situations: run.situations,
-            ..confirmed
-        }
+        // Two workloads that ran a seed at once could read each other's verdict.
+        let mut folders = self.folders.lock().unwrap_or_else(PoisonError::into_inner);
+        let folder = Arc::clone(folders.entry(seed).or_default());
+        drop(folders);
+        let _turn = folder.lock();
+
+        let lived = self.live(seed, Extras::default(), &self.folder, stop);
+        lived.unwrap_or_else(|why| outcomes::none(seed, why).run)
     }
 
     fn corpus(&self) -> Corpus {

@@ -89,9 +89,6 @@ pub(crate) struct Recipe {
     pub(crate) outcome: Option<Outcome>,
     #[serde(skip)]
     pub(super) is_replay: bool,
-    /// The basic blocks whose execution is noted. They do not change the run.
-    #[serde(skip)]
-    pub(super) blocks: Option<Vec<u64>>,
     /// For a replay, where the recorded files are now, and the checksums of the recorded run.
     #[serde(skip)]
     moved: Moved,
@@ -175,7 +172,6 @@ impl Recipe {
             files: SortedMap::new(),
             outcome: None,
             is_replay: false,
-            blocks: None,
             moved: Moved::default(),
             expected: None,
         })
@@ -359,7 +355,6 @@ impl Recipe {
             .fold(world, |world, (then, now)| world.show(now, then));
         let world = self.expected.iter().cloned().fold(world, World::expect);
         let world = self.branches.iter().cloned().fold(world, World::branch);
-        let world = self.blocks.iter().cloned().fold(world, World::blocks);
         let world = self.patience.into_iter().fold(world, World::patience);
         let world = if self.listens {
             world.journal(format!("{}/{JOURNAL}", self.seed))

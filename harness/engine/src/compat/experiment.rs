@@ -10,7 +10,7 @@ use crate::coverage::Demands;
 pub use crate::divergence::Divergence;
 use crate::evidence::Evidence;
 use crate::finding::Shrinking;
-use crate::guide::Situations;
+use crate::guide::Feedback;
 use crate::judge::Outcomes;
 use crate::story::Story;
 use crate::subject::{Description, Observed, PlantedBug, Repeat, Sampling, Subject};
@@ -125,9 +125,9 @@ pub trait Experiment: Clone + Send + Sync {
         false
     }
 
-    /// Runs a seed. If the plan is guided, also returns the situations that nodes were in.
-    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
-        (self.run(seed, false, stop), Situations::default())
+    /// Runs a seed. If the plan is guided, also returns its coverage.
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Feedback) {
+        (self.run(seed, false, stop), Feedback::default())
     }
 
     /// Returns the experiment that runs this seed a second time, for one of `every` seeds. Both runs must be equal,
@@ -261,12 +261,12 @@ impl<E: Experiment> Subject for Adapter<E> {
     }
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
-        let (outcomes, situations) = self.0.run_guided(seed, stop);
+        let (outcomes, feedback) = self.0.run_guided(seed, stop);
         // An experiment has no way to report evidence.
         Observed {
             outcomes,
             evidence: Evidence::default(),
-            situations,
+            feedback,
         }
     }
 

@@ -1,23 +1,25 @@
 //! Chooses the runs of a search whose runs can branch.
 //!
 //! For example, only seed 5 has logged `installs a snapshot`, at 2.1 s, whereas 40 runs have logged `starts`. So the
-//! next run is likely to be a [branch](super::Lineage) of seed 5 at that moment. The more runs reach a situation, the
+//! next run is likely to be a [branch](super::Lineage) of seed 5 at that moment. The more runs reach a feature, the
 //! less often it is chosen (after Go-Explore: Ecoffet and others, Nature 2021).
 //!
-//! *Goals* are situations that the user has named. They are few, so they get their own share of the runs.
+//! *Goals* are features that the user has named. They are few, so they get their own share of the runs.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{Digest, SortedMap, SortedSet};
+use tribunal_histories::Digest;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::learner::Choice;
 use super::lineage::{Lineage, MOMENT_US, ROOTS, VARIATIONS};
-use super::{Recipe, Situations};
+use super::mutator::Choice;
+use super::{Feedback, Recipe};
+use crate::stored::Version;
 
 /// The highest share of branches among all runs, per million. It is reached after [`EARLY_RUNS`]. Before that, nearly
-/// every situation is rare, and new seeds find more.
+/// every feature is rare, and new seeds find more.
 const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
 
@@ -27,22 +29,24 @@ const GOALS_PPM: u32 = 600_000;
 /// The knowledge that a search has gathered. It can be stored, and a later search can continue from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Corpus {
+    /// Version 1 also listed basic blocks, which are not needed to continue from it.
+    #[serde(default)]
+    version: Version<2>,
     /// The seed after the last new one that was run.
     pub next_seed: u64,
     runs: u64,
-    situations: SortedMap<u64, Known>,
+    #[serde(rename = "situations")]
+    features: BTreeMap<u64, Known>,
     #[serde(default)]
-    goals: SortedMap<u64, Known>,
+    goals: BTreeMap<u64, Known>,
     /// The number of runs that were no branches.
     #[serde(default)]
     roots: u64,
-    /// The basic blocks that were executed, sorted.
-    blocks: Vec<u64>,
     /// The branches that were run.
-    tried: SortedSet<u64>,
+    tried: BTreeSet<u64>,
 }
 
-/// A situation that some run has reached.
+/// A feature that some run has reached.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Known {
     /// The number of runs that have reached it, or have branched off at it.
@@ -69,52 +73,38 @@ impl Corpus {
         self.runs = self.runs.max(other.runs);
         self.roots = self.roots.max(other.roots);
         for (ours, others) in [
-            (&mut self.situations, &other.situations),
+            (&mut self.features, &other.features),
             (&mut self.goals, &other.goals),
         ] {
-            for (situation, theirs) in others {
+            for (feature, theirs) in others {
                 // Both may count the visits of a common ancestor.
-                let known = ours.entry(*situation).or_insert(*theirs);
+                let known = ours.entry(*feature).or_insert(*theirs);
                 known.visits = known.visits.max(theirs.visits);
                 known.place = known.place.or(theirs.place);
                 known.roots = known.roots.max(theirs.roots);
             }
         }
-        add_sorted(&mut self.blocks, other.blocks.iter().copied());
         self.tried.extend(other.tried.iter().copied());
     }
-
-    pub(super) fn blocks(&self) -> &[u64] {
-        &self.blocks
-    }
-}
-
-/// Adds numbers to a sorted list, and keeps each once.
-pub(super) fn add_sorted(list: &mut Vec<u64>, more: impl Iterator<Item = u64>) {
-    list.extend(more);
-    list.sort_unstable();
-    list.dedup();
 }
 
 /// The statistics of a search.
 #[derive(Clone, Debug, Default)]
 pub struct Searched {
+    /// The corpus after the last run.
     pub corpus: Corpus,
     /// The number of runs that branched off others.
     pub branches: u64,
     /// The places in the programs at which faults were aimed.
-    pub aimed: SortedSet<u64>,
-    /// For each run, the number of situations that it was the first to reach.
+    pub aimed: BTreeSet<u64>,
+    /// For each run, the number of features that it was the first to reach.
     pub news: Vec<u64>,
 }
 
 impl Searched {
-    /// Returns the number of different situations, and that of the basic blocks.
-    pub fn reached(&self) -> (u64, u64) {
-        (
-            self.corpus.situations.len() as u64,
-            self.corpus.blocks.len() as u64,
-        )
+    /// Returns the number of different features.
+    pub fn features(&self) -> u64 {
+        self.corpus.features.len() as u64
     }
 }
 
@@ -182,24 +172,24 @@ impl Brancher {
         Some((plan, Recipe(seed)))
     }
 
-    /// Picks a rare situation, and returns a branch just before or after it. A branch always comes after a goal.
+    /// Picks a rare feature, and returns a branch just before or after it. A branch always comes after a goal.
     fn branch(&mut self, is_goal: bool) -> Option<Choice> {
         let Corpus {
-            situations,
+            features,
             goals,
             tried,
             roots,
             ..
         } = &mut self.searched.corpus;
-        let situations = if is_goal { goals } else { situations };
+        let features = if is_goal { goals } else { features };
         let weight = |known: &Known| match known.place {
             Some((plan, ..)) if plan < self.plans && known.roots <= Some(*roots / 2) => {
                 (1 << 30) / known.visits.max(1).pow(2)
             }
             _ => 0,
         };
-        let mut left = self.draw.below(situations.values().map(weight).sum());
-        let known = situations.values_mut().find(|known| {
+        let mut left = self.draw.below(features.values().map(weight).sum());
+        let known = features.values_mut().find(|known| {
             let is_drawn = left < weight(known);
             left = left.saturating_sub(weight(known));
             is_drawn
@@ -219,51 +209,41 @@ impl Brancher {
     }
 
     /// Learns what a run has reached.
-    pub(super) fn learn(&mut self, (plan, Recipe(seed)): Choice, reached: Situations) {
+    pub(super) fn learn(&mut self, (plan, Recipe(seed)): Choice, feedback: Feedback) {
         let Searched {
             corpus,
             branches,
             aimed,
             news,
         } = &mut self.searched;
-        let timeline = reached.timeline;
         corpus.runs += 1;
         let is_root = Lineage::of(seed).root == seed;
         corpus.roots += u64::from(is_root);
         *branches += u64::from(!is_root);
-        aimed.extend(timeline.aimed);
-
-        // All new blocks of a moment are one situation. Otherwise, the first run would outweigh all others.
-        let (mut situations, mut blocks) = (timeline.situations, timeline.blocks);
-        blocks.retain(|(block, _)| corpus.blocks.binary_search(block).is_err());
-        let moment_of =
-            |(_, at_us): &(u64, u64)| (Digest(seed).then(&(at_us / MOMENT_US)).0, *at_us);
-        situations.extend(blocks.iter().map(moment_of));
-        add_sorted(&mut corpus.blocks, blocks.iter().map(|(block, _)| *block));
+        aimed.extend(feedback.triggers);
 
         let place = |at_us: u64| {
             let moment = u8::try_from(at_us / MOMENT_US).ok();
             moment
-                .filter(|_| at_us < timeline.branches_until_us)
+                .filter(|_| at_us < feedback.branches_until)
                 .map(|moment| (plan, seed, moment))
         };
-        let (before, mut seen) = (corpus.situations.len(), SortedSet::new());
-        for (situation, at_us) in situations.into_iter().filter(|it| seen.insert(it.0)) {
-            let known = corpus.situations.entry(situation).or_default();
+        let (before, mut seen) = (corpus.features.len(), BTreeSet::new());
+        for (feature, at_us) in feedback.features.into_iter().filter(|it| seen.insert(it.0)) {
+            let known = corpus.features.entry(feature).or_default();
             known.visit(place(at_us));
         }
-        for (goal, at_us) in timeline.goals {
+        for (goal, at_us) in feedback.goals {
             let known = corpus.goals.entry(goal).or_default();
             known.visit(place(at_us));
             *known.roots.get_or_insert(0) += u64::from(is_root);
         }
-        news.push((corpus.situations.len() - before) as u64);
+        news.push((corpus.features.len() - before) as u64);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Timeline;
     use super::*;
 
     /// Returns a corpus in which seed 42 alone has reached something, at 2.1 s.
@@ -273,14 +253,25 @@ mod tests {
             let rare = (0..20)
                 .filter(|_| seed == 42)
                 .map(|it| (100 + it, 2_100_000));
-            let timeline = Timeline {
-                situations: [(1, 0), (2, 500_000)].into_iter().chain(rare).collect(),
-                branches_until_us: u64::MAX,
-                ..Timeline::default()
+            let feedback = Feedback {
+                features: [(1, 0), (2, 500_000)].into_iter().chain(rare).collect(),
+                branches_until: u64::MAX,
+                ..Feedback::default()
             };
-            brancher.learn((0, Recipe(seed)), timeline.into());
+            brancher.learn((0, Recipe(seed)), feedback);
         }
         brancher.searched.corpus
+    }
+
+    #[test]
+    fn a_corpus_without_a_version_is_read_and_a_newer_one_is_refused() {
+        let old = r#"{"next_seed":3,"runs":3,"situations":{"7":{"visits":2,"place":null}},"blocks":[1],"tried":[]}"#;
+        let corpus: Corpus = serde_json::from_str(old).unwrap();
+        assert_eq!((corpus.next_seed, corpus.features[&7].visits), (3, 2));
+
+        let newer = old.replacen('{', r#"{"version":3,"#, 1);
+        let error = serde_json::from_str::<Corpus>(&newer).unwrap_err();
+        assert!(error.to_string().contains("format version 3"), "{error}");
     }
 
     #[test]
@@ -288,12 +279,12 @@ mod tests {
         let mut brancher = Brancher::new(Corpus::default(), 10..20, 1);
         for seed in 0..10 {
             let rare = (seed == 3).then_some((2, 1_000_000));
-            let timeline = Timeline {
+            let feedback = Feedback {
                 goals: [(1, 0)].into_iter().chain(rare).collect(),
-                branches_until_us: u64::MAX,
-                ..Timeline::default()
+                branches_until: u64::MAX,
+                ..Feedback::default()
             };
-            brancher.learn((0, Recipe(seed)), timeline.into());
+            brancher.learn((0, Recipe(seed)), feedback);
         }
 
         let seeds = std::iter::from_fn(|| brancher.choose()).map(|(_, seed)| Lineage::of(seed.0));

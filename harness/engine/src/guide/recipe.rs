@@ -1,14 +1,14 @@
 //! The seed of a guided run, read as parts that can be changed one by one.
 //!
 //! For example, `0x3a17c42b910c5e2f` and `0x3a1f022b910c5e2f` differ only in their second aim. Both runs
-//! take the same steps until a node gets into the situation `7c4` or `f02`.
+//! take the same steps until a node takes a step of the kind `7c4` or `f02`.
 
 /// A part of a [`Recipe`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// The [situation](super::Situations) in which nodes are hit.
+    /// The [kind of step](super::StepClass) that triggers faults.
     Aim,
-    /// Another such situation.
+    /// Another such kind.
     SecondAim,
     /// Decides which faults hit them, and whether old messages come back.
     Strikes,

@@ -5,7 +5,7 @@ use tribunal_engine::compat::experiment::{DeterminismCheck, Experiment, Pace};
 use tribunal_engine::compat::finding::{Case, Finding, Investigation, RunRecord};
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::finding::Replay;
-use tribunal_engine::guide::Situations;
+use tribunal_engine::guide::Feedback;
 use tribunal_engine::investigate::Investigator;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::subject::Subject;
@@ -77,9 +77,9 @@ impl Experiment for Plan {
         self.is_guided
     }
 
-    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Situations) {
+    fn run_guided(&self, seed: u64, stop: &dyn Fn() -> bool) -> (Outcomes, Feedback) {
         let run = self.observe(seed, stop);
-        (run.outcomes, run.situations)
+        (run.outcomes, run.feedback)
     }
 
     fn second(&self, seed: u64, every: u64) -> Option<DeterminismCheck<Self>> {

@@ -145,7 +145,7 @@ impl Subject for Scout<'_> {
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         let run = self.plan.observe(seed, stop);
         let mut reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        for (combination, events) in run.situations.firsts() {
+        for (combination, events) in &run.feedback.features {
             let first = (
                 *events,
                 Run {
@@ -346,15 +346,13 @@ impl DeepSearch {
         let plan = self.plans[run.plan].clone();
         let simulated = runner(plan.protocol).stepped()?;
         let Observed {
-            outcomes,
-            situations,
-            ..
+            outcomes, feedback, ..
         } = run::run(simulated, &plan, run.seed, true, &|| false);
         let Some(trace) = outcomes.trace else {
             return Ok(None);
         };
-        let chosen = situations
-            .firsts()
+        let chosen = feedback
+            .features
             .iter()
             .filter(|(combination, _)| combinations.contains(combination));
         let mut lines = chosen.map(|(_, line)| *line as usize).peekable();

@@ -59,7 +59,7 @@ use super::process::remote;
 use super::search::Search;
 use super::self_test::Control;
 use crate::Time;
-use crate::world::Feedback;
+use crate::world::feedback;
 
 pub(super) struct Cluster {
     pub(super) plan: Plan,
@@ -386,7 +386,7 @@ impl Cluster {
         self.collect_evidence(coverage);
         self.log_lengths.note(self.now_us());
         if self.search.is_some() {
-            let asked = Feedback::ask_supervisor(&self.folder);
+            let asked = feedback::ask_supervisor(&self.folder);
             self.supervised(asked);
         }
     }

@@ -75,12 +75,12 @@ pub(super) fn judge(
     exercised.extend(output.exercised);
     let evidence = judge.evidence(&history, output.excused);
     if let Some(mut feedback) = run.feedback.clone() {
-        feedback.situations.extend(output.situations);
+        feedback.features.extend(output.features);
         feedback
             .goals
             .extend(output.goals.into_iter().chain(run.received.goals.clone()));
         // Without the file, the search learns less from this run.
-        let _ = feedback.write(&judge.folder);
+        let _ = crate::world::feedback::write(&feedback, &judge.folder);
     }
 
     tidy(&judge.folder, verdict.answer() != Answer::Valid);

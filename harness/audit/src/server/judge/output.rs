@@ -10,7 +10,7 @@ use crate::server::logs::lines::Line;
 use crate::server::logs::reports::{signature, template};
 use crate::server::process::failure::{PROCESSES, violated_by_report};
 
-/// The most templates of lines that count as situations, and the characters of each that do.
+/// The most templates of lines that count as features, and the characters of each that do.
 const TEMPLATES_MAX: usize = 500;
 const TEMPLATE_LENGTH: usize = 160;
 
@@ -26,7 +26,7 @@ pub(super) struct JudgedOutput {
     /// The first report of a defect that a fault excuses.
     pub(super) excused: Option<String>,
     /// Digests of the templates of lines, each with a time by which it had appeared, so that a branch can keep it.
-    pub(super) situations: SortedMap<u64, u64>,
+    pub(super) features: SortedMap<u64, u64>,
     /// The same for those properties.
     pub(super) goals: SortedMap<u64, u64>,
 }
@@ -51,9 +51,9 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
             continue;
         }
 
-        if judged.situations.len() < TEMPLATES_MAX {
+        if judged.features.len() < TEMPLATES_MAX {
             let start = &line.text[..line.text.floor_char_boundary(TEMPLATE_LENGTH)];
-            note(&mut judged.situations, &template(start), line);
+            note(&mut judged.features, &template(start), line);
         }
         for (name, _) in properties
             .sometimes
@@ -80,9 +80,9 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
     judged
 }
 
-fn note(reached: &mut SortedMap<u64, u64>, situation: &str, line: &Line) {
+fn note(reached: &mut SortedMap<u64, u64>, feature: &str, line: &Line) {
     reached
-        .entry(Digest::default().then(situation).0)
+        .entry(Digest::default().then(feature).0)
         .or_insert(line.until_us);
 }
 
@@ -205,7 +205,7 @@ mod tests {
         assert_eq!(
             (
                 reached.probes["snapshots"],
-                reached.situations.len(),
+                reached.features.len(),
                 reached.goals.len()
             ),
             (2, 1, 1)

@@ -23,6 +23,7 @@ use std::io::{self, BufRead, BufReader};
 use std::os::fd::AsRawFd;
 use std::sync::mpsc::{Receiver, channel};
 
+use tribunal_engine::guide::Feedback;
 use tribunal_engine::nemesis::NemesisContext;
 use tribunal_engine::script::Hold;
 use tribunal_engine::system::RunLog;
@@ -35,7 +36,7 @@ pub use self::seeds::{SearchOptions, Technique};
 use self::strikes::Round;
 use super::plan::Plan;
 use crate::world::{
-    Feedback, given_script, host_of_node, node_on, scripted_faults, scripted_hit, scripted_holds,
+    given_script, host_of_node, node_on, scripted_faults, scripted_hit, scripted_holds,
 };
 
 /// A shrunk run waits for a call from the previous one of its kind on, and equally long after its time, within these limits.
@@ -79,7 +80,7 @@ impl Search {
             hits,
             branches: 0,
             feedback: Feedback {
-                branches_until_us: if can_branch {
+                branches_until: if can_branch {
                     plan.options_of(seed).time_limit_us
                 } else {
                     0
@@ -155,10 +156,10 @@ impl Search {
         let round = round?;
         let strike = Digest(hit.point).then(&round.first().map(|(_, fault)| fault.kind()));
         self.feedback
-            .aimed
+            .triggers
             .push(hit.point ^ u64::from(trap.is_after));
         if hit.site != OTHER {
-            self.feedback.situations.push((strike.0, context.time_us));
+            self.feedback.features.push((strike.0, context.time_us));
         }
         Some(round)
     }

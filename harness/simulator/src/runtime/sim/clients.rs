@@ -299,7 +299,7 @@ impl Simulation {
             let unanswered = Unanswered::of(&operation.request, process, None);
             self.unanswered.get_or_insert(unanswered);
             // A guided run has many final operations, and the others would show nothing more.
-            if self.situations.is_some() {
+            if self.step_coverage.is_some() {
                 self.end = Some(End::Endless);
             }
         }

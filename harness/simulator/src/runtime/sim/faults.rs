@@ -92,7 +92,7 @@ impl Orchestrated for Simulation {
             Fault::LateOver => self.network.copies_ppm = 0,
             Fault::DiskSlow { nodes, delay_us } => {
                 // A strike comes after its step, whose sync has already begun.
-                let stall_us = self.situations.as_ref().map_or(0, |_| delay_us);
+                let stall_us = self.step_coverage.as_ref().map_or(0, |_| delay_us);
                 self.change(&nodes, |node| {
                     (node.slow_disk_us, node.stall_us) = (delay_us, stall_us);
                 });
@@ -112,7 +112,7 @@ impl Orchestrated for Simulation {
             sim_node.pending_crash = None;
         }
         self.echoes = None;
-        if self.situations.is_some() && self.settings.sync_us.1 > SYNC_MAX_US {
+        if self.step_coverage.is_some() && self.settings.sync_us.1 > SYNC_MAX_US {
             self.settings.sync_us = (SYNC_MAX_US / 10, SYNC_MAX_US);
         }
         self.queue.switch_to_latency();

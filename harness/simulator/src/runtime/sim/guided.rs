@@ -1,4 +1,4 @@
-//! Finds the situation of each step of a guided run, and lets the nemesis strike in those at which it aims.
+//! Classifies each step of a guided run, and lets it trigger faults.
 
 use tribunal_engine::orchestrator::Orchestrated;
 use tribunal_histories::{Cause, NodeId};
@@ -9,41 +9,41 @@ use super::echoes::Kept;
 use super::simulation::{NodeEvent, SimEvent, Simulation};
 
 impl Simulation {
-    /// Begins a situation with the kind of a node's input.
+    /// Begins a step with the kind of a node's input.
     pub(super) fn note_input(&mut self, input: &AnyInput) {
-        match (&mut self.situations, input) {
+        match (&mut self.step_coverage, input) {
             (None, _) => {}
-            (Some(situations), AnyInput::Packet(packet)) => situations.add(&("gets", kind(packet))),
-            (Some(situations), AnyInput::Timer { timer, .. }) => situations.add(&timer.variant()),
+            (Some(coverage), AnyInput::Packet(packet)) => coverage.add(&("gets", kind(packet))),
+            (Some(coverage), AnyInput::Timer { timer, .. }) => coverage.add(&timer.variant()),
         }
     }
 
-    /// Completes a situation with what the node does.
+    /// Completes a step with the node's actions.
     pub(super) fn note_actions(&mut self, node: NodeId, cause: Cause, actions: &[Action]) {
-        let Some(situations) = &mut self.situations else {
+        let Some(coverage) = &mut self.step_coverage else {
             return;
         };
         // In a recorded run, positions are lines of the trace.
         let lines = self.lines.as_ref();
-        situations.set_position(lines.map_or(self.stats.events, |lines| lines.len() as u64));
-        situations.add(&(cause as u8));
+        coverage.set_position(lines.map_or(self.stats.events, |lines| lines.len() as u64));
+        coverage.add(&(cause as u8));
         for action in actions {
             match action {
-                Action::Send { packet, .. } => situations.add(&kind(packet)),
-                Action::Note(probe) => situations.add(probe),
+                Action::Send { packet, .. } => coverage.add(&kind(packet)),
+                Action::Note(probe) => coverage.add(probe),
                 Action::SetTimer { .. } | Action::CancelTimer(_) => {}
             }
         }
-        let situation = situations.end_step(node, &self.nodes[node].view());
+        let class = coverage.end_step(node, &self.nodes[node].view());
 
         let now_us = self.now_us();
         if let Some(echoes) = &mut self.echoes {
-            for packet in echoes.step(node, situation.is_notable, now_us) {
+            for packet in echoes.step(node, class.is_notable, now_us) {
                 self.queue
                     .push(0, SimEvent::Node(node, NodeEvent::Packet(packet)));
             }
         }
-        if self.orchestrator.nemesis.is_strike_due(situation, now_us) {
+        if self.orchestrator.nemesis.is_strike_due(class, now_us) {
             let context = self.nemesis_context();
             self.orchestrator.nemesis.strike(node, &context);
             self.queue.push(0, SimEvent::NextFault);

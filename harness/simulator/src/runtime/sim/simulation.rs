@@ -12,7 +12,7 @@
 use std::collections::VecDeque;
 
 use tribunal_engine::evidence::{Effect, Evidence};
-use tribunal_engine::guide::Situations;
+use tribunal_engine::guide::StepCoverage;
 use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_histories::{Cause, Digest, EventRecord, MessageView, NodeId, Observation, TraceLine};
 use tribunal_protocols::any::{Action, AnyInput, AnyNode, Implementation, Nodes};
@@ -151,7 +151,7 @@ pub struct Simulation {
     /// The longest duration of any timer so far.
     pub(super) longest_timer_us: u64,
     /// The situations that nodes were in, if the run is guided.
-    pub(crate) situations: Option<Situations>,
+    pub(crate) step_coverage: Option<StepCoverage>,
     /// The old messages of a guided run, until the faults end.
     pub(crate) echoes: Option<Echoes>,
     /// Set if the cluster must settle after the last operation, until it has.
@@ -209,7 +209,7 @@ impl Simulation {
             standstill: Standstill::default(),
             turn_ns: 0,
             longest_timer_us: 0,
-            situations: None,
+            step_coverage: None,
             echoes: None,
             settling: None,
             calm_after: None,

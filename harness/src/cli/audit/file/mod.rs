@@ -262,11 +262,7 @@ impl Args {
                 worlds[0].keep(run);
             }
             if self.is_search(&clock) {
-                as_search(
-                    &mut worlds,
-                    corpus,
-                    !self.without.contains(&Technique::Feedback),
-                );
+                as_search(&mut worlds, corpus);
                 session.save_corpus(self.corpus.clone());
             }
             return session.run(&worlds, what, &self.seeds, &options);

@@ -7,7 +7,7 @@
 use rustc_hash::FxHashMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::{Part, Recipe, Situations};
+use super::{Feedback, Part, Recipe};
 
 /// The share of runs that vary no earlier one, per million.
 const FRESH: u32 = 250_000;
@@ -36,37 +36,37 @@ const OVERHEAD: u64 = 1_000;
 /// A guided run: the index of its plan, and its seed.
 pub(super) type Choice = (usize, Recipe);
 
-/// Remembers what runs have reached.
-pub(super) struct Learner {
+/// Chooses runs by mutating the seeds of those with rare coverage.
+pub(super) struct Mutator {
     plans: usize,
     draw: Draw,
     runs: u64,
-    /// How many runs have reached each situation, and each combination.
+    /// How many runs have reached each trigger, and each feature.
     reached_by: FxHashMap<u64, u32>,
-    /// All situations, in the order in which they were first reached.
-    situations: Vec<u64>,
+    /// All triggers, in the order in which they were first reached.
+    triggers: Vec<u64>,
     kept: Vec<KeptRun>,
 }
 
 struct KeptRun {
     choice: Choice,
-    situations: Vec<u64>,
-    combinations: Vec<u64>,
+    triggers: Vec<u64>,
+    features: Vec<u64>,
     events: u64,
     rating: f64,
     /// How often it was varied.
     variations: u32,
 }
 
-impl Learner {
-    /// Returns a learner that knows nothing yet, and chooses among so many plans.
+impl Mutator {
+    /// Returns a mutator that knows nothing yet, and chooses among so many plans.
     pub(super) fn new(seed: u64, plans: usize) -> Self {
         Self {
             plans,
             draw: Draw::keyed(seed, Domain::Swarm, 0, 7),
             runs: 0,
             reached_by: FxHashMap::default(),
-            situations: Vec::new(),
+            triggers: Vec::new(),
             kept: Vec::new(),
         }
     }
@@ -76,12 +76,7 @@ impl Learner {
         let draw = &mut self.draw;
         if self.kept.is_empty() || draw.chance(FRESH) {
             let recipe = Recipe(draw.next_u64());
-            let recipe = aimed(
-                recipe,
-                &[Part::Aim, Part::SecondAim],
-                &self.situations,
-                draw,
-            );
+            let recipe = aimed(recipe, &[Part::Aim, Part::SecondAim], &self.triggers, draw);
             return (draw.index(self.plans), recipe);
         }
 
@@ -95,7 +90,7 @@ impl Learner {
             &[Part::Aim, Part::SecondAim],
         ];
         let aims = *draw.pick(&aims);
-        let mut recipe = aimed(recipe, aims, &parent.situations, draw);
+        let mut recipe = aimed(recipe, aims, &parent.triggers, draw);
         for (part, chance) in REDRAWN {
             if draw.chance(chance) {
                 recipe = recipe.with(part, draw.next_u64());
@@ -108,18 +103,22 @@ impl Learner {
     }
 
     /// Learns what a run of so many events has reached.
-    pub(super) fn learn(&mut self, choice: Choice, reached: Situations, events: u64) {
-        let (situations, combinations) = reached.into_sorted();
-        let is_new = |situation: &&u64| !self.reached_by.contains_key(situation);
-        self.situations.extend(situations.iter().filter(is_new));
-        for one in situations.iter().chain(&combinations) {
+    pub(super) fn learn(&mut self, choice: Choice, feedback: Feedback, events: u64) {
+        let triggers = feedback.triggers;
+        let salted = |(feature, _): &(u64, u64)| feature ^ feedback.salt;
+        let mut features: Vec<_> = feedback.features.iter().map(salted).collect();
+        features.sort_unstable();
+
+        let is_new = |trigger: &&u64| !self.reached_by.contains_key(trigger);
+        self.triggers.extend(triggers.iter().filter(is_new));
+        for one in triggers.iter().chain(&features) {
             *self.reached_by.entry(*one).or_default() += 1;
         }
 
         let mut run = KeptRun {
             choice,
-            situations,
-            combinations,
+            triggers,
+            features,
             events,
             rating: 0.0,
             variations: 0,
@@ -141,7 +140,7 @@ impl KeptRun {
     /// Rates the run by its rarity to the power of 1.5, for each event. Unlike `powf`, a square root has the same
     /// result on every machine.
     fn rate(&mut self, reached_by: &FxHashMap<u64, u32>) {
-        let reached = self.situations.iter().chain(&self.combinations);
+        let reached = self.triggers.iter().chain(&self.features);
         let rarity: f64 = reached.map(|one| 1.0 / f64::from(reached_by[one])).sum();
         self.rating = rarity * rarity.sqrt() / (self.events + OVERHEAD) as f64;
     }
@@ -151,11 +150,11 @@ impl KeptRun {
     }
 }
 
-/// Aims at some of these situations, at a rare one as often as at a common one.
-fn aimed(mut recipe: Recipe, aims: &[Part], situations: &[u64], draw: &mut Draw) -> Recipe {
-    if !situations.is_empty() {
+/// Aims at some of these triggers, at a rare one as often as at a common one.
+fn aimed(mut recipe: Recipe, aims: &[Part], triggers: &[u64], draw: &mut Draw) -> Recipe {
+    if !triggers.is_empty() {
         for aim in aims {
-            recipe = recipe.with(*aim, *draw.pick(situations));
+            recipe = recipe.with(*aim, *draw.pick(triggers));
         }
     }
     recipe
@@ -179,13 +178,17 @@ mod tests {
 
     #[test]
     fn a_run_that_reached_something_rare_is_varied_most() {
-        let mut learner = Learner::new(0, 100);
+        let mut mutator = Mutator::new(0, 100);
         for plan in 0..100 {
             let reached = if plan == 42 { 0..20 } else { 0..10 };
-            learner.learn((plan, Recipe(0)), Situations::of(reached), 1_000);
+            let feedback = Feedback {
+                triggers: reached.collect(),
+                ..Feedback::default()
+            };
+            mutator.learn((plan, Recipe(0)), feedback, 1_000);
         }
 
-        let next: Vec<_> = (0..100).map(|_| learner.choose()).collect();
+        let next: Vec<_> = (0..100).map(|_| mutator.choose()).collect();
         let varied = next.iter().filter(|(plan, _)| *plan == 42);
         let aims: Vec<_> = varied.map(|(_, recipe)| recipe.part(Part::Aim)).collect();
         assert!(aims.len() > 10, "{next:?}");
