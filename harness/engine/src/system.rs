@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use tribunal_histories::{Kind, NodeId, SortedMap, Value};
 
 use crate::generator::Invocation;
-use crate::nemesis::{DiskLoss, Fault, Grudge, OwnFault, PacketRates};
+use crate::nemesis::{DiskLoss, Fault, Grudge, Nemesis, OwnFault, PacketRates};
 pub use run_log::RunLog;
 
 /// How an operation ended.
@@ -77,12 +77,10 @@ pub trait SystemUnderTest {
         SortedMap::new()
     }
 
-    /// Returns the rounds of faults that the system has planned since it was last asked, because it can aim them. Times
-    /// are in microseconds since the start. They are injected like those of the nemesis.
+    /// Reports the triggers that have fired to the nemesis, and takes new ones from it. It is called before faults are
+    /// injected.
     #[doc(hidden)]
-    fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
-        Vec::new()
-    }
+    fn poll_triggers(&mut self, _nemesis: &mut Nemesis) {}
 
     /// Returns whether the system has asked that no fault begins at the moment.
     #[doc(hidden)]

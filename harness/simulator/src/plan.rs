@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tribunal_checkers::Limits;
 use tribunal_engine::guide::{Part, Recipe};
 use tribunal_engine::nemesis::{
-    self, Capability, LeftOut, MissingCapability, Nemesis, Selection, Strikes,
+    self, Capability, LeftOut, MissingCapability, Nemesis, Selection, StepTriggers,
 };
 use tribunal_engine::workload;
 use tribunal_histories::{NodeId, NodeSet};
@@ -252,7 +252,7 @@ impl Plan {
         }
 
         let may_use = |family: &str| self.is_guided && self.nemesis.has(family, &capabilities);
-        let nemesis = nemesis.striking(Strikes::of(Recipe(seed), may_use));
+        let nemesis = nemesis.with_step_triggers(StepTriggers::new(Recipe(seed), may_use));
         let nemesis = nemesis.without(self.faults_left_out(protocol));
         Ok(nemesis.leaving_down(self.nodes_that_stay_down(protocol, seed)))
     }

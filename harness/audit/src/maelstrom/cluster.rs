@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::generator::Invocation;
-use tribunal_engine::nemesis::{Fault, Grudge, PacketRates};
+use tribunal_engine::nemesis::{Fault, Grudge, Nemesis, PacketRates};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
 use tribunal_histories::{NodeId, SortedMap};
@@ -326,8 +326,8 @@ impl SystemUnderTest for Cluster {
         self.world.is_over() || self.is_out_of_events()
     }
 
-    fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
-        crate::world::scripted_faults(self.now_us())
+    fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
+        crate::world::add_scripted_faults(nemesis, self.now_us());
     }
 
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {

@@ -15,7 +15,6 @@
 //! | `client` | the built-in client for HTTP and Redis |
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
 //! | `logs` | checks the logs of etcd, ZooKeeper and Redis Cluster against protocol properties |
-//! | `search` | the faults of virtual time, which overlap and are aimed at calls |
 //! | `self_test` | plants bugs in a subject, to see whether its test notices them |
 //! | `plan`, `run`, `judge` | the parameters of a run, the run itself, and its verdict |
 
@@ -41,7 +40,6 @@ mod plan;
 mod plugins;
 mod process;
 mod run;
-mod search;
 pub mod self_test;
 mod subject;
 mod test_template;
@@ -57,10 +55,9 @@ pub use namespaces::{
     TRIAL, enter, entered_because, has_disks, has_namespaces, inside, try_namespaces,
 };
 pub use network::NetworkKind;
-pub use plan::Plan;
+pub use plan::{Plan, SearchOptions, Technique};
 pub use process::clock::has_clocks;
 pub use process::failure::PROCESSES;
-pub use search::{SearchOptions, Technique};
 
 /// The maximum number of nodes in a cluster.
 pub const NODES_MAX: usize = 16;

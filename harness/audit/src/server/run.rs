@@ -124,8 +124,8 @@ fn started(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Result<Cluster, S
 
 impl EndedRun {
     fn new(cluster: Cluster, mut driven: Driven) -> Self {
-        // In a mixed run, faults are short on purpose.
-        if cluster.plan.is_mixed(cluster.seed) {
+        // Overlapping faults are short on purpose.
+        if cluster.plan.has_overlap(cluster.seed) {
             for fault in driven.faults.faults.values_mut() {
                 fault.too_short = 0;
             }
@@ -142,7 +142,7 @@ impl EndedRun {
             crashed: cluster.first_crash,
 
             had_disk_errors: cluster.damages.had_errors,
-            feedback: cluster.search.map(|search| search.feedback),
+            feedback: cluster.triggers.map(|triggers| triggers.feedback),
             received: cluster.channels.received,
             violated: cluster.violated,
             evidence: cluster.evidence,

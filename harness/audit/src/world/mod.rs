@@ -50,7 +50,7 @@ use replay::replay_command;
 pub use replay::{Likeness, replay, replay_with, timeline};
 use script::take_script;
 pub(crate) use script::{
-    as_scripted, given_script, keep_script, scripted_faults, scripted_hit, scripted_holds,
+    add_scripted_faults, as_scripted, given_script, keep_script, scripted_hit, scripted_holds,
 };
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::inspection::Target;

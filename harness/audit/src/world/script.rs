@@ -182,14 +182,16 @@ impl Generator for Clients {
     }
 }
 
-/// Returns the faults of this world's script that have become known since the last call.
-pub(crate) fn scripted_faults(now_us: u64) -> Vec<Round> {
+/// Schedules the faults of this world's script that have become known since the last call.
+pub(crate) fn add_scripted_faults(nemesis: &mut Nemesis, now_us: u64) {
     let mut left = left();
     left.catch_up(now_us);
-    std::mem::take(&mut left.rounds)
+    for round in left.rounds.drain(..) {
+        nemesis.add_round(round);
+    }
 }
 
-/// Returns the same for holds, each with a number for its trap.
+/// Returns the holds that have become known since the last call, each with a number for its trap.
 pub(crate) fn scripted_holds(now_us: u64) -> Vec<(usize, Hold)> {
     let mut left = left();
     left.catch_up(now_us);

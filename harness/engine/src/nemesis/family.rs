@@ -84,21 +84,6 @@ impl Variant {
         }
     }
 
-    /// Plans a round that lasts this long. Times are in microseconds since it began.
-    #[doc(hidden)]
-    pub fn round(
-        &self,
-        context: &NemesisContext,
-        draw: Draw,
-        duration_us: u64,
-    ) -> Vec<(u64, Fault)> {
-        self.plan(&mut RoundContext {
-            context,
-            draw,
-            duration_us,
-        })
-    }
-
     /// Makes a variant that hits certain nodes, which `name` and `about` describe.
     pub(super) const fn on(
         (name, about): (&'static str, &'static str),
@@ -114,7 +99,15 @@ pub(super) type PickNodes = fn(&mut RoundContext<'_>) -> BTreeSet<NodeId>;
 /// The faults of a round with their times, in microseconds since the round began.
 pub(super) type Plan = Vec<(u64, Fault)>;
 
-/// What a round is planned from: the state of the cluster, and random numbers.
+/// Delays all faults of a round.
+pub(super) fn delayed(mut round: Plan, by_us: u64) -> Plan {
+    for (at_us, _) in &mut round {
+        *at_us += by_us;
+    }
+    round
+}
+
+/// The inputs for planning a round: the state of the cluster, and random numbers.
 pub(super) struct RoundContext<'a> {
     pub(super) context: &'a NemesisContext,
     pub(super) draw: Draw,

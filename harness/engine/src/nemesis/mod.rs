@@ -14,6 +14,8 @@
 //! without `kill`, the partitions would be the same. The [`NemesisContext`] tells the nemesis the state of the cluster,
 //! and it leaves out what is impossible: a node that is down cannot be killed. [`Nemesis::heal`] ends all faults.
 //!
+//! A round begins at a time, or at a [`Trigger`]: a step of a simulated node, or a system call of a real one.
+//!
 //! After `jepsen.nemesis` and `jepsen.nemesis.combined`; the subsets of [`Selection::Swarm`] after Groce and others,
 //! "Swarm testing" (ISSTA 2012).
 
@@ -22,6 +24,7 @@ mod families;
 mod family;
 mod fault;
 mod grudge;
+mod lane;
 mod leases;
 mod node_names;
 mod own;
@@ -29,10 +32,10 @@ mod own_fault;
 mod pace;
 mod packets;
 mod patience;
-mod rounds;
 mod scheduled;
+mod scheduler;
 mod selection;
-mod strikes;
+mod triggers;
 
 pub use context::{NemesisContext, Progress};
 pub use families::{FAMILIES, WITHOUT_COPIES};
@@ -41,21 +44,21 @@ use family::{Plan, RoundContext};
 pub use fault::{Capability, DiskLoss, Fault, PacketRates};
 pub(crate) use fault::{ENDS, is_end, is_ended_by};
 pub use grudge::Grudge;
+pub use lane::NextFault;
 pub use leases::LeftOut;
-#[doc(hidden)]
 pub use node_names::NodeNames;
-#[doc(hidden)]
 pub use own::add_disk_family;
 pub use own::add_family;
 pub use own_fault::OwnFault;
-pub use pace::Pace;
+pub use pace::{Pace, log_uniform};
 pub use packets::PacketFaults;
 pub use patience::RealTime;
-pub use rounds::Nemesis;
-pub use rounds::NextFault;
 pub use scheduled::{ScheduledRound, Target};
+pub use scheduler::Nemesis;
 pub use selection::{MissingCapability, NotASelection, SELECTIONS, Selection};
-pub use strikes::Strikes;
+pub use triggers::{
+    AllowedFaults, CallFilter, CallTrigger, Sites, StepTriggers, SystemCall, Trigger,
+};
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,6 @@
-//! The times of a simulation's faults.
+//! The durations of faults.
+
+use tribunal_protocols::draw::Draw;
 
 /// How long faults last, and the pauses between them. Each time is drawn between two limits, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -28,4 +30,14 @@ impl Default for Pace {
             fault_us: (50_000, 600_000),
         }
     }
+}
+
+/// The duration of the shortest fault in a run whose faults overlap.
+pub(super) const SHORTEST_US: u64 = 1_000;
+
+/// Draws a number between two limits, so that each power of two is equally likely.
+pub fn log_uniform(rng: &mut Draw, least: u64, most: u64) -> u64 {
+    let least = least.clamp(1, most.max(1));
+    let low = least << rng.below((most / least).max(1).ilog2().into());
+    rng.between(low, 2 * low).min(most)
 }

@@ -11,9 +11,9 @@ use tribunal_protocols::draw::{Domain, Draw};
 
 use super::DiskLoss;
 use super::families::{LATE, PRIMARIES};
+use super::lane::Lane;
 use super::leases::Kind;
 use super::patience::{RealTime, Turns};
-use super::rounds::Lane;
 use super::scheduled::ScheduledRound;
 use super::{Capability, FAMILIES, Family, Fault, LeftOut, Nemesis, Pace, Variant, own};
 use crate::spelling;

@@ -112,9 +112,7 @@ impl AuditDriver<'_> {
             let Ask::Later(operation_us) = self.invoke_due()? else {
                 return Ok(End::Complete);
             };
-            for round in self.subject.planned_faults() {
-                self.orchestrator.nemesis.add_round(round);
-            }
+            self.subject.poll_triggers(&mut self.orchestrator.nemesis);
             let fault_us = self.inject_due()?;
             let deadline_us = self.deadlines_us.values().copied().min();
             let wake_us = [operation_us, fault_us, deadline_us].into_iter().flatten();

@@ -45,7 +45,7 @@ impl Kill for Cluster {
             return;
         }
 
-        node.retries.restarted(self.is_mixed);
+        node.retries.restarted(self.has_overlap);
         let renewed = self.channels.renew(Some(node.id), &mut node.start);
         let started = renewed.and_then(|()| node.start()).map_err(|why| {
             if node.container.is_some() {

@@ -11,6 +11,7 @@ mod machines;
 mod operations;
 mod sabotage;
 mod supervision;
+mod triggers;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -37,6 +38,7 @@ use self::client::{ClientLine, ClientThread};
 use self::commands::Commands;
 use self::damages::Damages;
 use self::sabotage::Sabotage;
+use self::triggers::CallTriggers;
 use super::assertions::Channels;
 use super::client::{CLIENT, arguments, leader};
 use super::config::error::Text;
@@ -56,7 +58,6 @@ use super::process::node::ServerNode;
 use super::process::owner::{ProcessOwner, Processes};
 use super::process::program::{Inside, ProgramStart};
 use super::process::remote;
-use super::search::Search;
 use super::self_test::Control;
 use crate::Time;
 use crate::world::feedback;
@@ -92,9 +93,9 @@ pub(super) struct Cluster {
     pub(super) damages: Damages,
     pub(super) own_faults: OwnFaults,
     /// In virtual time, once the workload has started.
-    pub(super) search: Option<Search>,
+    pub(super) triggers: Option<CallTriggers>,
     /// True while faults may overlap, so that a node may start in the middle of one.
-    is_mixed: bool,
+    has_overlap: bool,
     /// When the nodes were last checked, and how often so far.
     pub(super) last_poll: Instant,
     ticks: u64,
@@ -212,8 +213,8 @@ impl Cluster {
             leader: None,
             damages: Damages::default(),
             own_faults: OwnFaults::default(),
-            search: None,
-            is_mixed: false,
+            triggers: None,
+            has_overlap: false,
             last_poll: Instant::now(),
             ticks: 0,
             log_lengths: LogLengths::default(),
@@ -372,9 +373,10 @@ impl Cluster {
             // From here on, the world records messages if it was asked to.
             let _ = hosts::begin();
             let sender = self.sender.clone();
-            let search = Search::begin(&self.plan, self.seed, move || drop(sender.send(None)));
-            self.search = self.supervised(search);
-            self.is_mixed = self.plan.is_mixed(self.seed);
+            let triggers =
+                CallTriggers::begin(&self.plan, self.seed, move || drop(sender.send(None)));
+            self.triggers = self.supervised(triggers);
+            self.has_overlap = self.plan.has_overlap(self.seed);
         }
         self.start = Instant::now();
         self.log_lengths = LogLengths::new(self.nodes.iter().map(|node| node.start.log.clone()));
@@ -385,7 +387,7 @@ impl Cluster {
         self.poll_assertions();
         self.collect_evidence(coverage);
         self.log_lengths.note(self.now_us());
-        if self.search.is_some() {
+        if self.triggers.is_some() {
             let asked = feedback::ask_supervisor(&self.folder);
             self.supervised(asked);
         }

@@ -336,9 +336,9 @@ impl SystemUnderTest for Cluster {
         }
         self.sabotage_recovery();
 
-        self.is_mixed = false;
-        if let Some(search) = &mut self.search {
-            let calmed = search.calm();
+        self.has_overlap = false;
+        if let Some(triggers) = &self.triggers {
+            let calmed = triggers.disarm();
             self.supervised(calmed);
         }
         self.finish_own_faults(stop);
@@ -375,12 +375,13 @@ impl SystemUnderTest for Cluster {
         idle
     }
 
-    fn planned_faults(&mut self) -> Vec<Vec<(u64, Fault)>> {
+    fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
         if let Some(ends) = self.calming() {
-            return vec![ends];
+            nemesis.add_round(ends);
+            return;
         }
-        if self.search.is_none() {
-            return Vec::new();
+        if self.triggers.is_none() {
+            return;
         }
 
         // The nemesis leaves out what is impossible when the time has come, so the state of the nodes does not matter.
@@ -394,13 +395,10 @@ impl SystemUnderTest for Cluster {
             progress: Progress::default(),
         };
         self.run_log.now_ns = u64::try_from(self.start.elapsed().as_nanos()).ok();
-        let planned = self
-            .search
-            .as_mut()
-            .map(|search| search.plan(&context, &mut self.run_log));
-        self.supervised(planned.transpose())
-            .flatten()
-            .unwrap_or_default()
+        if let Some(triggers) = &mut self.triggers {
+            let polled = triggers.poll(nemesis, &context, &mut self.run_log);
+            self.supervised(polled);
+        }
     }
 
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {

@@ -1,5 +1,6 @@
 //! Classifies each step of a guided run, and lets it trigger faults.
 
+use tribunal_engine::nemesis::Trigger;
 use tribunal_engine::orchestrator::Orchestrated;
 use tribunal_histories::{Cause, NodeId};
 use tribunal_protocols::any::{Action, AnyInput};
@@ -43,9 +44,11 @@ impl Simulation {
                     .push(0, SimEvent::Node(node, NodeEvent::Packet(packet)));
             }
         }
-        if self.orchestrator.nemesis.is_strike_due(class, now_us) {
+        if self.orchestrator.nemesis.is_triggered_by(class, now_us) {
             let context = self.nemesis_context();
-            self.orchestrator.nemesis.strike(node, &context);
+            self.orchestrator
+                .nemesis
+                .fire(Trigger::Step(node), &context);
             self.queue.push(0, SimEvent::NextFault);
         }
     }

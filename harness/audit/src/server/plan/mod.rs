@@ -1,5 +1,7 @@
 //! The plan of runs against a subject that a file describes.
 
+mod seeds;
+
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,12 +20,12 @@ use tribunal_engine::workload;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 
+pub use self::seeds::{SearchOptions, Technique};
 use super::cluster::client::client_of_log;
 use super::cluster::{Cluster, FirstCluster};
 use super::config::settings::Settings;
 use super::earlier_faults::EarlierFaults;
 use super::network::NetworkKind;
-use super::search::SearchOptions;
 use super::self_test::Trial;
 use crate::live::capabilities;
 use crate::{Availability, Time};
@@ -86,7 +88,7 @@ impl Plan {
         })
     }
 
-    /// Returns the nemesis of a seed. If the seed is mixed, most faults come from its mix instead.
+    /// Returns the nemesis of a seed.
     pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
         let powers = &self.capabilities();
         if let Some(earlier) = &self.repeated {
@@ -95,11 +97,11 @@ impl Plan {
         if !self.schedule.is_empty() {
             return Nemesis::scheduled(&self.schedule, powers, seed);
         }
-        let unmixed = self.unmixed(seed);
-        unmixed
-            .as_ref()
-            .unwrap_or(&self.nemesis)
-            .nemesis_in_real_time(powers, self.fault_time(), seed)
+
+        let sequential = self.sequential_faults(seed);
+        let selection = sequential.as_ref().unwrap_or(&self.nemesis);
+        let nemesis = selection.nemesis_in_real_time(powers, self.fault_time(), seed)?;
+        Ok(nemesis.with_overlap(self.allowed_faults(seed), seed))
     }
 
     /// Returns how long faults last: what the file says, or else long enough for any election.

@@ -1,14 +1,14 @@
-//! The faults that an audit allows, and the lanes of aimed faults that a seed draws from them.
+//! The faults that an audit allows, and the lanes of call triggers that a seed draws from them.
 
 use std::iter::repeat_n;
 
-use tribunal_engine::nemesis::{DiskLoss, Family, Variant};
 use tribunal_protocols::draw::Draw;
-use tribunal_virtual_time::hosts::NOWHERE;
 
-use super::lanes::{Aim, AimedLane};
-use super::mix::{SHORTEST_US, spread};
-use super::strikes::{HOLD_THREAD, ISOLATE, STRIKES, Strike};
+use super::call_faults::{CallFault, FAULTS, HOLD_THREAD, ISOLATE};
+use super::call_lanes::{CallLane, Strategy};
+use crate::nemesis::family::{Family, Variant};
+use crate::nemesis::fault::DiskLoss;
+use crate::nemesis::pace::{SHORTEST_US, log_uniform};
 
 /// The most operations that may begin while a thread is held in a race.
 const RACE_OPERATIONS: u64 = 16;
@@ -21,28 +21,32 @@ const LOSSES: [(&str, DiskLoss); 4] = [
     ("reorder", DiskLoss::Reorder),
 ];
 
-/// The choices from which a mix is drawn.
+/// The limits within which overlapping faults are drawn.
 #[derive(Clone, Debug)]
-pub(crate) struct Ingredients {
+pub struct AllowedFaults {
     /// The families with their variants.
-    pub(crate) families: Vec<(&'static Family, Vec<&'static Variant>)>,
+    pub families: Vec<(&'static Family, Vec<&'static Variant>)>,
     /// True if each family must occur, because the user has named it.
-    pub(crate) needs_all: bool,
-    pub(crate) nodes: usize,
-    /// The duration of a fault that the server notices, and that of the longest fault.
-    pub(crate) scale_us: u64,
-    pub(crate) longest_us: u64,
+    pub needs_all: bool,
+    /// The number of nodes that faults may hit.
+    pub nodes: usize,
+    /// The duration of a fault that the server notices.
+    pub noticeable_us: u64,
+    /// The duration of the longest fault.
+    pub longest_us: u64,
     /// The mean time between two operations.
-    pub(crate) operation_us: u64,
+    pub operation_us: u64,
     /// When the phase with faults ends.
-    pub(crate) end_us: u64,
-    pub(crate) has_timed: bool,
-    pub(crate) has_aimed: bool,
-    /// True if traps can wait for any call of a node with several threads.
-    pub(crate) can_race: bool,
+    pub end_us: u64,
+    /// True if some lanes may wait for times.
+    pub has_timed: bool,
+    /// True if some lanes may wait for system calls.
+    pub has_aimed: bool,
+    /// True if triggers can wait for any call of a node with several threads.
+    pub can_race: bool,
 }
 
-/// The kind of bug that a mix looks for. One fault can mask another, so all but the first have hardly any other faults.
+/// The kind of bug that a run looks for. One fault can mask another, so all but the first have hardly any other faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Focus {
     /// Faults of several kinds overlap.
@@ -55,11 +59,11 @@ pub(super) enum Focus {
     Race,
 }
 
-impl Ingredients {
+impl AllowedFaults {
     /// Returns the focus of a style. They take turns, so that a short search has each.
     pub(super) fn focus(&self, style: u64) -> Focus {
         let can_race = self.can_race && self.allows(&HOLD_THREAD);
-        let can_crash = STRIKES.iter().any(|it| it.is_crash() && self.allows(it));
+        let can_crash = FAULTS.iter().any(|it| it.is_crash() && self.allows(it));
         match (style % 8, self.nodes > 1 && self.has_aimed) {
             (3 | 7, _) | (5, false) if can_race => Focus::Race,
             (4, _) | (2, false) if can_crash => Focus::Crash,
@@ -80,25 +84,25 @@ impl Ingredients {
         losses.map(|(_, loss)| *loss).collect()
     }
 
-    /// Returns whether a strike belongs to the selected faults. Of single variants, only power failures are aimed.
-    fn allows(&self, strike: &Strike) -> bool {
+    /// Returns whether a fault belongs to the selected faults. Of single variants, only power failures are aimed.
+    fn allows(&self, fault: &CallFault) -> bool {
         let is_selected = |name: &&str| match *name {
             "disk" => !self.losses().is_empty(),
             "disk:torn" => self.losses().contains(&DiskLoss::Torn),
             "partition" if self.nodes == 1 => false,
             name => self.families.iter().any(|(family, _)| family.name == name),
         };
-        self.has_aimed && strike.families.iter().any(is_selected)
+        self.has_aimed && fault.families.iter().any(is_selected)
     }
 
-    /// Draws the lanes of aimed faults for a mix with this tempo.
+    /// Draws the lanes of call triggers for a run with this time scale.
     pub(super) fn lanes(
         &self,
         focus: Focus,
-        [tempo_us, begin_us]: [u64; 2],
-        draw: &mut Draw,
-    ) -> Vec<AimedLane> {
-        let weights = STRIKES
+        [time_scale_us, begin_us]: [u64; 2],
+        rng: &mut Draw,
+    ) -> Vec<CallLane> {
+        let weights = FAULTS
             .each_ref()
             .map(|it| it.weight * u32::from(self.allows(it)));
         if weights.iter().all(|weight| *weight == 0) {
@@ -106,51 +110,51 @@ impl Ingredients {
         }
 
         let lanes = match focus {
-            Focus::Broad => draw.between(2, 4),
+            Focus::Broad => rng.between(2, 4),
             Focus::Crash | Focus::Chase | Focus::Race => 1,
         };
         let lane = |_| match focus {
             Focus::Broad => {
-                let strikes = (0..draw.between(1, 2)).map(|_| &STRIKES[draw.weighted(&weights)]);
-                let strikes = strikes.collect();
-                let rare_ppm = *draw.pick(&[250_000, 750_000, 1_000_000]);
-                AimedLane::new(strikes, Aim::Scatter { rare_ppm }, begin_us)
+                let faults = (0..rng.between(1, 2)).map(|_| &FAULTS[rng.weighted(&weights)]);
+                let faults = faults.collect();
+                let rare_ppm = *rng.pick(&[250_000, 750_000, 1_000_000]);
+                CallLane::new(faults, Strategy::Scatter { rare_ppm }, begin_us)
             }
             Focus::Crash => {
-                let crashes = STRIKES.iter().zip(weights).filter(|(it, _)| it.is_crash());
+                let crashes = FAULTS.iter().zip(weights).filter(|(it, _)| it.is_crash());
                 let crashes = crashes.flat_map(|(it, weight)| repeat_n(it, weight as usize));
-                AimedLane::new(crashes.collect(), Aim::Crash, begin_us)
+                CallLane::new(crashes.collect(), Strategy::Crash, begin_us)
             }
             Focus::Chase => {
                 // An isolated node keeps its state and its clients, so it disagrees with the others for longest.
-                let strike = if self.allows(&ISOLATE) && draw.chance(666_000) {
+                let fault = if self.allows(&ISOLATE) && rng.chance(666_000) {
                     &ISOLATE
                 } else {
-                    &STRIKES[draw.weighted(&weights)]
+                    &FAULTS[rng.weighted(&weights)]
                 };
-                let aim = Aim::Chase {
-                    silence_us: spread(draw, tempo_us / 16, tempo_us / 2),
+                let strategy = Strategy::Chase {
+                    silence_us: log_uniform(rng, time_scale_us / 16, time_scale_us / 2),
                     point: None,
-                    victim: NOWHERE,
+                    victim: None,
                 };
-                AimedLane::new(vec![strike], aim, begin_us)
+                CallLane::new(vec![fault], strategy, begin_us)
             }
             Focus::Race => {
                 // Long and frequent holds let more happen in one race, but starve the operations that wait for locks.
                 // Bugs need either kind, so each gets half of the races.
                 let step_us = self.operation_us.max(4 * SHORTEST_US);
                 let most_us = RACE_OPERATIONS * step_us;
-                let (longest_us, overlaps) = if draw.chance(500_000) {
-                    (spread(draw, 2 * step_us, most_us), [4, 8, 16])
+                let (longest_us, overlaps) = if rng.chance(500_000) {
+                    (log_uniform(rng, 2 * step_us, most_us), [4, 8, 16])
                 } else {
-                    (spread(draw, step_us / 4, most_us / 2), [2, 4, 8])
+                    (log_uniform(rng, step_us / 4, most_us / 2), [2, 4, 8])
                 };
-                let longest_us = longest_us.min(self.scale_us);
-                let aim = Aim::Race {
+                let longest_us = longest_us.min(self.noticeable_us);
+                let strategy = Strategy::Race {
                     longest_us,
-                    mean_us: longest_us / draw.pick(&overlaps),
+                    mean_us: longest_us / rng.pick(&overlaps),
                 };
-                AimedLane::new(vec![&HOLD_THREAD], aim, begin_us)
+                CallLane::new(vec![&HOLD_THREAD], strategy, begin_us)
             }
         };
         (0..lanes).map(lane).collect()

@@ -1,17 +1,16 @@
-//! Runs rounds of faults with pauses between them, until all faults have to end.
+//! A lane of the scheduler: timed rounds of faults, with pauses between them.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
-use tribunal_histories::{NodeId, NodeSet, SortedSet};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::families::PRIMARIES;
+use super::family::delayed;
 use super::patience::{Choice, TICK_US, Turns};
 use super::scheduled::{ScheduledRound, exactly};
-use super::{DiskLoss, Fault, LeftOut, NemesisContext, Pace, RoundContext, Strikes, Variant};
-use crate::guide::Situation;
+use super::{Fault, LeftOut, NemesisContext, Pace, Plan, RoundContext, Variant};
 
-/// What a nemesis answers.
+/// The next action of a nemesis.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NextFault {
     /// Inject this fault now, and ask again.
@@ -20,166 +19,18 @@ pub enum NextFault {
     Wait(Option<u64>),
 }
 
-/// Decides which faults happen. It is a pure value: a clone behaves identically.
-#[derive(Clone, Debug, Default)]
-pub struct Nemesis {
-    pub(super) lanes: Vec<Lane>,
-    /// What ends the current faults.
-    remedies: SortedSet<Fault>,
-    left_out: LeftOut,
-    /// The nodes that stay down when all other faults end.
-    stay_down: NodeSet,
-    leader_rounds: LeaderRounds,
-    /// The faults of a guided run that wait for a situation, and not for a time.
-    strikes: Option<Strikes>,
-    /// The remaining faults of the last strike.
-    strike: Lane,
-}
-
-/// How many rounds were meant for the leader, and in how many of these a leader was known.
+/// The number of rounds that were meant for the leader, and of those in which a leader was known.
 #[derive(Clone, Copy, Debug, Default)]
-struct LeaderRounds {
-    all: u64,
-    known: u64,
-}
-
-impl Nemesis {
-    /// Injects these faults at these times, if they are possible then. This repeats the faults of a run, or some of
-    /// them.
-    pub fn scripted(faults: impl IntoIterator<Item = (u64, Fault)>) -> Self {
-        let mut plan: Vec<(u64, Fault)> = faults.into_iter().collect();
-        plan.sort_by_key(|(at_us, _)| *at_us);
-        Self::of([Lane {
-            plan: plan.into(),
-            ..Lane::default()
-        }])
-    }
-
-    pub(super) fn of(lanes: impl IntoIterator<Item = Lane>) -> Self {
-        Self {
-            lanes: lanes.into_iter().collect(),
-            ..Self::default()
-        }
-    }
-
-    /// Returns how many rounds were meant for the leader, and in how many of these a leader was known.
-    pub(crate) fn aimed(&self) -> (u64, u64) {
-        (self.leader_rounds.all, self.leader_rounds.known)
-    }
-
-    /// Leaves out these faults. All others stay the same.
-    #[must_use]
-    pub fn without(self, left_out: LeftOut) -> Self {
-        Self { left_out, ..self }
-    }
-
-    /// Lets these nodes stay down when all other faults end.
-    #[must_use]
-    pub fn leaving_down(self, stay_down: NodeSet) -> Self {
-        Self { stay_down, ..self }
-    }
-
-    /// Keeps only a few families of a swarm, or none, for a guided run. With many, the cluster is down most of the time,
-    /// and never gets into the situations at which strikes aim.
-    #[must_use]
-    pub fn thinned(mut self, seed: u64) -> Self {
-        let mut draw = Draw::keyed(seed, Domain::Swarm, 0, 9);
-        draw.shuffle(&mut self.lanes);
-        self.lanes
-            .truncate(*draw.pick(&[0, 0, 1, 1, 2, usize::MAX]));
-        self
-    }
-
-    /// Adds the strikes of a guided run.
-    #[must_use]
-    pub fn striking(self, strikes: Option<Strikes>) -> Self {
-        Self { strikes, ..self }
-    }
-
-    /// Returns whether a node in this situation is to be [hit](Self::strike).
-    pub fn is_strike_due(&mut self, situation: Situation, now_us: u64) -> bool {
-        let strikes = self.strikes.as_mut();
-        strikes.is_some_and(|strikes| strikes.is_due(situation, now_us))
-    }
-
-    /// Plans the faults that hit a node. They come from [`next`](Self::next).
-    pub fn strike(&mut self, node: NodeId, context: &NemesisContext) {
-        if let Some(strikes) = &mut self.strikes {
-            self.strike.plan.extend(strikes.plan(node, context));
-        }
-    }
-
-    /// Adds faults with their times, which may overlap with those that were added before. A partition replaces the
-    /// current one, so the end of that one is dropped.
-    pub(crate) fn add_round(&mut self, round: Vec<(u64, Fault)>) {
-        let plan = &mut self.strike.plan;
-        if let Some((from_us, Fault::Partition(_))) = round.first() {
-            plan.retain(|(at_us, fault)| *fault != Fault::Heal || at_us <= from_us);
-        }
-        plan.extend(round);
-        plan.make_contiguous().sort_by_key(|(at_us, _)| *at_us);
-    }
-
-    /// Returns whether faults are prolonged until the other nodes have continued.
-    pub(crate) fn is_patient(&self) -> bool {
-        self.lanes.iter().any(|lane| lane.turns.is_some())
-    }
-
-    /// Returns the fault to inject now, or when to ask again.
-    pub fn next(&mut self, context: &NemesisContext) -> NextFault {
-        let mut earliest_us: Option<u64> = None;
-        for lane in self.lanes.iter_mut().chain([&mut self.strike]) {
-            match lane.next(context, self.left_out, &mut self.leader_rounds) {
-                NextFault::Inject(fault) => {
-                    self.remedies.remove(&fault);
-                    self.remedies.extend(fault.remedy());
-                    return NextFault::Inject(fault);
-                }
-                NextFault::Wait(until_us) => {
-                    earliest_us = earliest_us.into_iter().chain(until_us).min();
-                }
-            }
-        }
-        NextFault::Wait(earliest_us)
-    }
-
-    /// Ends all faults for good, except that some nodes may [stay down](Self::leaving_down). Returns what has to be
-    /// injected for that, in order.
-    pub fn heal(&mut self, context: &NemesisContext) -> Vec<Fault> {
-        self.lanes.clear();
-        (self.strikes, self.strike) = (None, Lane::default());
-        // A node that has lost its disk recovers only with the help of the others.
-        let stay_down = if context.recovering.is_empty() {
-            self.stay_down
-        } else {
-            NodeSet::EMPTY
-        };
-        self.stay_down = stay_down;
-        let (down, up): (BTreeSet<_>, BTreeSet<_>) =
-            NodeId::all(context.nodes).partition(|node| stay_down.contains(*node));
-
-        let remedies = std::mem::take(&mut self.remedies).into_iter();
-        let remedies = remedies.chain([
-            Fault::Resume {
-                nodes: context.paused.clone(),
-            },
-            Fault::Restart { nodes: up },
-            Fault::Kill {
-                nodes: down,
-                loss: DiskLoss::Nothing,
-            },
-        ]);
-        remedies
-            .filter_map(|fault| fault.possible(context))
-            .collect()
-    }
+pub(super) struct LeaderRounds {
+    pub(super) all: u64,
+    pub(super) known: u64,
 }
 
 /// The rounds of one family, or a script.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lane {
     /// The remaining faults of the current round, with their times in microseconds since the start of the run.
-    plan: VecDeque<(u64, Fault)>,
+    pub(super) plan: VecDeque<(u64, Fault)>,
     /// When the next round begins; `None` if there is none.
     due_us: Option<u64>,
     /// The number of the next round, from 1.
@@ -189,7 +40,7 @@ pub(super) struct Lane {
     seed: u64,
     key: u64,
     /// The families that take turns, if the run is in real time.
-    turns: Option<Turns>,
+    pub(super) turns: Option<Turns>,
     /// The only round, if it was scheduled in advance.
     scheduled: Option<ScheduledRound>,
     /// The duration of the current round.
@@ -208,6 +59,14 @@ impl Lane {
         };
         lane.due_us = Some(lane.next_calm_us());
         lane
+    }
+
+    /// Injects these faults, which are sorted by time.
+    pub(super) fn scripted(plan: Plan) -> Self {
+        Self {
+            plan: plan.into(),
+            ..Self::default()
+        }
     }
 
     /// Runs rounds in real time, in which families take turns.
@@ -231,7 +90,7 @@ impl Lane {
     }
 
     /// Returns the fault to inject now, or when to ask again.
-    fn next(
+    pub(super) fn next(
         &mut self,
         context: &NemesisContext,
         left_out: LeftOut,
@@ -345,10 +204,7 @@ impl Lane {
         }
 
         let now_us = context.time_us;
-        let plan = plan
-            .into_iter()
-            .map(|(at_us, fault)| (now_us + at_us, fault));
-        self.plan = plan.collect();
+        self.plan = delayed(plan, now_us).into();
         self.duration_us = duration_us;
 
         // The pause begins at the end of the last fault, not at the beginning of the round.

@@ -1,0 +1,237 @@
+//! Connects the nemesis to the supervisor of a world, which watches the nodes' system calls for its triggers.
+
+use std::io::{self, BufRead, BufReader};
+use std::os::fd::AsRawFd;
+use std::sync::mpsc::{Receiver, channel};
+
+use tribunal_engine::guide::Feedback;
+use tribunal_engine::nemesis::{
+    CallFilter, CallTrigger, Nemesis, NemesisContext, Sites, SystemCall, Trigger,
+};
+use tribunal_engine::script::Hold;
+use tribunal_engine::system::RunLog;
+use tribunal_histories::Digest;
+use tribunal_virtual_time::hosts;
+use tribunal_virtual_time::nodes::{self, Hit, Rule, Trap};
+
+use crate::server::plan::{Plan, Technique};
+use crate::world::{add_scripted_faults, host_of_node, node_on, scripted_hit, scripted_holds};
+
+/// A shrunk run waits for a call from the previous one of its kind on, and equally long after its time, within these limits.
+const EARLY_MAX_US: u64 = 3_000_000;
+const LATE_US: (u64, u64) = (50_000, 1_000_000);
+
+/// The triggers of a run in a world.
+pub(crate) struct CallTriggers {
+    hits: Receiver<Hit>,
+    /// The number of branches that the run has taken.
+    branches: usize,
+    pub(crate) feedback: Feedback,
+}
+
+impl CallTriggers {
+    /// Begins the test in a world. `wake` is called whenever there may be new faults.
+    pub(super) fn begin(
+        plan: &Plan,
+        seed: u64,
+        wake: impl Fn() + Send + 'static,
+    ) -> io::Result<Self> {
+        let (reader, writer) = io::pipe()?;
+        nodes::begin(plan.timing(seed), writer.as_raw_fd())?;
+        let (sender, hits) = channel();
+        std::thread::spawn(move || {
+            let lines = BufReader::new(reader).lines().map_while(Result::ok);
+            for hit in lines.filter_map(|line| serde_json::from_str(&line).ok()) {
+                // After the run is over, the receiver is gone.
+                let _ = sender.send(hit);
+                wake();
+            }
+        });
+
+        let can_branch = plan.has_overlap(seed) && plan.search.uses(Technique::Feedback);
+        Ok(Self {
+            hits,
+            branches: 0,
+            feedback: Feedback {
+                branches_until: if can_branch {
+                    plan.options_of(seed).time_limit_us
+                } else {
+                    0
+                },
+                ..Feedback::default()
+            },
+        })
+    }
+
+    /// Passes the calls that have matched to the nemesis, or to the world's script, and arms their next triggers.
+    pub(super) fn poll(
+        &mut self,
+        nemesis: &mut Nemesis,
+        context: &NemesisContext,
+        log: &mut RunLog,
+    ) -> io::Result<()> {
+        let now_us = context.time_us;
+        while let Ok(hit) = self.hits.try_recv() {
+            let Some(call) = system_call(&hit) else {
+                continue;
+            };
+            let fault_us = if nemesis.has_overlap() {
+                self.feedback
+                    .triggers
+                    .push(call.point ^ u64::from(hit.trap.is_after));
+                self.fire(nemesis, call, context)
+            } else {
+                scripted_hit(call.lane, now_us)
+            };
+            log.hold(hold(&hit, &call, now_us, fault_us), &describe(&hit, &call));
+        }
+
+        if !nemesis.has_overlap() {
+            for (number, hold) in scripted_holds(now_us) {
+                nodes::arm(trap_for_hold(number, &hold))?;
+            }
+            add_scripted_faults(nemesis, now_us);
+            return Ok(());
+        }
+
+        while let Some(note) = hosts::branch_note(self.branches) {
+            nemesis.branch(note.parse().map_err(io::Error::other)?, now_us);
+            self.branches += 1;
+        }
+        let triggers = nemesis.plan_ahead(context);
+        triggers
+            .iter()
+            .map(trap_for_trigger)
+            .try_for_each(nodes::arm)
+    }
+
+    /// Fires the trigger of a call. Returns the time of its first fault, if it has one.
+    fn fire(
+        &mut self,
+        nemesis: &mut Nemesis,
+        call: SystemCall,
+        context: &NemesisContext,
+    ) -> Option<u64> {
+        let (at_us, fault) = nemesis.fire(Trigger::Call(call), context).unzip();
+
+        // Each kind of fault at each point is a coverage feature.
+        if call.sites != Sites::OTHER {
+            let feature = Digest(call.point).then(&fault.map(|fault| fault.kind()));
+            self.feedback.features.push((feature.0, context.time_us));
+        }
+        at_us
+    }
+
+    /// Removes all triggers that have not fired.
+    pub(super) fn disarm(&self) -> io::Result<()> {
+        nodes::calm()
+    }
+}
+
+// The engine and the supervisor do not depend on each other, but use the same bits.
+const _: () = assert!(
+    Sites::DISK.bits() == nodes::DISK
+        && Sites::PEER.bits() == nodes::PEER
+        && Sites::CLIENT.bits() == nodes::CLIENT
+        && Sites::TEAR.bits() == nodes::TEAR
+        && Sites::OTHER.bits() == nodes::OTHER
+);
+
+fn system_call(hit: &Hit) -> Option<SystemCall> {
+    Some(SystemCall {
+        lane: hit.trap.number,
+        node: node_on(hit.host)?,
+        peer: node_on(hit.peer),
+        point: hit.point,
+        sites: Sites::from_bits_retain(hit.site),
+    })
+}
+
+/// Returns the record from which a script can wait for the same call again.
+fn hold(hit: &Hit, call: &SystemCall, now_us: u64, fault_us: Option<u64>) -> Hold {
+    let gap_us = (hit.at_us - hit.previous_us).saturating_sub(1);
+    Hold {
+        node: call.node,
+        point: call.point,
+        at_us: now_us,
+        strikes_us: fault_us,
+        within_us: (
+            hit.at_us - gap_us.min(EARLY_MAX_US),
+            now_us + gap_us.clamp(LATE_US.0, LATE_US.1),
+        ),
+        is_after: hit.trap.is_after,
+        thread_us: hit.trap.thread_us,
+        connection_us: hit.trap.connection_us,
+    }
+}
+
+/// Describes a hold for the history: `hold a thread of n2 for 3 ms, before syncing wal/#.wal`.
+fn describe(hit: &Hit, call: &SystemCall) -> String {
+    let (node, Hit { trap, name, .. }) = (call.node, hit);
+    let what = if trap.thread_us > 0 {
+        "a thread"
+    } else {
+        "a connection"
+    };
+    let when = if trap.is_after { "after" } else { "before" };
+    let to = call
+        .peer
+        .map(|peer| format!(" to {peer}"))
+        .unwrap_or_default();
+    let time_ms = (trap.thread_us + trap.connection_us) / 1_000;
+
+    format!("hold {what} of {node} for {time_ms} ms, {when} {name}{to}")
+}
+
+fn trap_for_trigger(trigger: &CallTrigger) -> Trap {
+    let rule = match trigger.filter {
+        CallFilter::Rare {
+            sites,
+            silence_us,
+            odds,
+        } => Rule::Rare {
+            sites: sites.bits(),
+            silence_us,
+            odds,
+        },
+        CallFilter::Any { sites, mean_us } => Rule::Any {
+            sites: sites.bits(),
+            mean_us,
+        },
+        CallFilter::Successor { silence_us } => Rule::Successor { silence_us },
+        CallFilter::Burst {
+            point,
+            silence_us,
+            repeats,
+        } => Rule::Burst {
+            point,
+            silence_us,
+            repeats,
+        },
+    };
+
+    Trap {
+        number: trigger.lane,
+        rule,
+        spares: trigger.spares.map_or(hosts::NOWHERE, host_of_node),
+        is_after: trigger.is_after,
+        thread_us: trigger.thread_us,
+        connection_us: trigger.connection_us,
+    }
+}
+
+/// Returns the trap that repeats a hold.
+fn trap_for_hold(number: usize, hold: &Hold) -> Trap {
+    Trap {
+        number,
+        rule: Rule::Exact {
+            host: host_of_node(hold.node),
+            point: hold.point,
+            within_us: hold.within_us,
+        },
+        spares: hosts::NOWHERE,
+        is_after: hold.is_after,
+        thread_us: hold.thread_us,
+        connection_us: hold.connection_us,
+    }
+}
