@@ -11,7 +11,9 @@ pub(crate) fn shown(address: &str) -> String {
 /// add to their parent.
 pub(crate) fn shown_in_frames(sizes: &[(u32, u32)], page: &str) -> String {
     let page = page.replace('&', "&amp;").replace('"', "&quot;");
-    let mut frames = String::from("<!DOCTYPE html><meta charset=utf-8><body style='margin:0'>");
+    // A frame may append to the body before the next one is parsed. The `div` keeps all frames before such text.
+    let mut frames =
+        String::from("<!DOCTYPE html><meta charset=utf-8><body style='margin:0'><div>");
     for (width, height) in sizes {
         let style = format!("position:absolute;border:0;width:{width}px;height:{height}px");
         frames += &format!("<iframe style='{style}' srcdoc=\"{page}\"></iframe>");
@@ -21,7 +23,9 @@ pub(crate) fn shown_in_frames(sizes: &[(u32, u32)], page: &str) -> String {
     let path = folder.path().join("frame.html");
     std::fs::write(&path, frames).unwrap();
     let parent = shown(&format!("file://{}", path.display()));
-    let (_, added) = parent.rsplit_once("</iframe>").expect("the frames exist");
+    let (_, added) = parent
+        .rsplit_once("</iframe></div>")
+        .expect("the frames exist");
     added.to_owned()
 }
 
@@ -30,6 +34,10 @@ pub(crate) fn shown_in(is_dark: bool, address: &str) -> String {
     let profile = tempfile::tempdir().unwrap();
     let browser = Command::new("chromium")
         .args(["--headless", "--no-sandbox", "--disable-gpu", "--dump-dom"])
+        .args([
+            "--disable-background-networking",
+            "--disable-component-update",
+        ])
         .args([
             "--window-size=1400,900",
             "--virtual-time-budget=3000",
