@@ -39,7 +39,7 @@ fn main() {
 }
 
 fn succeeds(command: &str) -> bool {
-    let output = Command::new("sh").args(["-c", command]).output();
+    let output = Command::new("/bin/sh").args(["-c", command]).output();
     output.is_ok_and(|output| output.status.success())
 }
 

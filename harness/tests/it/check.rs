@@ -3,11 +3,12 @@
 use std::fs;
 use std::io::Read;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
+use rustix::process::Signal;
 use serde_json::json;
 
-use crate::invocation::{Ended, Place};
+use crate::invocation::{Ended, Place, send_signal};
 
 pub(crate) const WRITE: &str = r#"{"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"write","value":1}
@@ -196,9 +197,7 @@ fn ctrl_c_keeps_what_was_found() {
     let output = child.stdout.as_mut().unwrap();
     output.read_exact(&mut line).unwrap();
     assert_eq!(line, "✓ VALID".as_bytes());
-    let mut kill = Command::new("kill");
-    let sent = kill.args(["-INT", &child.id().to_string()]).status();
-    assert!(sent.unwrap().success());
+    send_signal(child.id(), Signal::INT);
     let ended = Ended::from(child.wait_with_output().unwrap());
     ended.with(130).says("1 valid (interrupted)");
 }
@@ -219,10 +218,7 @@ fn one_ctrl_c_ends_a_check_that_waits_for_input() {
         .read_exact(&mut [0; "✓".len()])
         .unwrap();
 
-    let sent = Command::new("kill")
-        .args(["-INT", &child.id().to_string()])
-        .status();
-    assert!(sent.unwrap().success());
+    send_signal(child.id(), Signal::INT);
     Ended::from(child.wait_with_output().unwrap())
         .with(130)
         .says("(interrupted)");

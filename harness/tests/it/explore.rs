@@ -111,7 +111,7 @@ fn checkpoints_and_shards_are_tied_to_the_content_of_the_executable() {
 
     let place = Place::new();
     let shell = |script: &str| {
-        let mut command = Command::new("sh");
+        let mut command = Command::new("/bin/sh");
         command.args(["-c", script, env!("CARGO_BIN_EXE_tribunal")]);
         Ended::from(command.current_dir(place.path()).output().unwrap())
     };

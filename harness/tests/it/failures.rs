@@ -68,7 +68,7 @@ pub(crate) fn kept(place: &Place, finding: &Json, files: &str) -> (String, Strin
         assert!(!file.is_empty(), "{name}");
     }
     let script = place.latest().join(&folder).join("replay.sh");
-    let mut shell = Command::new("sh");
+    let mut shell = Command::new("/bin/sh");
     shell.env("TRIBUNAL", env!("CARGO_BIN_EXE_tribunal"));
     assert_eq!(shell.arg(script).output().unwrap().status.code(), Some(1));
     let text = place.file(&format!("{folder}/README.txt"));

@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 use std::sync::LazyLock;
 use std::{env, fs};
 
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 /// The search path, with Python's real interpreter first. A version manager puts a shell script in its place, which
@@ -20,6 +21,12 @@ pub(crate) static PATH: LazyLock<OsString> = LazyLock::new(|| {
     let others = env::var_os("PATH").unwrap_or_default();
     env::join_paths(folder.into_iter().chain(env::split_paths(&others))).unwrap()
 });
+
+/// Sends a signal to a process that the test has started.
+pub(crate) fn send_signal(process: u32, signal: Signal) {
+    let pid = Pid::from_raw(process.try_into().unwrap()).unwrap();
+    kill_process(pid, signal).unwrap();
+}
 
 /// A directory in which the program is run.
 pub(crate) struct Place {

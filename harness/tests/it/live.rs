@@ -1,7 +1,8 @@
 //! Real processes on this machine. They are killed, paused and cut off, and must not lose what they acknowledged.
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
+use rustix::process::Signal;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 use tribunal::audit::{Kill, SystemUnderTest};
@@ -10,7 +11,7 @@ use tribunal_histories::NodeId;
 use tribunal_protocols::registry::implementation_of;
 
 use crate::audit::says;
-use crate::invocation::Place;
+use crate::invocation::{Place, send_signal};
 
 /// Runs three nodes for six seconds with these flags, and requires this exit code. Returns the totals.
 fn live(flags: &str, code: i32) -> Json {
@@ -44,12 +45,6 @@ fn an_answer_before_commit_is_caught() {
     live(&format!("--workload append --nemesis partition {seeds}"), 0);
 }
 
-fn signal(name: &str, process: u32) {
-    let mut kill = Command::new("kill");
-    let sent = kill.args([name, &process.to_string()]).status();
-    assert!(sent.unwrap().success());
-}
-
 #[test]
 fn a_run_that_is_told_to_stop_keeps_what_was_found() {
     let place = Place::new();
@@ -60,7 +55,7 @@ fn a_run_that_is_told_to_stop_keeps_what_was_found() {
     while !log.metadata().is_ok_and(|log| log.len() > 4_000) {
         std::thread::yield_now();
     }
-    signal("-INT", run.id());
+    send_signal(run.id(), Signal::INT);
     assert_eq!(run.wait().unwrap().code(), Some(130));
     says(&place.file("verdict.json"), &["the run was stopped early"]);
     says(&place.file("live/0/history.jsonl"), &["\"ok\""]);
@@ -89,7 +84,7 @@ fn a_node_that_nobody_killed_is_found_and_can_be_restarted() {
     let directory = TempDir::new().unwrap();
     let mut cluster = cluster(&directory, env!("CARGO_BIN_EXE_tribunal")).unwrap();
     let node = NodeId(1);
-    signal("-KILL", cluster.process_id(node).unwrap());
+    send_signal(cluster.process_id(node).unwrap(), Signal::KILL);
     while cluster.exited().is_empty() {
         cluster.look_after();
         std::thread::yield_now();

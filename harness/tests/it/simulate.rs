@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
+use rustix::process::Signal;
 use serde_json::json;
 
-use crate::invocation::Place;
+use crate::invocation::{Place, send_signal};
 
 #[test]
 fn a_correct_cluster_is_valid_and_says_what_was_tested() {
@@ -106,7 +107,7 @@ fn files_that_cannot_be_written_end_with_74() {
 #[cfg(unix)]
 #[test]
 fn an_interrupt_and_a_request_to_terminate_keep_what_was_found() {
-    for signal in ["-INT", "-TERM"] {
+    for signal in [Signal::INT, Signal::TERM] {
         let place = Place::new();
         let simulate = "simulate --seeds 0.. --budget 10m --runtime plain --message-format json";
         let mut command = place.command(simulate);
@@ -115,9 +116,7 @@ fn an_interrupt_and_a_request_to_terminate_keep_what_was_found() {
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let seen = lines.by_ref().take(5).map(Result::unwrap).count();
         assert_eq!(seen, 5);
-        let mut kill = Command::new("kill");
-        let sent = kill.args([signal, &child.id().to_string()]).status();
-        assert!(sent.unwrap().success());
+        send_signal(child.id(), signal);
         let rest: Vec<String> = lines.map(Result::unwrap).collect();
         assert_eq!(child.wait().unwrap().code(), Some(130));
         assert!(rest.last().unwrap().contains("\"finish\":\"interrupted\""));
