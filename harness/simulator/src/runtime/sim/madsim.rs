@@ -22,8 +22,9 @@ use madsim::runtime::{NodeHandle, Runtime};
 use tribunal_histories::{Cause, NodeId};
 use tribunal_protocols::any::{Action, AnyNode};
 
+use super::driver::{DriverAction, Scheduler};
 use super::ending::End;
-use super::simulation::{DriverAction, Scheduler, Simulation};
+use super::simulation::Simulation;
 use crate::runtime::env::{Env, HostTurn, host};
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

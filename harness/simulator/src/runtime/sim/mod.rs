@@ -4,20 +4,15 @@
 //! There are two ways to run it, with the same steps: [`plain`] is a loop, and [`madsim`](mod@madsim) has a task for
 //! each node. `scripted` replays the steps of a `Cluster` with nodes under madsim.
 
-mod clients;
+mod driver;
 mod echoes;
 mod ending;
 mod event_queue;
-mod faults;
-mod guided;
 mod network;
 mod node_clock;
 mod pace;
-mod patience;
 mod run_observer;
 mod settings;
-mod settling;
-mod sim_node;
 mod simulation;
 mod standstill;
 
@@ -27,18 +22,17 @@ pub mod plain;
 #[cfg(madsim)]
 pub mod scripted;
 
+pub(crate) use driver::Scheduler;
 pub(crate) use echoes::Echoes;
 pub use ending::{End, Unanswered};
 pub use event_queue::Choice;
 pub use pace::Pace;
 pub(crate) use pace::USUAL_US;
-pub(crate) use patience::longest_wait_us;
 pub use run_observer::RunObserver;
 pub(crate) use settings::SYNC_MAX_US;
 pub use settings::Settings;
-pub(crate) use settling::Settling;
-pub(crate) use simulation::Scheduler;
 pub use simulation::Simulation;
+pub(crate) use simulation::{Settling, longest_wait_us};
 pub(crate) use standstill::TURNS_MAX;
 pub use tribunal_engine::judge::RunStats;
 

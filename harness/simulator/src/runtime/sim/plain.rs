@@ -3,8 +3,9 @@
 use tribunal_histories::Cause;
 use tribunal_protocols::any::Action;
 
+use super::driver::{DriverAction, Scheduler};
 use super::ending::End;
-use super::simulation::{DriverAction, Scheduler, Simulation};
+use super::simulation::Simulation;
 
 /// Runs a cluster to its end. The run also ends when `stop` returns true, which is called now and then.
 pub fn run(cluster: &mut Simulation, stop: &dyn Fn() -> bool) -> End {

@@ -11,9 +11,9 @@ use tribunal_protocols::any::{Action, AnyDatum, AnyInput, AnyNode, Nodes};
 use tribunal_protocols::cluster::{Observer, Packet, Setup, SyncMode};
 use tribunal_protocols::{Address, Cluster, CrashLoss, Step};
 
+use super::driver::{DriverAction, Scheduler};
 use super::ending::End;
 use super::madsim::run_scheduler;
-use super::simulation::{DriverAction, Scheduler};
 use crate::runtime::env::HostTurn;
 
 /// A step of the script is not possible, because the nodes behaved differently from those for which it was written.

@@ -6,8 +6,9 @@ use tribunal_histories::{Cause, NodeId};
 use tribunal_protocols::any::{Action, AnyInput};
 use tribunal_protocols::cluster::{Body, Packet};
 
-use super::echoes::Kept;
-use super::simulation::{NodeEvent, SimEvent, Simulation};
+use super::Simulation;
+use super::events::{NodeEvent, SimEvent};
+use crate::runtime::sim::echoes::Kept;
 
 impl Simulation {
     /// Begins a step with the kind of a node's input.

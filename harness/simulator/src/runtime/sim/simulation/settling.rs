@@ -10,9 +10,10 @@ use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{CrashLoss, Step};
 
-use super::ending::End;
-use super::simulation::{SimEvent, Simulation};
+use super::Simulation;
+use super::events::SimEvent;
 use crate::conditions::NOT_YET;
+use crate::runtime::sim::ending::End;
 
 /// The number of further checks that a leader must outlast.
 const STABLE_CHECKS: u32 = 2;

@@ -9,6 +9,14 @@
 //!
 //! There are two drivers, the plain loop and the madsim runtime. A seed gives the same steps with both.
 
+mod clients;
+mod events;
+mod faults;
+mod guided;
+mod patience;
+mod settling;
+mod sim_node;
+
 use std::collections::VecDeque;
 
 use tribunal_engine::evidence::{Effect, Evidence};
@@ -20,8 +28,13 @@ use tribunal_protocols::cluster::{Observer, Packet, Setup, fold_delivery};
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{Address, CrashLoss, Step};
 
+use self::clients::SimClients;
+use self::events::{NodeEvent, SimEvent};
+pub(crate) use self::patience::longest_wait_us;
+pub(crate) use self::settling::Settling;
+use self::sim_node::{ArmedTimer, SimNode};
 use super::RunStats;
-use super::clients::SimClients;
+use super::driver::{DriverAction, Scheduler};
 use super::echoes::Echoes;
 use super::ending::{End, Unanswered};
 use super::event_queue::EventQueue;
@@ -29,80 +42,8 @@ use super::network::SimNetwork;
 use super::pace::Pace;
 use super::run_observer::RunObserver;
 use super::settings::Settings;
-use super::settling::Settling;
-use super::sim_node::{ArmedTimer, SimNode};
 use super::standstill::Standstill;
 use crate::runtime::env::HostTurn;
-
-/// Decides what happens next, and owns the nodes: a simulated cluster, or a script.
-pub(crate) trait Scheduler {
-    /// Returns the time of the last event, in nanoseconds from the start of the run.
-    fn now_ns(&self) -> u64;
-
-    /// Returns a node with its disk.
-    fn node(&mut self, node: NodeId) -> &mut dyn AnyNode;
-
-    /// Carries out what a node asked for, in order, and shows the node to the observer.
-    fn perform(&mut self, node: NodeId, cause: Cause, actions: &mut Vec<Action>);
-
-    /// Returns what the driver has to do next.
-    fn next_action(&mut self) -> DriverAction;
-
-    /// Ends the run early, at a point where it [may](DriverAction::MayStop) end.
-    fn stop(&mut self) {}
-}
-
-/// What a driver has to do next.
-pub(crate) enum DriverAction {
-    /// Start a node from its disk.
-    Boot(NodeId),
-    /// Give a node its next turn.
-    HostTurn(NodeId, HostTurn),
-    /// The node has crashed: discard the task that runs it.
-    #[cfg_attr(
-        not(madsim),
-        allow(dead_code, reason = "only a node under madsim has tasks to end")
-    )]
-    Kill(NodeId),
-    /// Call [`stop`](Scheduler::stop) if the run should end early. Then ask again.
-    MayStop,
-    /// Nothing: the run is over.
-    Done(End),
-}
-
-/// An event in the queue.
-pub(super) enum SimEvent {
-    Node(NodeId, NodeEvent),
-    /// A packet arrives at a client.
-    Response(Packet),
-    /// It is time to ask the generator for operations.
-    NextOperation,
-    /// A client sends an operation again, unless it was sent again in the meantime.
-    Retry {
-        token: u64,
-        attempt: u32,
-    },
-    /// A client gives up an operation.
-    GiveUp {
-        token: u64,
-    },
-    /// It is time to ask the nemesis for faults.
-    NextFault,
-    /// It is time to check whether the idle cluster has settled.
-    CheckSettled,
-}
-
-/// An event for a node. If the node is paused, the event waits.
-pub(super) enum NodeEvent {
-    Packet(Packet),
-    /// The [timer](super::sim_node::ArmedTimer) with this generation fires.
-    Timer(u64),
-    /// A sync has ended, which brought `writes` writes to the disk.
-    Synced {
-        sync: u64,
-        writes: usize,
-    },
-}
 
 /// A simulated cluster.
 pub struct Simulation {
@@ -120,24 +61,24 @@ pub struct Simulation {
     pub(crate) lines: Option<Vec<TraceLine>>,
     pub(crate) settings: Settings,
     pub(crate) orchestrator: Orchestrator,
-    pub(super) protocol: &'static dyn Implementation,
+    protocol: &'static dyn Implementation,
     /// The number of nodes that are members from the beginning.
-    pub(super) initial_members: usize,
-    pub(super) queue: EventQueue<SimEvent>,
-    pub(super) network: SimNetwork,
-    pub(super) sim_nodes: Vec<SimNode>,
-    pub(super) clients: SimClients,
+    initial_members: usize,
+    queue: EventQueue<SimEvent>,
+    network: SimNetwork,
+    sim_nodes: Vec<SimNode>,
+    clients: SimClients,
     /// How many nodes have been killed.
-    pub(super) kills: u64,
+    kills: u64,
     /// What crashes have done to the disks.
-    pub(super) disk_effects: Evidence,
+    disk_effects: Evidence,
     pub(super) nodes: Nodes,
-    pub(super) driver_actions: VecDeque<DriverAction>,
-    pub(super) end: Option<End>,
+    driver_actions: VecDeque<DriverAction>,
+    end: Option<End>,
     /// Set if the node has to crash after its current turn: what its disk loses.
     crash_after_turn: Option<CrashLoss>,
     /// Messages of nodes to themselves. They arrive before anything else happens.
-    pub(super) loopback: VecDeque<(NodeId, Packet)>,
+    loopback: VecDeque<(NodeId, Packet)>,
     /// A reused buffer for the messages of a turn.
     sent: Vec<MessageView>,
     /// After how many events the run may be stopped next.
@@ -149,8 +90,8 @@ pub struct Simulation {
     /// show which came first.
     turn_ns: u64,
     /// The longest duration of any timer so far.
-    pub(super) longest_timer_us: u64,
-    /// The situations that nodes were in, if the run is guided.
+    longest_timer_us: u64,
+    /// The coverage so far, if the run is guided.
     pub(crate) step_coverage: Option<StepCoverage>,
     /// The old messages of a guided run, until the faults end.
     pub(crate) echoes: Option<Echoes>,
@@ -161,7 +102,7 @@ pub struct Simulation {
     /// The operations that need not be answered even then.
     pub(crate) optional: &'static [&'static str],
     /// When the nemesis will be asked next.
-    pub(super) next_fault_ns: Option<u64>,
+    next_fault_ns: Option<u64>,
 }
 
 /// After a run was cut short, within how many events the cluster must answer the final operations (or within

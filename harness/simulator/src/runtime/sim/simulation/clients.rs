@@ -21,8 +21,9 @@ use tribunal_protocols::contract::{ClientId, Reply};
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{Address, Step};
 
-use super::ending::{End, Unanswered};
-use super::simulation::{SimEvent, Simulation};
+use super::Simulation;
+use super::events::SimEvent;
+use crate::runtime::sim::ending::{End, Unanswered};
 
 /// An operation in flight.
 struct OpenOperation {

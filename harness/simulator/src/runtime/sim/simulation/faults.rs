@@ -10,9 +10,10 @@ use tribunal_histories::{NodeId, Role};
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{CrashLoss, Step};
 
-use super::settings::SYNC_MAX_US;
+use super::Simulation;
+use super::events::SimEvent;
 use super::sim_node::SimNode;
-use super::simulation::{SimEvent, Simulation};
+use crate::runtime::sim::settings::SYNC_MAX_US;
 
 /// One in this many kills happens in the middle of a step.
 const CUT_SHORT_ONE_IN: u64 = 4;

@@ -12,8 +12,8 @@ use tribunal_protocols::CrashLoss;
 use tribunal_protocols::any::Action;
 use tribunal_protocols::cluster::Setup;
 
-use super::plain::carry_out;
-use super::{Scheduler, Settings, Simulation};
+use crate::runtime::sim::plain::carry_out;
+use crate::runtime::sim::{Scheduler, Settings, Simulation};
 
 /// How long to wait for an answer, in microseconds. If the cluster has a timer of more than half of this, twice that
 /// timer counts.

@@ -10,8 +10,10 @@ use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_protocols::{CrashLoss, Step, TimerRange};
 
-use super::node_clock::NodeClock;
-use super::simulation::{DriverAction, NodeEvent, Scheduler, SimEvent, Simulation};
+use super::Simulation;
+use super::events::{NodeEvent, SimEvent};
+use crate::runtime::sim::driver::{DriverAction, Scheduler};
+use crate::runtime::sim::node_clock::NodeClock;
 
 /// A hundred years, the longest duration of a timer.
 const LONGEST_NS: u64 = 100 * 365 * 24 * 3_600 * 1_000_000_000;
