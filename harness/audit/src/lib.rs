@@ -7,10 +7,14 @@
 //! | `live` | a built-in protocol, as real processes |
 //! | `world` | a server or a Maelstrom program in virtual time |
 //!
+//! They are built on two layers: `config` is the description of a subject, and `platform` has processes, networks,
+//! disks and containers.
+//!
 //! Audits need Linux. On other systems, `unsupported/` replaces the modules that would not compile.
 //!
-//! This crate is an implementation detail of `tribunal`. Use that instead.
+//! This crate is internal: only the items that `tribunal` re-exports are stable.
 
+#![allow(missing_docs, reason = "the crate is internal")]
 #![cfg_attr(
     not(target_os = "linux"),
     allow(dead_code, unused_imports, reason = "audits of servers are left out")
@@ -18,34 +22,23 @@
 
 mod command;
 mod compat;
-#[doc(hidden)]
+#[cfg_attr(not(target_os = "linux"), path = "unsupported/config.rs")]
+mod config;
 pub mod embedded;
 mod ending;
-#[cfg_attr(not(target_os = "linux"), path = "unsupported/folder.rs")]
-mod folder;
-#[cfg(target_os = "linux")]
-mod image;
 pub mod live;
-#[doc(hidden)]
 pub mod maelstrom;
 mod output;
-#[cfg_attr(not(target_os = "linux"), path = "unsupported/pinned.rs")]
-mod pinned;
+#[cfg_attr(not(target_os = "linux"), path = "unsupported/platform.rs")]
+mod platform;
 mod protobuf;
-#[cfg_attr(not(target_os = "linux"), path = "unsupported/quiescence.rs")]
-mod quiescence;
 pub mod relay;
-#[doc(hidden)]
 #[cfg_attr(not(target_os = "linux"), path = "unsupported/server.rs")]
 pub mod server;
 mod time;
-#[doc(hidden)]
 pub mod timeline;
-#[doc(hidden)]
 pub mod world;
 
-#[doc(hidden)]
 pub use ending::AVAILABILITY;
 pub use ending::Availability;
-#[doc(hidden)]
 pub use time::Time;

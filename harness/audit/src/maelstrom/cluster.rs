@@ -4,7 +4,7 @@
 //! for each moment and watches the nodes in the meantime ([`real_time`](super::real_time)).
 //!
 //! In a stepped run, nothing waits. A node gets a message and handles it until it is idle
-//! ([`quiescence`](crate::quiescence)). The messages that it wrote get latencies from the seed. Then the earliest of
+//! ([`quiescence`](crate::platform::quiescence)). The messages that it wrote get latencies from the seed. Then the earliest of
 //! all messages in flight is delivered. So the seed decides the order of all messages, and a second of simulated time
 //! takes only as long as the programs need for what happens in it. If the answers of a program depend only on its
 //! input, it does the same in every run of a seed.

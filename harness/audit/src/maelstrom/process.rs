@@ -21,7 +21,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tribunal_virtual_time::hosts::{self, Host};
 
 use super::violation::NodeProblem;
-use crate::quiescence::{ProgramActivity, QuiescenceProbe};
+use crate::platform::quiescence::{ProgramActivity, QuiescenceProbe};
 
 /// How long a starting process may take at least. Maelstrom gives it the same time to answer `init`.
 pub(super) const START: Duration = Duration::from_secs(10);

@@ -18,7 +18,7 @@ use super::members::Node;
 use super::message::Endpoint;
 use super::process::{LINES_MAX, START, check_output};
 use super::violation::NodeProblem;
-use crate::quiescence::ProgramActivity;
+use crate::platform::quiescence::ProgramActivity;
 
 /// How long a program may run without answering `init`. This is longer than for a program that does nothing, because an
 /// interpreter on a busy machine may need the time.

@@ -17,7 +17,7 @@ use super::process::NodeProcess;
 use super::script::recorded;
 use super::setup::WorldSetup;
 use super::world::MaelstromWorld;
-use crate::pinned::Pinned;
+use crate::platform::pinned::Pinned;
 use crate::world::{as_scripted, keep_script};
 
 /// Makes and judges a run. Its world is kept for a closer look at the run.

@@ -20,7 +20,7 @@ use super::narrative;
 use super::setup::{Config, WorldSetup};
 use super::step::Step;
 use super::world::MaelstromWorld;
-use crate::pinned::Pinned;
+use crate::platform::pinned::Pinned;
 
 /// The name of this kind of subject in traces and fingerprints.
 pub const SUBJECT: &str = "maelstrom";

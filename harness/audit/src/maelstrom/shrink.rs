@@ -20,7 +20,7 @@ use super::script::{ScriptError, recorded, setup_of};
 use super::setup::WorldSetup;
 use super::step::Step;
 use super::world::MaelstromWorld;
-use crate::pinned::Pinned;
+use crate::platform::pinned::Pinned;
 
 /// If more deliveries than this are needed at the end, the nodes will never stop sending.
 const DELIVERIES_MAX: usize = 5_000;

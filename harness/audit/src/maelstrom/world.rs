@@ -23,7 +23,7 @@ use super::service::Services;
 use super::setup::WorldSetup;
 use super::step::Step;
 use crate::Time;
-use crate::world::host_of_node;
+use crate::platform::hosts::host_of_node;
 use clients::Client;
 use nodes::Program;
 

@@ -3,16 +3,20 @@
 //! Each run leaves them in its folder, `nodes/SEED/faults.json`, with their times in microseconds:
 //!
 //! ```text
-//! [[607114, {"Kill": {"nodes": [1], "loss": "Nothing"}}], [2839007, {"Restart": {"nodes": [1]}}]]
+//! {"version": 2, "faults": [[607114, {"Pause": {"nodes": [1]}}], [2839007, {"Resume": {"nodes": [1]}}]]}
 //! ```
+//!
+//! A file of version 1 is only the list.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
 use tribunal_engine::nemesis::{Fault, Selection};
+use tribunal_engine::stored::Version;
 use tribunal_histories::NodeId;
 
-use super::config::claims::register_named;
+use crate::config::claims::register_named;
 
 /// The faults of an earlier run.
 #[derive(Clone, Debug)]
@@ -25,9 +29,27 @@ pub struct EarlierFaults {
 
 const FILE: &str = "faults.json";
 
+#[derive(Serialize, Deserialize)]
+struct FaultsFile {
+    #[serde(default)]
+    version: Version<2>,
+    faults: Vec<(u64, Fault)>,
+}
+
+fn parse(text: &str) -> serde_json::Result<Vec<(u64, Fault)>> {
+    if text.trim_start().starts_with('[') {
+        return serde_json::from_str(text);
+    }
+    serde_json::from_str(text).map(|file: FaultsFile| file.faults)
+}
+
 /// Saves the faults of a run in its folder.
 pub(super) fn keep(folder: &Path, faults: &[(u64, Fault)]) {
-    let text = serde_json::to_vec(faults).unwrap_or_default();
+    let file = FaultsFile {
+        version: Version,
+        faults: faults.to_vec(),
+    };
+    let text = serde_json::to_vec(&file).unwrap_or_default();
     // Only `--schedule-from` needs the file, and reports it if it is missing.
     let _ = fs::write(folder.join(FILE), text);
 }
@@ -47,7 +69,7 @@ impl EarlierFaults {
         })?;
         let wrong = |error: String| format!("{}: {error}", path.display());
         let text = fs::read_to_string(&path).map_err(|error| wrong(error.to_string()))?;
-        let faults = serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+        let faults = parse(&text).map_err(|error| wrong(error.to_string()))?;
         let run = run.to_owned();
         Ok(Self { run, faults })
     }
@@ -116,4 +138,25 @@ fn file_of(run: &Path) -> Option<PathBuf> {
     seeds
         .min_by_key(|(seed, _)| (Some(*seed) != failing, *seed))
         .map(|(_, file)| file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_versions_are_read_and_a_newer_one_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let read = || EarlierFaults::of(folder.path()).map(|earlier| earlier.faults);
+        let faults = [(7, Fault::Heal)];
+
+        keep(folder.path(), &faults);
+        assert_eq!(read().unwrap(), faults);
+
+        fs::write(folder.path().join(FILE), r#"[[7, "Heal"]]"#).unwrap();
+        assert_eq!(read().unwrap(), faults);
+
+        fs::write(folder.path().join(FILE), r#"{"version": 3, "faults": []}"#).unwrap();
+        assert!(read().unwrap_err().contains("format version 3"));
+    }
 }

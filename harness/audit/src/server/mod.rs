@@ -2,15 +2,8 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `config` | reads and validates the subject file, and fills in its placeholders |
-//! | `compose` | reads a Compose file in place of a subject file |
-//! | `container` | the root folder of a node with an image |
 //! | `assertions` | receives the assertions inside programs |
-//! | `test_template` | finds test commands, and chooses those of a run |
-//! | `process` | starts, watches and kills processes, and sets their clocks |
-//! | `network` | gives nodes addresses, and partitions and disturbs their links |
-//! | `disk` | disks that lose unsynced changes, slow down, fill up or fail |
-//! | `namespaces` | restarts the audit in its own Linux namespaces |
+//! | `codec` | the protocol between the audit and its clients |
 //! | `plugins` | the user's own faults, workloads, models and checkers |
 //! | `client` | the built-in client for HTTP and Redis |
 //! | `cluster` | the running nodes and clients, as a `SystemUnderTest` |
@@ -26,38 +19,39 @@
 mod assertions;
 mod client;
 mod cluster;
+mod codec;
 mod command;
-mod compose;
-mod config;
-mod container;
-mod disk;
+mod controls;
 mod earlier_faults;
+mod failure;
 mod judge;
 mod logs;
-mod namespaces;
-mod network;
 mod plan;
 mod plugins;
-mod process;
 mod run;
 pub mod self_test;
 mod subject;
-mod test_template;
 
-pub use client::{CLIENT, run_client};
-pub use cluster::codec::operations;
-pub use config::built_in;
-pub use config::claims::{claimed, needs_disks, register_named};
-pub use config::layout::Choices;
-pub use config::settings::Settings;
-pub use earlier_faults::EarlierFaults;
-pub use namespaces::{
+use tribunal_report::exit::Failure;
+
+pub use self::client::{CLIENT, run_client};
+pub use self::earlier_faults::EarlierFaults;
+pub use self::failure::PROCESSES;
+pub use self::plan::{Plan, SearchOptions, Technique};
+pub use crate::config::built_in;
+pub use crate::config::claims::{claimed, needs_disks, register_named};
+pub use crate::config::network_kind::NetworkKind;
+pub use crate::config::operations::operations;
+pub use crate::config::settings::Settings;
+pub use crate::config::settings::layout::Choices;
+pub use crate::config::topology::NODES_MAX;
+use crate::platform::image::load_images;
+pub use crate::platform::namespaces::{
     TRIAL, enter, entered_because, has_disks, has_namespaces, inside, try_namespaces,
 };
-pub use network::NetworkKind;
-pub use plan::{Plan, SearchOptions, Technique};
-pub use process::clock::has_clocks;
-pub use process::failure::PROCESSES;
+pub use crate::platform::process::clock::has_clocks;
 
-/// The maximum number of nodes in a cluster.
-pub const NODES_MAX: usize = 16;
+/// Applies the choices of the command line to a subject, and loads its images and test templates.
+pub fn prepare(settings: &mut Settings, choices: Choices) -> Result<(), Failure> {
+    settings.prepare(choices, load_images)
+}

@@ -16,10 +16,10 @@ use tribunal_histories::{EventRecord, Kind};
 use super::assertions::Received;
 use super::cluster::Cluster;
 use super::earlier_faults;
+use super::failure::{Crash, failed};
 use super::logs::lines::LogLengths;
-use super::network::addresses::Addresses;
 use super::plan::Plan;
-use super::process::failure::{Crash, failed};
+use crate::config::topology::Addresses;
 use crate::ending::ending;
 use crate::world::{as_scripted, keep_script};
 

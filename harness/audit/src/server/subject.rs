@@ -11,9 +11,9 @@ use tribunal_engine::subject::{
 use tribunal_engine::timeline::Timeline;
 use tribunal_histories::NodeId;
 
+use super::failure::PROCESSES;
 use super::judge::judge;
 use super::plan::Plan;
-use super::process::failure::PROCESSES;
 use super::run::{EndedRun, make};
 use crate::ending::logs_in;
 use crate::world::JudgedApart;

@@ -12,7 +12,7 @@ use tribunal_virtual_time::journal::{self, Entry};
 
 use super::describe::Decoder;
 use super::heartbeats::{self, Sent};
-use crate::world::node_on;
+use crate::platform::hosts::node_on;
 
 /// A message that takes longer than this is delayed. Ten times as much as without faults.
 const PROMPT_NS: i64 = 5_000_000;

@@ -1,9 +1,9 @@
 //! Only Linux lets a thread choose its processor. Elsewhere, pinning does nothing.
 
-pub(super) struct Pinned;
+pub(crate) struct Pinned;
 
 impl Pinned {
-    pub(super) fn to_one_processor() -> Self {
+    pub(crate) fn to_one_processor() -> Self {
         Self
     }
 }

@@ -1,14 +1,8 @@
 //! What remains of audits of servers outside Linux: the lists that `tribunal list` prints, and probes that say no.
 
-#[path = "../server/config/built_in.rs"]
-pub mod built_in;
-#[path = "../server/cluster/codec.rs"]
-mod codec;
-#[path = "../server/network/kind.rs"]
-mod kind;
-
-pub use codec::operations;
-pub use kind::NetworkKind;
+pub use crate::config::built_in;
+pub use crate::config::network_kind::NetworkKind;
+pub use crate::config::operations::operations;
 
 pub const TRIAL: &str = "try-namespaces";
 

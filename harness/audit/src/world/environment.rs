@@ -9,43 +9,7 @@ use tribunal_histories::SortedMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The variables whose values are recorded, besides those that begin with `LC_` or `TRIBUNAL_`. Runtimes read them, and
-/// they hold no secrets.
-const PUBLIC: &[&str] = &[
-    "GODEBUG",
-    "GOGC",
-    "GOMAXPROCS",
-    "HOME",
-    "HOSTNAME",
-    "JAVA_HOME",
-    "LANG",
-    "LANGUAGE",
-    "LD_LIBRARY_PATH",
-    "LD_PRELOAD",
-    "LOCPATH",
-    "LOGNAME",
-    "NO_COLOR",
-    "PATH",
-    "PYENV_ROOT",
-    "PYENV_VERSION",
-    "PYTHONDONTWRITEBYTECODE",
-    "PYTHONHASHSEED",
-    "PYTHONHOME",
-    "PYTHONIOENCODING",
-    "PYTHONPATH",
-    "PYTHONUNBUFFERED",
-    "PYTHONUTF8",
-    "RUST_BACKTRACE",
-    "SHELL",
-    "SSL_CERT_DIR",
-    "SSL_CERT_FILE",
-    "TZ",
-    "USER",
-    "VIRTUAL_ENV",
-];
-
-/// The beginning of the variables that stand for this program's flags.
-pub(super) const OWN: &str = "TRIBUNAL_";
+use crate::config::environment::is_recorded;
 
 pub(super) type Variables = SortedMap<String, String>;
 
@@ -58,11 +22,6 @@ enum Recorded {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Environment(SortedMap<String, Recorded>);
-
-/// Returns whether a run stores the value of a variable.
-pub(crate) fn is_recorded(name: &str) -> bool {
-    PUBLIC.contains(&name) || name.starts_with("LC_") || name.starts_with(OWN)
-}
 
 impl Environment {
     pub(super) fn record(variables: Variables) -> Self {

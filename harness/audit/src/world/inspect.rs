@@ -18,9 +18,9 @@ use tribunal_virtual_time::hosts::Host;
 use tribunal_virtual_time::inspection::{At, CODE, Inspection, Notice, Target};
 use tribunal_virtual_time::{Ending, Outcome};
 
-use super::places::{host_of_node, node_on};
 use super::recipe::Recipe;
 use super::replay::{in_scratch, refusal, timeline};
+use crate::platform::hosts::{host_of_node, node_on};
 
 /// When to stop a replay, and what to do there.
 #[derive(Clone, Copy, Debug)]

@@ -13,7 +13,6 @@ mod inputs;
 mod inspect;
 mod moved;
 mod outcomes;
-mod places;
 mod processes;
 mod recipe;
 mod replay;
@@ -37,11 +36,9 @@ use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
-pub(crate) use environment::is_recorded;
 pub use inner::{JudgedApart, inner_run, is_in_world};
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
-pub(crate) use places::{host_of_clients, host_of_node, node_on};
 pub use processes::can_run_worlds;
 use processes::live;
 use recipe::Recipe;
@@ -155,6 +152,12 @@ impl<E: Subject> InVirtualTime<E> {
         self.folder.join(format!("{seed}-smaller"))
     }
 
+    /// Runs a seed in its own folder.
+    fn run_with(&self, seed: u64, extras: Extras<'_>, stop: &dyn Fn() -> bool) -> Observed {
+        let lived = self.live(seed, extras, &self.folder, stop);
+        lived.unwrap_or_else(|why| outcomes::none(seed, why).run)
+    }
+
     /// Runs a world whose folder is in `parent`, and has the run judged. The error says why there is no verdict.
     fn live(
         &self,
@@ -234,8 +237,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         drop(folders);
         let _turn = folder.lock();
 
-        let lived = self.live(seed, Extras::default(), &self.folder, stop);
-        lived.unwrap_or_else(|why| outcomes::none(seed, why).run)
+        self.run_with(seed, Extras::default(), stop)
     }
 
     fn corpus(&self) -> Corpus {

@@ -10,12 +10,12 @@ use tribunal_histories::Digest;
 use tribunal_virtual_time::{Ending, Outcome};
 
 use super::inner::INSIDE;
-use super::outcomes::JudgedRun;
+use super::outcomes::{self, JudgedRun};
 use super::recipe::Recipe;
 use super::script::second_part_after;
-use super::{outcomes, snapshots};
+use super::snapshots;
 use crate::embedded;
-use crate::pinned::Pinned;
+use crate::platform::pinned::Pinned;
 
 /// The ending of a world whose run was complete.
 const COMPLETE: Ending = Ending::Exited { code: 0, signal: 0 };

@@ -13,12 +13,13 @@ use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Branch, Ending, Outcome, World};
 
-use super::environment::{Environment, OWN};
+use super::environment::Environment;
 use super::inner::INSIDE;
 use super::inputs;
 use super::moved::Moved;
 use super::script::GIVEN;
-use crate::folder::open_disk;
+use crate::config::environment::OWN;
+use crate::platform::folder::open_disk;
 use crate::timeline::JOURNAL;
 use tribunal_engine::script::Script;
 
@@ -128,7 +129,7 @@ fn environment() -> SortedMap<String, String> {
         Some((name.into_string().ok()?, value.into_string().ok()?))
     });
     #[cfg(target_os = "linux")]
-    let variables = variables.chain(crate::image::variable());
+    let variables = variables.chain(crate::platform::image::variable());
     variables.filter(|(name, _)| is_wanted(name)).collect()
 }
 
@@ -211,7 +212,8 @@ impl Recipe {
         #[cfg(target_os = "linux")]
         {
             let variables = recipe.variables.restore(&SortedMap::new());
-            let images = crate::image::restore(&variables, &|path| recipe.moved.now(path));
+            let images =
+                crate::platform::image::restore(&variables, &|path| recipe.moved.now(path));
             recipe
                 .moved
                 .0

@@ -10,9 +10,9 @@ use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};
 
 use super::outcomes::{self, JudgedRun};
-use super::places::node_on;
 use super::processes::{LOG, live};
 use super::recipe::Recipe;
+use crate::platform::hosts::node_on;
 use crate::timeline;
 
 /// A run that was repeated.

@@ -16,7 +16,7 @@ use super::super::violation::NodeProblem;
 use super::{EarlyEnd, MaelstromWorld};
 use crate::Time;
 use crate::output::{cannot_start, end_of_log, shown};
-use crate::world::host_of_node;
+use crate::platform::hosts::host_of_node;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Progress {

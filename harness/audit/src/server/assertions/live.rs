@@ -13,7 +13,7 @@ use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::io::Errno;
 use tribunal_histories::{NodeId, SortedMap};
 
-use super::MESSAGES;
+use crate::platform::container::MESSAGES;
 
 /// The channels of a run in real time.
 pub(super) struct LiveFiles {

@@ -20,12 +20,10 @@ use tribunal_virtual_time::hosts::NOWHERE;
 
 use self::live::LiveFiles;
 pub(super) use self::messages::{Failed, Received};
-use super::process::program::ProgramStart;
 use crate::Time;
-use crate::world::{host_of_node, node_on};
-
-pub(super) const MESSAGES: &str = "sdk.jsonl";
-pub(super) const CHANNEL_IN_CONTAINER: &str = "/.tribunal";
+use crate::platform::container::MESSAGES;
+use crate::platform::hosts::{host_of_node, node_on};
+use crate::platform::process::program::ProgramStart;
 
 /// The names in the folder of a run: the channels of all nodes, their lines, and the results of the run's assertions.
 const CHANNELS: &str = "sdk";

@@ -7,11 +7,11 @@ use std::net::TcpStream;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tribunal_histories::Value;
 
-use super::reply::Reply;
-use super::request::{Placeholders, is_of_operation};
-use crate::server::config::client::ClientTable;
-use crate::server::config::error::CommandLine;
-use crate::server::config::template::replace_placeholders;
+use super::request::Placeholders;
+use crate::config::error::CommandLine;
+use crate::config::placeholders::{is_of_operation, replace_placeholders};
+use crate::config::reply::Reply;
+use crate::config::tables::client::ClientTable;
 
 const HEADERS_MAX: usize = 100;
 

@@ -12,9 +12,9 @@ use std::time::Duration;
 use anyhow::Context;
 use serde_json::Value as Json;
 
-use super::reply::{Condition, Reply};
 use super::{Client, Error};
-use crate::server::config::tables::Tables;
+use crate::config::reply::{Condition, Reply};
+use crate::config::tables::Tables;
 
 /// The argument in place of a workload. The placeholders of all nodes follow it, one node after another.
 pub(crate) const WATCH: &str = "--leader";

@@ -14,7 +14,6 @@
 mod http;
 pub(super) mod leader;
 mod redis;
-pub(super) mod reply;
 mod request;
 #[cfg(test)]
 mod tests;
@@ -27,55 +26,15 @@ use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
 
 use self::http::After;
-use self::reply::{Reply, ReplyPath, is_set};
-use self::request::{Placeholders, is_of_operation};
-use super::config::client::{OperationTable, templates};
-use super::config::error::{CommandLine, ConfigError};
-use super::config::settings::Settings;
-use super::config::tables::Tables;
-use super::config::template::{TemplateVars, replace_placeholders};
+use self::request::Placeholders;
+use crate::config::error::CommandLine;
+use crate::config::reply::{Reply, ReplyPath, is_set};
+use crate::config::settings::Settings;
+use crate::config::tables::Tables;
+use crate::config::tables::client::OperationTable;
 
 /// The first argument by which this program is started as a client.
 pub const CLIENT: &str = "built-in-client";
-
-/// Returns the arguments of the built-in client, after [`CLIENT`]. Fails if a placeholder has no meaning.
-pub(super) fn arguments(vars: &TemplateVars<'_>) -> Result<Vec<String>, ConfigError> {
-    let Settings {
-        tables, path, here, ..
-    } = vars.settings;
-    let file = here.join(path.file_name().unwrap_or_default());
-    let mut arguments = vec![file.display().to_string(), vars.workload.to_owned()];
-
-    let client = tables.client.get_ref();
-    let mut texts = Vec::new();
-    for text in client.address().into_iter().chain(client.headers.values()) {
-        texts.push((text.span().start, text.get_ref().as_str(), false));
-    }
-    for (name, operation) in &tables.operation {
-        for text in templates(&operation.request, &operation.body) {
-            texts.push((name.span().start, text, true));
-        }
-    }
-    if let Some(leader) = tables.leader.as_ref().map(|leader| leader.get_ref())
-        && let Some(request) = &leader.request
-    {
-        for text in templates(request, &leader.body) {
-            texts.push((request.span().start, text, false));
-        }
-    }
-
-    for (place, text, is_request) in texts {
-        let checked = replace_placeholders(text, &mut |name| {
-            let name = name.split_once(" is ").map_or(name, |(name, _)| name);
-            if !(is_request && is_of_operation(name)?) {
-                arguments.extend([name.to_owned(), vars.value(name)?]);
-            }
-            Ok(String::new())
-        });
-        checked.map_err(|why| (place, why))?;
-    }
-    Ok(arguments)
-}
 
 /// Performs the operations on standard input until it is closed.
 ///
@@ -136,7 +95,7 @@ impl Client<'_> {
         };
 
         // A read has no effect in any case.
-        let is_read = super::cluster::codec::READS.contains(&function);
+        let is_read = super::codec::READS.contains(&function);
         let mut line = match result {
             Ok(value) => json!({"type": "ok", "value": value}),
             Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),

@@ -5,9 +5,9 @@ use std::net::TcpStream;
 
 use serde_json::Value as Json;
 
-use super::reply::Reply;
 use super::request::Placeholders;
-use crate::server::config::error::CommandLine;
+use crate::config::error::CommandLine;
+use crate::config::reply::Reply;
 
 pub(super) fn request(
     request: &CommandLine,

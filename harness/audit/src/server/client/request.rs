@@ -12,23 +12,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Json;
 use tribunal_histories::Value;
 
-use crate::server::config::template::replace_placeholders;
-
-/// Returns whether a placeholder stands for a part of the operation. Fails if it does, but is malformed.
-pub(super) fn is_of_operation(placeholder: &str) -> Result<bool, String> {
-    let (name, encoding) = placeholder
-        .split_once(" as ")
-        .unwrap_or((placeholder, "text"));
-    if !["key", "value", "old", "new"].contains(&name) && !name.starts_with("value.") {
-        return Ok(false);
-    }
-    if !["text", "base64"].contains(&encoding) {
-        return Err(format!(
-            "unknown encoding in {{{placeholder}}}; expected `as text` or `as base64`"
-        ));
-    }
-    Ok(true)
-}
+use crate::config::placeholders::replace_placeholders;
 
 /// The values of the placeholders for one operation.
 pub(super) struct Placeholders<'a> {

@@ -4,6 +4,7 @@ use std::io::Read;
 use std::net::TcpListener;
 
 use super::*;
+use crate::config::reply;
 
 const HTTP: &str = r#"
 [node]

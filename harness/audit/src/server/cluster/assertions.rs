@@ -13,9 +13,10 @@ use tribunal_histories::NodeId;
 use super::Cluster;
 use crate::ending::invalid;
 use crate::output::shown;
-use crate::server::assertions::{CHANNEL_IN_CONTAINER, Failed, MESSAGES};
-use crate::server::process::failure::failed;
-use crate::server::process::program::{ProgramStart, TICK};
+use crate::platform::container::{CHANNEL_IN_CONTAINER, MESSAGES};
+use crate::platform::process::program::{ProgramStart, TICK};
+use crate::server::assertions::Failed;
+use crate::server::failure::failed;
 use crate::world::given_script;
 
 /// The timeout for listing the assertions of a container.

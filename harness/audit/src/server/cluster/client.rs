@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use rustix::io::ioctl_fionread;
 use tribunal_engine::generator::Invocation;
 
-use crate::quiescence::{ProgramActivity, QuiescenceProbe};
-use crate::server::process::program::{Program, TICK};
+use crate::platform::process::program::{Program, TICK};
+use crate::platform::quiescence::{ProgramActivity, QuiescenceProbe};
 
 /// How long a new client may take to read its first request.
 const START_MAX: Duration = Duration::from_secs(30);

@@ -21,13 +21,13 @@ use tribunal_virtual_time::hosts;
 use super::Cluster;
 use super::client::client_name;
 use crate::Time;
+use crate::config::test_template::{Role, TestCommand};
+use crate::config::topology::ProcessOwner;
 use crate::output::end_of_log;
+use crate::platform::process::program::{Program, ProgramStart, TICK};
 use crate::server::assertions::variables;
-use crate::server::process::failure::failed_with_log;
-use crate::server::process::owner::ProcessOwner;
-use crate::server::process::program::{Program, ProgramStart, TICK};
-use crate::server::test_template::turns::Turns;
-use crate::server::test_template::{Role, TestCommand};
+use crate::server::failure::failed_with_log;
+use crate::server::plan::turns::Turns;
 
 /// The working directory of the commands that run as clients, in the folder of the run.
 const SHARED_FOLDER: &str = "template";

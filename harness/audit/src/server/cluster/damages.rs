@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use tribunal_histories::{NodeId, SortedMap};
 
-use crate::server::disk::{NodeDisk, OpenFiles};
-use crate::server::process::clock::ClockState;
+use crate::platform::disk::{NodeDisk, OpenFiles};
+use crate::platform::process::clock::ClockState;
 
 /// The state of disk and clock faults in a run.
 #[derive(Default)]

@@ -12,10 +12,10 @@ use tribunal_virtual_time::nodes::{OutsideUse, files_outside};
 
 use super::Cluster;
 use crate::Time;
-use crate::server::assertions::MESSAGES;
-use crate::server::config::claims::{CORRUPTION, SYNC_ERROR};
-use crate::server::disk::{DiskOrder, OpenFiles};
-use crate::world::host_of_node;
+use crate::config::claims::{CORRUPTION, SYNC_ERROR};
+use crate::platform::container::MESSAGES;
+use crate::platform::disk::{DiskOrder, OpenFiles};
+use crate::platform::hosts::host_of_node;
 
 /// Returns whether a file is one that programs read after a restart although it holds no data.
 fn is_bookkeeping(file: &str) -> bool {

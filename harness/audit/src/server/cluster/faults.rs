@@ -14,13 +14,13 @@ use tribunal_histories::{NodeId, SortedMap};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::Cluster;
-use crate::server::config::claims::{CORRUPTION, SYNC_ERROR};
-use crate::server::container::refresh_shared_volumes;
-use crate::server::disk::{DiskOrder, NodeDisk, clear};
+use crate::config::claims::{CORRUPTION, SYNC_ERROR};
+use crate::config::topology::ProcessOwner;
+use crate::platform::container::refresh_shared_volumes;
+use crate::platform::disk::{DiskOrder, NodeDisk, clear};
+use crate::platform::process::clock::ClockState;
+use crate::platform::process::program::TICK;
 use crate::server::plugins::fault::Order;
-use crate::server::process::clock::ClockState;
-use crate::server::process::owner::ProcessOwner;
-use crate::server::process::program::TICK;
 
 /// The only file in a node's folder after the node has lost its disk.
 const REPLACED: &str = "replaced";

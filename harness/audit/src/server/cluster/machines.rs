@@ -11,15 +11,15 @@ use tribunal_virtual_time::nodes::{self, DiskFolder, DiskKind};
 
 use super::Cluster;
 use crate::Time;
-use crate::folder::trash_of;
-use crate::server::assertions::{CHANNEL_IN_CONTAINER, variables};
-use crate::server::config::claims::needs_disks;
-use crate::server::config::group::Probe;
-use crate::server::container::{Builder, Container, SHARED_VOLUMES};
-use crate::server::disk::NodeDisk;
-use crate::server::process::node::{HealthCheck, ServerNode, accepts};
-use crate::server::process::owner::ProcessOwner;
-use crate::server::process::program::{Inside, ProgramStart};
+use crate::config::claims::needs_disks;
+use crate::config::group::Probe;
+use crate::config::topology::ProcessOwner;
+use crate::platform::container::{Builder, CHANNEL_IN_CONTAINER, Container, SHARED_VOLUMES};
+use crate::platform::disk::NodeDisk;
+use crate::platform::folder::trash_of;
+use crate::platform::process::node::{HealthCheck, ServerNode, accepts};
+use crate::platform::process::program::{Inside, ProgramStart};
+use crate::server::assertions::variables;
 
 impl Cluster {
     /// Adds the next node. It does not run yet.

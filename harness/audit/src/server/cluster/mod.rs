@@ -2,12 +2,12 @@
 
 mod assertions;
 pub(super) mod client;
-pub(super) mod codec;
 mod commands;
 mod damages;
 mod evidence;
 mod faults;
 mod machines;
+mod memory;
 mod operations;
 mod sabotage;
 mod supervision;
@@ -40,26 +40,28 @@ use self::damages::Damages;
 use self::sabotage::Sabotage;
 use self::triggers::CallTriggers;
 use super::assertions::Channels;
-use super::client::{CLIENT, arguments, leader};
-use super::config::error::Text;
-use super::config::template::TemplateVars;
-use super::container;
-use super::disk::DiskOrder;
+use super::client::{CLIENT, leader};
+use super::controls::Control;
+use super::failure::{Crash, failed, failed_with_log};
 use super::logs::lines::LogLengths;
-use super::network::{Network, NetworkKind, NetworkSetup};
 use super::plan::Plan;
 use super::plugins;
 use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::plugins::workload::Listing;
-use super::process::clock::ClockBackend;
-use super::process::failure::{Crash, failed, failed_with_log};
-use super::process::node::ServerNode;
-use super::process::owner::{ProcessOwner, Processes};
-use super::process::program::{Inside, ProgramStart};
-use super::process::remote;
-use super::self_test::Control;
 use crate::Time;
+use crate::config::error::Text;
+use crate::config::network_kind::NetworkKind;
+use crate::config::settings::variables::TemplateVars;
+use crate::config::topology::ProcessOwner;
+use crate::platform::container;
+use crate::platform::disk::DiskOrder;
+use crate::platform::network::{Network, NetworkSetup};
+use crate::platform::process::clock::ClockBackend;
+use crate::platform::process::node::ServerNode;
+use crate::platform::process::owner::Processes;
+use crate::platform::process::program::{Inside, ProgramStart};
+use crate::platform::process::remote;
 use crate::world::feedback;
 
 pub(super) struct Cluster {
@@ -255,7 +257,10 @@ impl Cluster {
     ) -> Result<ProgramStart, String> {
         let table = self.plan.settings.tables.client.get_ref();
         let Some(command) = table.program(self.plan.workload.name) else {
-            let arguments = arguments(&self.vars(owner)).map_err(|(_, why)| why)?;
+            let arguments = self
+                .vars(owner)
+                .client_arguments()
+                .map_err(|(_, why)| why)?;
             return self.built_in_client(owner, arguments, log);
         };
         self.program(owner, command.get_ref(), &table.environment, log)
@@ -283,8 +288,10 @@ impl Cluster {
         let (mut all, served) = (Vec::new(), &self.plan.settings.served);
         let names: Vec<_> = served.iter().map(NodeId::to_string).collect();
         for node in served {
-            let own =
-                arguments(&self.vars(Some(ProcessOwner::Client(*node)))).map_err(|(_, why)| why)?;
+            let own = self
+                .vars(Some(ProcessOwner::Client(*node)))
+                .client_arguments()
+                .map_err(|(_, why)| why)?;
             if all.is_empty() {
                 all = vec![own[0].clone(), leader::WATCH.to_owned(), names.join(",")];
             }

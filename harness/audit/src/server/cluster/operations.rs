@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tribunal_engine::generator::{Call, Invocation, once, seq, sleep};
-use tribunal_engine::nemesis::{Fault, Nemesis, NemesisContext, Progress};
+use tribunal_engine::nemesis::{Nemesis, NemesisContext, Progress};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::drive::{Options, drive};
 use tribunal_engine::system::{
@@ -19,15 +19,14 @@ use tribunal_histories::{EventRecord, Kind, NodeId, SortedMap, Value};
 
 use super::Cluster;
 use super::client::{ClientLine, client_name};
-use super::codec::{self, CRASH, is_read};
-use crate::Time;
-use crate::embedded;
+use crate::config::topology::ProcessOwner;
 use crate::output::shown;
+use crate::platform::process::node::ServerNode;
+use crate::platform::process::program::TICK;
+use crate::server::codec::{self, CRASH, is_read};
+use crate::server::failure::failed_with_log;
 use crate::server::plugins::leader::LeaderWatch;
-use crate::server::process::failure::failed_with_log;
-use crate::server::process::node::ServerNode;
-use crate::server::process::owner::ProcessOwner;
-use crate::server::process::program::TICK;
+use crate::{Time, embedded};
 
 /// If this many clients exit before any client has replied, the run is aborted.
 const SILENT_EXITS_MAX: usize = 5;

@@ -9,10 +9,11 @@ use tribunal_engine::nemesis::{DiskLoss, Fault};
 use tribunal_engine::system::{Kill, SystemUnderTest, inject};
 use tribunal_histories::{Kind, NodeId};
 
-use super::{Cluster, codec};
-use crate::server::disk::DiskOrder;
-use crate::server::self_test::memory::Memory;
-use crate::server::self_test::{Control, Trial};
+use super::Cluster;
+use super::memory::Memory;
+use crate::platform::disk::DiskOrder;
+use crate::server::codec;
+use crate::server::controls::{Control, Trial};
 
 /// One in this many suitable operations is sabotaged.
 const EVERY: u64 = 3;

@@ -10,13 +10,13 @@ use tribunal_histories::NodeId;
 
 use super::Cluster;
 use crate::Time;
-use crate::server::config::group::{Condition, Dependency, Probe, Restart};
-use crate::server::config::settings::JOB_TIMEOUT;
-use crate::server::process::failure::{
+use crate::config::group::{Condition, Dependency, Probe, Restart};
+use crate::config::settings::JOB_TIMEOUT;
+use crate::platform::process::node::{NodeExit, ServerNode};
+use crate::platform::process::program::{TICK, has_ended_child};
+use crate::server::failure::{
     Crash, exited_early, failed, failed_with_log, health_check_failed, went_to_background,
 };
-use crate::server::process::node::{NodeExit, ServerNode};
-use crate::server::process::program::{TICK, has_ended_child};
 
 /// The number of ticks between two scans of the nodes' logs and child processes.
 const TICKS_PER_SCAN: u64 = 10;

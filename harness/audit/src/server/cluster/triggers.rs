@@ -14,8 +14,9 @@ use tribunal_histories::Digest;
 use tribunal_virtual_time::hosts;
 use tribunal_virtual_time::nodes::{self, Hit, Rule, Trap};
 
+use crate::platform::hosts::{host_of_node, node_on};
 use crate::server::plan::{Plan, Technique};
-use crate::world::{add_scripted_faults, host_of_node, node_on, scripted_hit, scripted_holds};
+use crate::world::{add_scripted_faults, scripted_hit, scripted_holds};
 
 /// A shrunk run waits for a call from the previous one of its kind on, and equally long after its time, within these limits.
 const EARLY_MAX_US: u64 = 3_000_000;

@@ -23,19 +23,19 @@ use tribunal_report::summary;
 use self::cleanup::tidy;
 use self::success::{succeeded, unanswered_final};
 use super::assertions::store;
-use super::config::error::{CommandLine, Text};
-use super::config::template::TemplateVars;
+use super::failure::{PROCESSES, failed};
 use super::logs::JudgedLogs;
 use super::plan::Plan;
 use super::plugins::{checker, model};
-use super::process::failure::{PROCESSES, failed};
-use super::process::owner::{ProcessOwner, Processes};
-use super::process::program::{Inside, ProgramStart};
 use super::run::EndedRun;
-use super::test_template::NO_CLIENTS;
-use crate::embedded;
+use crate::config::error::{CommandLine, Text};
+use crate::config::settings::variables::TemplateVars;
+use crate::config::tables::test_template::NO_CLIENTS;
+use crate::config::topology::ProcessOwner;
 use crate::ending::judge_availability;
-use crate::{Time, timeline};
+use crate::platform::process::owner::Processes;
+use crate::platform::process::program::{Inside, ProgramStart};
+use crate::{Time, embedded, timeline};
 
 /// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
 const JUDGED_AT_THE_END: [&str; 4] = ["kafka", "pn-counter", "set-full", "total-queue"];

@@ -3,12 +3,12 @@
 use tribunal_checkers::Verdict;
 use tribunal_histories::{Digest, NodeId, SortedMap};
 
+use crate::config::tables::output::OutputProperties;
 use crate::ending::invalid;
 use crate::output::shown;
-use crate::server::config::output::OutputProperties;
+use crate::server::failure::{PROCESSES, violated_by_report};
 use crate::server::logs::lines::Line;
 use crate::server::logs::reports::{signature, template};
-use crate::server::process::failure::{PROCESSES, violated_by_report};
 
 /// The most templates of lines that count as features, and the characters of each that do.
 const TEMPLATES_MAX: usize = 500;
@@ -154,7 +154,7 @@ fn report(line: &Line) -> Option<(String, Verdict)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::config::output::OutputTable;
+    use crate::config::tables::output::OutputTable;
 
     const TABLE: &str = r"
         ignore = ['^debug']

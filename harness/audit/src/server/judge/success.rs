@@ -8,7 +8,7 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{EventRecord, History, Kind, Outcome, SortedMap};
 
 use crate::output::shown;
-use crate::server::cluster::codec::CRASH;
+use crate::server::codec::CRASH;
 
 /// The property that some operation succeeds.
 const SUCCESS: &str = "success";

@@ -154,7 +154,8 @@ fn next_record(file: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::server::logs::format::{LogFormat, tests::judged};
+    use crate::config::tables::LogFormat;
+    use crate::server::logs::format::tests::judged;
 
     fn number(number: u8, value: u8) -> [u8; 2] {
         [number << 3, value]

@@ -1,24 +1,10 @@
-//! The servers whose logs can be read.
+//! Chooses the reader for the logs of a server.
 
 use std::io;
 use std::path::PathBuf;
 
-use serde::Deserialize;
-
-use super::JudgedLogs;
-use super::etcd;
-use super::redis_cluster;
-use super::zookeeper;
-
-/// A server whose logs can be read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum LogFormat {
-    EtcdWal,
-    Zookeeper,
-    /// The tables and logs of the nodes of a Redis Cluster.
-    RedisCluster,
-}
+use super::{JudgedLogs, etcd, redis_cluster, zookeeper};
+use crate::config::tables::LogFormat;
 
 impl LogFormat {
     /// Reads the logs of all nodes, and judges them.

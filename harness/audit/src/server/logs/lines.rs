@@ -9,7 +9,7 @@ use tribunal_histories::{NodeId, SortedMap};
 
 use tribunal_virtual_time::journal::{Entry, Kind};
 
-use crate::world::host_of_node;
+use crate::platform::hosts::host_of_node;
 
 /// The lengths of the nodes' logs at several moments.
 #[derive(Debug, Default, Serialize, Deserialize)]

@@ -221,7 +221,8 @@ impl RedisJudge {
 
 #[cfg(test)]
 mod tests {
-    use crate::server::logs::format::{LogFormat, tests::judged};
+    use crate::config::tables::LogFormat;
+    use crate::server::logs::format::tests::judged;
 
     /// Judges a cluster in which the node `c` is marked as failing after the reports in these log lines. The tables
     /// name `owner` as the owner of the last slots. Returns the broken property, and whether the nodes disagree.

@@ -142,7 +142,8 @@ fn transactions(file: &[u8]) -> impl Iterator<Item = Transaction> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::logs::format::{LogFormat, tests::judged};
+    use crate::config::tables::LogFormat;
+    use crate::server::logs::format::tests::judged;
 
     /// Transactions, each with its epoch, counter and data.
     type Written = [(u64, u64, u8)];

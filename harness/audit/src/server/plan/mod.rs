@@ -1,6 +1,7 @@
 //! The plan of runs against a subject that a file describes.
 
 mod seeds;
+pub(super) mod turns;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -23,10 +24,10 @@ use tribunal_report::progress::note;
 pub use self::seeds::{SearchOptions, Technique};
 use super::cluster::client::client_of_log;
 use super::cluster::{Cluster, FirstCluster};
-use super::config::settings::Settings;
+use super::controls::Trial;
 use super::earlier_faults::EarlierFaults;
-use super::network::NetworkKind;
-use super::self_test::Trial;
+use crate::config::network_kind::NetworkKind;
+use crate::config::settings::Settings;
 use crate::live::capabilities;
 use crate::{Availability, Time};
 

@@ -21,10 +21,8 @@ use tribunal_engine::judge::holds;
 use tribunal_histories::{Format, History, SortedSet, Value};
 
 use crate::output::shown;
-
-use crate::server::process::failure::with_log;
-
-use crate::server::process::program::ProgramStart;
+use crate::platform::process::program::ProgramStart;
+use crate::server::failure::with_log;
 
 /// How long a program may still run after it has closed its standard output.
 const END_WITHIN: Duration = Duration::from_secs(2);

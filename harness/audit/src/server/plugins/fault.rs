@@ -20,8 +20,8 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::nemesis::OwnFault;
 use tribunal_histories::NodeId;
 
-use crate::server::process::failure::failed_with_log;
-use crate::server::process::program::{Program, ProgramStart};
+use crate::platform::process::program::{Program, ProgramStart};
+use crate::server::failure::failed_with_log;
 
 /// The programs of user-defined faults in a run.
 #[derive(Default)]
@@ -115,8 +115,8 @@ mod tests {
     use tribunal_histories::SortedMap;
 
     use super::*;
-    use crate::server::process::owner::Processes;
-    use crate::server::process::program::TICK;
+    use crate::platform::process::owner::Processes;
+    use crate::platform::process::program::TICK;
 
     /// Looks after the programs until this is so.
     fn until(faults: &mut OwnFaults, serves: bool, condition: impl Fn(&OwnFaults) -> bool) {

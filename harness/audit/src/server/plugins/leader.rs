@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use tribunal_histories::NodeId;
 
 use crate::output::shown;
-use crate::server::process::program::{Program, ProgramStart, TICK};
+use crate::platform::process::program::{Program, ProgramStart, TICK};
 
 /// How long to wait before a failed program is started again.
 const PAUSE: Duration = Duration::from_millis(500);

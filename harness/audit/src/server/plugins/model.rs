@@ -23,10 +23,8 @@ use tribunal_checkers::{CheckRequest, Limits, Verdict, check_with};
 use tribunal_histories::{History, Value};
 
 use crate::output::shown;
-
-use crate::server::process::failure::with_log;
-
-use crate::server::process::program::{Program, ProgramStart};
+use crate::platform::process::program::{Program, ProgramStart};
+use crate::server::failure::with_log;
 
 /// An operation as the program is asked about it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]

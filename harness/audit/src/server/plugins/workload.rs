@@ -25,11 +25,11 @@ use tribunal_engine::evidence::Omission;
 use tribunal_engine::generator::{Call, Generator, calls, once, seq};
 use tribunal_engine::workload::{Options, Workload, retried};
 
+use crate::config::error::CommandLine;
+use crate::config::tables::workload::{OperationLine, WorkloadTable};
 use crate::output::{end_of_log, shown};
-use crate::server::cluster::codec::is_read;
-use crate::server::config::error::CommandLine;
-use crate::server::config::workload::{OperationLine, WorkloadTable};
-use crate::server::process::program::ProgramStart;
+use crate::platform::process::program::ProgramStart;
+use crate::server::codec::is_read;
 
 /// How long a program may take to list the operations.
 const TIMEOUT: Duration = Duration::from_secs(30);

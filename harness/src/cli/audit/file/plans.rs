@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use tribunal_audit::server::{
     Choices, EarlierFaults, NetworkKind, Plan, SearchOptions, Settings, built_in, claimed, enter,
-    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, register_named,
+    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, prepare,
+    register_named,
 };
 use tribunal_audit::world::{ARGUMENTS, is_in_world};
 use tribunal_engine::evidence::Omission;
@@ -72,12 +73,15 @@ impl Args {
         if settings.has_containers() {
             self.check_containers(&settings)?;
         }
-        settings.prepare(Choices {
-            nodes: self.nodes,
-            images: self.image.clone(),
-            image_bytes_max: self.max_image_size.map(|bytes| bytes as u64),
-            templates: self.template.clone(),
-        })?;
+        prepare(
+            &mut settings,
+            Choices {
+                nodes: self.nodes,
+                images: self.image.clone(),
+                image_bytes_max: self.max_image_size.map(|bytes| bytes as u64),
+                templates: self.template.clone(),
+            },
+        )?;
         Ok(Audit {
             faults: self.faults(&settings, resolved)?,
             settings: Arc::new(settings),

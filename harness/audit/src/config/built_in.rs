@@ -1,0 +1,167 @@
+//! The built-in servers. Each has a folder with subject files, a client and scripts.
+//!
+//! `tribunal audit etcd` unpacks the folder next to the runs, and then treats it like any other subject file.
+
+use std::ffi::OsStr;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use include_dir::{Dir, include_dir};
+
+/// All files of the subjects, and some others that are not unpacked.
+static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/subjects");
+
+/// For each subject, a line with its name, its file, and the parameter in which it differs from others with the same
+/// file. The server's name without a suffix stands for the strongest promise.
+const SUBJECTS: &str = "\
+etcd                      etcd/etcd.toml
+etcd/serializable         etcd/etcd.toml            reads=serializable
+etcd/lock                 etcd/lock.toml
+etcd/fenced-lock          etcd/lock.toml            writes=fenced
+etcd/watch                etcd/watch.toml
+mariadb                   mariadb/mariadb.toml      isolation=SERIALIZABLE
+mariadb/read-committed    mariadb/mariadb.toml      isolation=READ COMMITTED
+mariadb/repeatable-read   mariadb/mariadb.toml
+mariadb/serializable      mariadb/mariadb.toml      isolation=SERIALIZABLE
+nats                      nats/nats.toml
+postgres                  postgres/postgres.toml
+postgres/asynchronous     postgres/patroni.toml     synchronous=false
+postgres/maintenance      postgres/maintenance.toml
+postgres/patroni          postgres/patroni.toml
+postgres/read-committed   postgres/postgres.toml    isolation=READ COMMITTED
+postgres/repeatable-read  postgres/postgres.toml    isolation=REPEATABLE READ
+postgres/serializable     postgres/postgres.toml
+redis                     redis/one-primary.toml
+redis/cluster             redis/cluster.toml
+redis/failover            redis/failover.toml
+redis/in-memory           redis/in-memory.toml
+redis/one-primary         redis/one-primary.toml
+sqlite                    sqlite/sqlite.toml
+zookeeper                 zookeeper/zookeeper.toml
+zookeeper/local           zookeeper/zookeeper.toml  reads=local";
+
+/// For each server or subject: a program or file that it needs, and the Debian packages that provide it.
+const REQUIREMENTS: [(&str, &str, &str); 9] = [
+    ("etcd", "etcd", "etcd-server"),
+    ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
+    ("nats", "nats-server", "nats-server"),
+    ("postgres", "pg_isready", "postgresql"),
+    ("postgres/asynchronous", "patroni", PATRONI),
+    ("postgres/patroni", "patroni", PATRONI),
+    ("redis", "redis-server", "redis-server"),
+    ("sqlite", "python3", "python3"),
+    (
+        "zookeeper",
+        "/usr/share/java/zookeeper.jar",
+        "zookeeper default-jre-headless python3-kazoo",
+    ),
+];
+
+const PATRONI: &str = "patroni python3-etcd etcd-server";
+
+/// The name and value of a parameter of a subject file.
+pub type Parameter = (&'static str, &'static str);
+
+/// Returns all subjects with their names, files and parameters.
+fn subjects() -> impl Iterator<Item = (&'static str, &'static str, Option<Parameter>)> {
+    SUBJECTS.lines().filter_map(|line| {
+        let (name, rest) = line.split_once(' ')?;
+        let (file, parameter) = rest.trim().split_once(' ').unwrap_or((rest.trim(), ""));
+        Some((name, file, parameter.trim().split_once('=')))
+    })
+}
+
+/// Returns the names of all subjects: `etcd`, `etcd/serializable`, `redis/failover`.
+pub fn names() -> Vec<&'static str> {
+    subjects().map(|(name, ..)| name).collect()
+}
+
+/// Returns whether this is the name of a subject, or begins with the name of a server: `redis/failover`,
+/// `redis/anything`.
+pub fn is_named(name: &str) -> bool {
+    let server = name.split('/').next();
+    subjects().any(|(other, ..)| Some(other) == server)
+}
+
+/// Checks that the server of a subject is installed. `path` is the value of `PATH`. The error says how to install it.
+pub fn check_installed(name: &str, path: &OsStr) -> Result<(), String> {
+    let server = name.split('/').next();
+    for (subject, program, packages) in REQUIREMENTS {
+        // Debian installs some servers in /usr/sbin, which is not on a user's PATH.
+        let mut folders = std::env::split_paths(path).chain(["/usr/sbin".into()]);
+        let is_needed = subject == name || Some(subject) == server;
+        if is_needed && !folders.any(|folder| folder.join(program).exists()) {
+            let problem = if Path::new(program).is_absolute() {
+                "does not exist"
+            } else {
+                "is not on PATH"
+            };
+            return Err(format!(
+                "`{program}` {problem}; install it (Debian: `apt install {packages}`)"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Writes the files of a subject. Returns the path of the subject's own file, and its parameter. Returns `None` if
+/// there is no subject with this name.
+pub fn unpack(name: &str, under: &Path) -> io::Result<Option<(PathBuf, Option<Parameter>)>> {
+    let Some((_, file, parameter)) = subjects().find(|(subject, ..)| *subject == name) else {
+        return Ok(None);
+    };
+    let (folder, _) = file.split_once('/').unwrap_or_default();
+    let folder = FILES.get_dir(folder).into_iter().flat_map(Dir::files);
+
+    for file in FILES.files().chain(folder) {
+        let path = file.path().to_string_lossy();
+        if path.ends_with(".md") {
+            continue;
+        }
+        let place = under.join(&*path);
+        fs::create_dir_all(place.parent().unwrap_or(under))?;
+        fs::write(&place, file.contents())?;
+        // All other files are programs. The embedded archive does not store that they may be run.
+        if !path.ends_with(".toml") && !path.ends_with(".sql") {
+            fs::set_permissions(&place, Permissions::from_mode(0o755))?;
+        }
+    }
+    Ok(Some((under.join(file), parameter)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+
+    #[test]
+    fn a_missing_server_comes_with_an_install_hint() {
+        let folder = tempfile::tempdir().unwrap();
+        let check = || check_installed("redis/failover", folder.path().as_os_str());
+        assert_eq!(
+            check().unwrap_err(),
+            "`redis-server` is not on PATH; install it (Debian: `apt install redis-server`)"
+        );
+
+        fs::write(folder.path().join("redis-server"), "").unwrap();
+        check().unwrap();
+    }
+
+    #[test]
+    fn every_subject_can_be_read() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in names() {
+            let (path, parameter) = unpack(name, folder.path()).unwrap().unwrap();
+            let mut settings = Settings::read(&path, &[]).unwrap();
+            if let Some((name, value)) = parameter {
+                settings.set(name, value).unwrap();
+            }
+            settings.check().unwrap();
+            assert!(is_named(name), "{name}");
+        }
+        assert!(!is_named("client") && !is_named("file"));
+        assert_eq!(unpack("client", folder.path()).unwrap(), None);
+    }
+}

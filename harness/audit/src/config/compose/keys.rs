@@ -1,0 +1,118 @@
+//! Decides what happens to the keys of a Compose file that are not read. A key is accepted only if it cannot change what
+//! the services do. All others are refused by name, unless the file says to do without them.
+
+use tribunal_engine::spelling;
+
+use super::yaml::{Value, Yaml};
+use super::{IGNORE, OURS};
+use crate::config::error::ConfigError;
+
+/// The keys of a service that are read.
+const READ: &str = "build command container_name depends_on deploy entrypoint env_file environment expose extra_hosts \
+                    healthcheck hostname image links networks platform ports profiles restart scale stop_grace_period \
+                    stop_signal tmpfs user volumes working_dir";
+
+/// Those that concern only the engine. Orphans are collected as with `init`.
+const WITHOUT_EFFECT: &str =
+    "annotations attach develop init label_file labels logging pull_policy";
+
+/// The other keys of the specification.
+const UNSUPPORTED: &str = "blkio_config cap_add cap_drop cgroup cgroup_parent configs cpu_count cpu_percent cpu_period \
+                           cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec \
+                           device_cgroup_rules devices dns dns_opt dns_search domainname extends external_links gpus \
+                           group_add include ipc isolation mac_address mem_limit mem_reservation mem_swappiness \
+                           memswap_limit models network_mode oom_kill_disable oom_score_adj pid pids_limit post_start \
+                           pre_start pre_stop privileged provider read_only runtime secrets security_opt shm_size \
+                           stdin_open storage_opt sysctls tty ulimits use_api_socket userns_mode uts volumes_from";
+
+pub(super) struct Keys {
+    ignored: Vec<String>,
+}
+
+impl Keys {
+    pub(super) fn new(ignored: Vec<String>) -> Self {
+        Self { ignored }
+    }
+
+    /// Refuses a key with its path, such as `deploy.resources`, unless it is ignored or has no effect with this value.
+    pub(super) fn refuse(&self, key: &str, yaml: &Yaml) -> Result<(), ConfigError> {
+        let is_off = match &yaml.value {
+            Value::Null => true,
+            Value::Scalar(text, _) => text == "false",
+            Value::List(items) => items.is_empty(),
+            Value::Map(entries) => entries.is_empty(),
+        };
+        if is_off || self.ignored.iter().any(|it| it == key) {
+            return Ok(());
+        }
+
+        let advice = match key {
+            "extends" | "include" => {
+                "write the merged file with `docker compose config`".to_owned()
+            }
+            "configs" | "secrets" => "mount the files with `volumes`".to_owned(),
+            _ => format!("remove it, or run without it: `{OURS}: {{{IGNORE}: [{key}]}}`"),
+        };
+        Err(yaml.wrong(format!("`{key}` is not supported; {advice}")))
+    }
+
+    /// Refuses all keys of a mapping but the `accepted` ones, which are separated by spaces.
+    pub(super) fn only(&self, path: &str, yaml: &Yaml, accepted: &str) -> Result<(), ConfigError> {
+        for (key, value) in yaml.entries(path)? {
+            if !key.starts_with("x-") && !accepted.split(' ').any(|it| it == key) {
+                self.refuse(&format!("{path}.{key}"), value)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like [`only`](Self::only), but knows the keys of the specification, and so also finds misspelt ones.
+    fn check(&self, yaml: &Yaml, accepted: &[&str]) -> Result<(), ConfigError> {
+        let accepted = || accepted.iter().flat_map(|keys| keys.split(' '));
+        for (key, value) in yaml.entries("a service")? {
+            if UNSUPPORTED.split(' ').any(|it| it == key) {
+                self.refuse(key, value)?;
+            } else if !key.starts_with("x-") && !accepted().any(|it| it == key) {
+                let meant = spelling::near(key, accepted());
+                let meant =
+                    meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
+                return Err(value.wrong(format!("unknown key `{key}`{meant}")));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_service(&self, service: &Yaml) -> Result<(), ConfigError> {
+        self.check(service, &[READ, WITHOUT_EFFECT])
+    }
+
+    pub(super) fn check_top(&self, top: &Yaml) -> Result<(), ConfigError> {
+        // Configs and secrets matter only to the services that use them.
+        let mut checked = top.clone();
+        if let Value::Map(entries) = &mut checked.value {
+            entries.retain(|(key, _)| key != "configs" && key != "secrets");
+        }
+        self.check(&checked, &["name networks services version volumes"])?;
+
+        for (kind, accepted, driver) in [
+            ("volumes", "driver labels name", "local"),
+            (
+                "networks",
+                "attachable driver external internal ipam labels name",
+                "bridge",
+            ),
+        ] {
+            let declared = top.get(kind).map(|it| it.entries(kind)).transpose()?;
+            for (_, declared) in declared.unwrap_or_default() {
+                self.only(kind, declared, accepted)?;
+                if let Some(other) = declared
+                    .get("driver")
+                    .filter(|it| it.text("driver") != Ok(driver))
+                {
+                    self.refuse(&format!("{kind}.driver"), other)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}

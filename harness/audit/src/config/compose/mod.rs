@@ -1,0 +1,218 @@
+//! Reads a Compose file as a subject. Each service becomes a [group](Group) of nodes, and `x-tribunal` has the tables of
+//! a subject file.
+//!
+//! | module | job |
+//! |---|---|
+//! | `yaml` | the tree of the file, with its aliases expanded |
+//! | `variables` | interpolation, `.env` and `env_file` |
+//! | `service` | the keys of a service |
+//! | `keys` | the keys that have no effect, and those that are refused |
+//! | `settings` | `x-tribunal` |
+
+mod keys;
+mod service;
+mod settings;
+#[cfg(test)]
+mod tests;
+mod variables;
+mod yaml;
+
+use std::path::Path;
+
+use tribunal_histories::SortedMap;
+
+use self::keys::Keys;
+use self::variables::Variables;
+use self::yaml::{Value, Yaml};
+use super::environment::is_recorded;
+use super::error::{ConfigError, Source};
+use super::group::Group;
+
+const OURS: &str = "x-tribunal";
+
+/// The key in [`OURS`] that lists the unsupported keys to do without.
+const IGNORE: &str = "ignore";
+
+/// A Compose file in the terms of a subject file.
+pub(super) struct Composed {
+    pub(super) project: String,
+    pub(super) groups: Vec<Group>,
+    /// The tables of `x-tribunal`.
+    pub(super) source: Source,
+    /// The variables from the command line that the file uses.
+    pub(super) variables: SortedMap<String, String>,
+    pub(super) warnings: Vec<String>,
+}
+
+/// The parts of a file that its services need.
+struct Project<'a> {
+    name: String,
+    here: &'a Path,
+    top: &'a Yaml,
+    keys: Keys,
+    variables: Variables,
+}
+
+pub(super) fn is_compose(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|it| it == "yaml" || it == "yml")
+}
+
+/// Returns a text without what editors on Windows add.
+fn plain(text: &str) -> String {
+    text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
+}
+
+/// Reads a file that is in the folder `here`. The position of an error is the number of lines before it.
+pub(super) fn read(
+    text: &str,
+    here: &Path,
+    given: SortedMap<String, String>,
+) -> Result<Composed, ConfigError> {
+    let mut top = yaml::parse(&plain(text))?;
+    let mut variables = Variables {
+        given,
+        ..Variables::default()
+    };
+    let defaults = here.join(".env");
+    if defaults.is_file() {
+        let read = variables.read(&defaults, false).map_err(|why| (0, why))?;
+        variables.defaults = read
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)))
+            .collect();
+    }
+
+    let name = project_name(&mut top, here, &mut variables)?;
+    if let Value::Map(entries) = &mut top.value {
+        // Other extensions only hold anchors, which were copied.
+        entries.retain(|(key, _)| key == OURS || !key.starts_with("x-"));
+    }
+    variables.fill(&mut top)?;
+
+    let ours = top.get(OURS).cloned().unwrap_or_default();
+    let ignored = ours
+        .get(IGNORE)
+        .map(|list| list.texts(IGNORE))
+        .transpose()?;
+    let mut project = Project {
+        name,
+        here,
+        top: &top,
+        keys: Keys::new(ignored.unwrap_or_default()),
+        variables,
+    };
+    let groups = project.groups()?;
+
+    let mut tables = ours.entries(OURS)?.to_vec();
+    tables.retain(|(key, _)| key != IGNORE);
+    let own = [
+        "node", "group", "nodes", "hosts", "health", "stop", "network",
+    ];
+    if let Some((key, yaml)) = tables.iter().find(|it| own.contains(&&*it.0)) {
+        return Err(yaml.wrong(format!(
+            "`{OURS}.{key}` is for subject files; a Compose file has `services` instead"
+        )));
+    }
+
+    let Project {
+        name, variables, ..
+    } = project;
+    let warnings = warnings(&variables);
+    let mut given = variables.given;
+    given.retain(|name, _| variables.used.contains(name));
+    Ok(Composed {
+        project: name,
+        groups,
+        source: settings::as_toml(&tables, text.lines().count() + 1),
+        variables: given,
+        warnings,
+    })
+}
+
+/// Returns the name of the project, which is also a variable.
+fn project_name(
+    top: &mut Yaml,
+    here: &Path,
+    variables: &mut Variables,
+) -> Result<String, ConfigError> {
+    const VARIABLE: &str = "COMPOSE_PROJECT_NAME";
+    let mut written = top.get("name").cloned().unwrap_or_default();
+    variables.fill(&mut written)?;
+    let written = written.text("name").ok().map(str::to_owned);
+    let folder = || {
+        here.file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned()
+    };
+
+    let mut name = variables
+        .get(VARIABLE)
+        .or(written)
+        .unwrap_or_else(folder)
+        .to_lowercase();
+    name.retain(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+    variables.defaults.insert(VARIABLE.to_owned(), name.clone());
+    Ok(name)
+}
+
+fn warnings(variables: &Variables) -> Vec<String> {
+    let missing = variables.missing.iter();
+    let missing =
+        missing.map(|name| format!("warning: the variable {name} is not set, so it is empty"));
+    let unrecorded = variables
+        .from_environment
+        .iter()
+        .filter(|name| !is_recorded(name));
+    let unrecorded = unrecorded.map(|name| {
+        format!("note: {name} comes from the environment, which runs do not store; set it for replays too, or use `--set {name}=…`")
+    });
+    missing.chain(unrecorded).collect()
+}
+
+impl Project<'_> {
+    /// Returns a group for each service that is started.
+    fn groups(&mut self) -> Result<Vec<Group>, ConfigError> {
+        let top = self.top;
+        let why = "the file has no `services`; a subject file in TOML needs the extension .toml";
+        let services = top.get("services").ok_or_else(|| top.wrong(why))?;
+        self.keys.check_top(top)?;
+
+        let active = self.variables.get("COMPOSE_PROFILES").unwrap_or_default();
+        let is_active = |profile: &String| active.split(',').any(|it| it == profile || it == "*");
+        let (mut groups, mut links) = (Vec::new(), Vec::new());
+        for (name, service) in services.entries("services")? {
+            let profiles = service
+                .get("profiles")
+                .map(|it| it.texts("profiles"))
+                .transpose()?;
+            if profiles.is_none_or(|profiles| profiles.is_empty() || profiles.iter().any(is_active))
+            {
+                let in_service = |(place, why)| (place, format!("service {name}: {why}"));
+                groups.push(
+                    self.service(name, service, &mut links)
+                        .map_err(in_service)?,
+                );
+            }
+        }
+
+        groups.retain(|group| !group.nodes.is_empty());
+        let names: Vec<_> = groups.iter().map(|group| group.name.clone()).collect();
+        for group in &mut groups {
+            group
+                .after
+                .retain(|it| it.is_required || names.contains(&it.group));
+            let aliases = links.iter().filter(|(service, _)| *service == group.name);
+            group
+                .aliases
+                .extend(aliases.map(|(_, alias)| alias.clone()));
+        }
+        if groups.is_empty() {
+            return Err(
+                services.wrong("no service is started; check `profiles` and COMPOSE_PROFILES")
+            );
+        }
+        Ok(groups)
+    }
+}

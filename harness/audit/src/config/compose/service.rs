@@ -1,0 +1,499 @@
+//! Reads a service of a Compose file as a group of nodes.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use tribunal_histories::SortedMap;
+
+use super::yaml::{Value, Yaml};
+use super::{OURS, Project};
+use crate::config::error::{ConfigError, Text, literal};
+use crate::config::group::container::{ContainerSpec, Volume, VolumeSource};
+use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart, signal_named};
+use crate::config::image::HealthCheckConfig;
+
+type Read<T> = Result<T, ConfigError>;
+
+/// Returns the string at a key, if the key is there.
+fn text(yaml: &Yaml, key: &str) -> Read<Option<String>> {
+    yaml.get(key)
+        .map(|it| it.text(key).map(str::to_owned))
+        .transpose()
+}
+
+fn flag(yaml: &Yaml, key: &str) -> Read<Option<bool>> {
+    yaml.get(key).map(|it| it.flag(key)).transpose()
+}
+
+fn items<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
+    yaml.get(key).map_or(&[], Yaml::items)
+}
+
+/// Reads a duration such as `1m30s` or `0.5s`.
+fn duration(yaml: &Yaml, key: &str) -> Read<Option<Duration>> {
+    let Some(yaml) = yaml.get(key) else {
+        return Ok(None);
+    };
+    let parse = |mut rest: &str| {
+        let mut seconds = 0.0;
+        while !rest.is_empty() && rest != "0" {
+            let (number, more) = rest.split_at(rest.find(char::is_alphabetic)?);
+            let (unit, more) = more.split_at(
+                more.find(|it: char| !it.is_alphabetic())
+                    .unwrap_or(more.len()),
+            );
+            let units = [
+                ("ns", 1e-9),
+                ("us", 1e-6),
+                ("ms", 1e-3),
+                ("s", 1.0),
+                ("m", 60.0),
+                ("h", 3600.0),
+            ];
+            seconds += number.parse::<f64>().ok()? * units.iter().find(|it| it.0 == unit)?.1;
+            rest = more;
+        }
+        Duration::try_from_secs_f64(seconds)
+            .ok()
+            .filter(|_| seconds < 1e7)
+    };
+    let why = format!("`{key}` must be a duration such as 500ms, 10s or 1m30s");
+    parse(yaml.text(key)?)
+        .map(Some)
+        .ok_or_else(|| yaml.wrong(why))
+}
+
+/// Reads `command` or `entrypoint`. A string is split as by a shell, but no shell runs it.
+fn words(service: &Yaml, key: &str) -> Read<Option<Vec<Text>>> {
+    let Some(yaml) = service.get(key) else {
+        return Ok(None);
+    };
+    let words = match &yaml.value {
+        // Compose knows no comments here, so each `#` is hidden from the splitter.
+        Value::Scalar(text, _) => shell_words::split(&text.replace('#', "\0"))
+            .map_err(|error| yaml.wrong(format!("cannot split `{key}`: {error}")))?,
+        _ => yaml.texts(key)?,
+    };
+    Ok(Some(
+        words
+            .iter()
+            .map(|word| literal(yaml.place, &word.replace('\0', "#")))
+            .collect(),
+    ))
+}
+
+fn restart(service: &Yaml) -> Read<Restart> {
+    let Some(yaml) = service.get("restart") else {
+        return Ok(Restart::Never);
+    };
+    let policy = yaml.text("restart")?;
+    match (policy, policy.strip_prefix("on-failure:").map(str::parse)) {
+        ("no" | "false", _) => Ok(Restart::Never),
+        ("always" | "unless-stopped", _) => Ok(Restart::Always),
+        ("on-failure", _) => Ok(Restart::OnFailure(u32::MAX)),
+        (_, Some(Ok(most))) => Ok(Restart::OnFailure(most)),
+        _ => {
+            Err(yaml
+                .wrong("`restart` must be no, always, unless-stopped, on-failure or on-failure:N"))
+        }
+    }
+}
+
+/// Returns the first port on which the service says that it listens.
+fn port(service: &Yaml) -> Option<u16> {
+    let mut ports = items(service, "expose")
+        .iter()
+        .chain(items(service, "ports"));
+    ports.find_map(|port| {
+        let port = port.get("target").unwrap_or(port).text("").ok()?;
+        port.rsplit(':')
+            .next()?
+            .trim_end_matches("/tcp")
+            .parse()
+            .ok()
+    })
+}
+
+fn extra_hosts(service: &Yaml) -> Read<Vec<(String, IpAddr)>> {
+    const KEY: &str = "extra_hosts";
+    let entries = service.get(KEY).map(|it| it.named(KEY)).transpose()?;
+    let hosts = entries
+        .unwrap_or_default()
+        .into_iter()
+        .map(|(name, value)| {
+            let (name, address) = match value.text(KEY) {
+                Ok(address) => (&*name, address),
+                Err(_) => name.split_once(['=', ':']).unwrap_or_default(),
+            };
+            let why = format!(
+                "`{KEY}` needs NAME=ADDRESS, and no service can reach the machine that runs it"
+            );
+            let address = address
+                .trim_matches(['[', ']'])
+                .parse()
+                .map_err(|_| value.wrong(why))?;
+            Ok((name.to_owned(), address))
+        });
+    hosts.collect()
+}
+
+impl Project<'_> {
+    /// Reads a service. Adds the aliases that its `links` give to other services.
+    pub(super) fn service(
+        &mut self,
+        name: &str,
+        service: &Yaml,
+        links: &mut Vec<(String, String)>,
+    ) -> Read<Group> {
+        self.keys.check_service(service)?;
+        let mut group = Group::new(name, service.place, self.replicas(service)?);
+        group.is_service = true;
+        group.command = words(service, "command")?;
+        group.environment = self.environment(service)?;
+        group.fixed_port = port(service);
+        group.after = self.dependencies(service)?;
+        group.health = Health::of(Probe::Image(self.health(service)?));
+        group.restart = restart(service)?;
+        group.stop_timeout = duration(service, "stop_grace_period")?.unwrap_or(group.stop_timeout);
+        if let Some(signal) = service.get("stop_signal") {
+            group.stop_signal = Some(signal_named(&literal(
+                signal.place,
+                signal.text("stop_signal")?,
+            ))?);
+        }
+        if let Some(ours) = service.get(OURS) {
+            if let Some((key, value)) = ours.entries(OURS)?.iter().find(|it| it.0 != "faults") {
+                return Err(value.wrong(format!(
+                    "unknown key `{key}`; in a service, `{OURS}` has only `faults`"
+                )));
+            }
+            group.takes_faults = flag(ours, "faults")?;
+        }
+
+        group.prefix = format!("{}-", self.name);
+        if let Some(own) = text(service, "container_name")? {
+            if group.nodes.len() > 1 {
+                return Err(service.wrong(
+                    "a service with `container_name` cannot have replicas; remove one of the two",
+                ));
+            }
+            group.aliases.push(own);
+        }
+        for link in items(service, "links") {
+            let text = link.text("links")?;
+            let (other, alias) = text.split_once(':').unwrap_or((text, text));
+            links.push((other.to_owned(), alias.to_owned()));
+            group
+                .after
+                .push(Dependency::new(other, Condition::Started, link.place));
+        }
+
+        let mut container = self.container(name, service)?;
+        container.networks = self.networks(service, &mut group)?;
+        group.container = Some(container);
+        Ok(group)
+    }
+
+    fn container(&self, name: &str, service: &Yaml) -> Read<ContainerSpec> {
+        if let Some(platform) = service.get("platform")
+            && !["linux", "linux/amd64", "linux/x86_64"].contains(&platform.text("platform")?)
+        {
+            return Err(platform.wrong("this `platform` is not supported; only linux/amd64 is"));
+        }
+        // This is the name that `docker compose build` gives it.
+        let built = service
+            .get("build")
+            .map(|_| format!("{}-{name}", self.name));
+        let image = text(service, "image")?
+            .filter(|it| !it.is_empty())
+            .or(built);
+        let image = image.ok_or_else(|| service.wrong("`image` is missing"))?;
+
+        let volumes = items(service, "volumes")
+            .iter()
+            .map(|volume| self.volume(volume));
+        let memory = items(service, "tmpfs").iter().map(|yaml| {
+            let target = yaml.text("tmpfs")?.split(':').next().unwrap_or_default();
+            Volume::new(VolumeSource::Memory, target).map_err(|why| yaml.wrong(why))
+        });
+        Ok(ContainerSpec {
+            is_built: service.get("build").is_some(),
+            entrypoint: words(service, "entrypoint")?,
+            user: text(service, "user")?.filter(|it| !it.is_empty()),
+            working_dir: text(service, "working_dir")?,
+            hostname: text(service, "hostname")?,
+            volumes: volumes.chain(memory).collect::<Read<_>>()?,
+            extra_hosts: extra_hosts(service)?,
+            ..ContainerSpec::new(literal(
+                service.get("image").unwrap_or(service).place,
+                &image,
+            ))
+        })
+    }
+
+    fn replicas(&self, service: &Yaml) -> Read<usize> {
+        let deploy = service.get("deploy").cloned().unwrap_or_default();
+        self.keys.only(
+            "deploy",
+            &deploy,
+            "labels mode placement replicas rollback_config update_config",
+        )?;
+        if let Some(mode) = deploy
+            .get("mode")
+            .filter(|it| it.text("mode") != Ok("replicated"))
+        {
+            self.keys.refuse("deploy.mode", mode)?;
+        }
+
+        let replicas = deploy
+            .get("replicas")
+            .map(|it| it.number("deploy.replicas"))
+            .transpose()?;
+        let scale = service
+            .get("scale")
+            .map(|it| it.number("scale"))
+            .transpose()?;
+        if replicas.zip(scale).is_some_and(|(one, other)| one != other) {
+            return Err(deploy.wrong("`scale` and `deploy.replicas` differ; remove one of them"));
+        }
+        Ok(replicas.or(scale).unwrap_or(1) as usize)
+    }
+
+    /// Returns the variables of `env_file` and `environment`. One that has no value anywhere stays unset.
+    fn environment(&mut self, service: &Yaml) -> Read<SortedMap<String, Text>> {
+        let mut all = Vec::new();
+        for file in items(service, "env_file") {
+            let path = self
+                .here
+                .join(file.get("path").unwrap_or(file).text("env_file")?);
+            if let Value::Map(_) = file.value {
+                self.keys.only("env_file", file, "format path required")?;
+            }
+            let is_raw = match text(file, "format")?.as_deref() {
+                None => false,
+                Some("raw") => true,
+                Some(other) => {
+                    return Err(file.wrong(format!(
+                        "unknown format `{other}` in `env_file`; expected raw"
+                    )));
+                }
+            };
+            if path.exists() || flag(file, "required")? != Some(false) {
+                all.extend(
+                    self.variables
+                        .read(&path, is_raw)
+                        .map_err(|why| file.wrong(why))?,
+                );
+            }
+        }
+
+        match service.get("environment") {
+            Some(Yaml {
+                value: Value::Map(entries),
+                ..
+            }) => {
+                for (name, value) in entries {
+                    let text = value
+                        .items()
+                        .first()
+                        .map(|_| value.text(name))
+                        .transpose()?;
+                    all.push((name.clone(), text.map(str::to_owned)));
+                }
+            }
+            Some(list) => {
+                all.extend(list.texts("environment")?.iter().map(
+                    |line| match line.split_once('=') {
+                        Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
+                        None => (line.clone(), None),
+                    },
+                ))
+            }
+            None => {}
+        }
+
+        let mut environment = SortedMap::new();
+        for (name, value) in all {
+            match value.or_else(|| self.variables.get(&name)) {
+                Some(value) => environment.insert(name, literal(service.place, &value)),
+                None => environment.remove(&name),
+            };
+        }
+        Ok(environment)
+    }
+
+    fn dependencies(&self, service: &Yaml) -> Read<Vec<Dependency>> {
+        const KEY: &str = "depends_on";
+        let entries = service.get(KEY).map(|it| it.named(KEY)).transpose()?;
+        let dependencies = entries.unwrap_or_default().into_iter().map(|(name, yaml)| {
+            // `restart` concerns only restarts by a command of Compose.
+            self.keys.only(KEY, &yaml, "condition required restart")?;
+            let condition = match text(&yaml, "condition")?.as_deref() {
+                None | Some("service_started") => Condition::Started,
+                Some("service_healthy") => Condition::Healthy,
+                Some("service_completed_successfully") => Condition::Completed,
+                Some(other) => {
+                    return Err(yaml.wrong(format!(
+                        "unknown condition `{other}`; expected service_started, service_healthy or service_completed_successfully"
+                    )));
+                }
+            };
+            Ok(Dependency {
+                is_required: flag(&yaml, "required")?.unwrap_or(true),
+                ..Dependency::new(&name, condition, yaml.place)
+            })
+        });
+        dependencies.collect()
+    }
+
+    fn health(&self, service: &Yaml) -> Read<HealthCheckConfig> {
+        let yaml = &service.get("healthcheck").cloned().unwrap_or_default();
+        self.keys.only(
+            "healthcheck",
+            yaml,
+            "disable interval retries start_interval start_period test timeout",
+        )?;
+        let test = match yaml.get("test") {
+            _ if flag(yaml, "disable")? == Some(true) => vec!["NONE".to_owned()],
+            Some(Yaml {
+                value: Value::Scalar(line, _),
+                ..
+            }) => vec!["CMD-SHELL".to_owned(), line.clone()],
+            Some(list) => list.texts("healthcheck.test")?,
+            None => Vec::new(),
+        };
+        let is_right = match &*test {
+            [] => true,
+            [kind] => kind == "NONE",
+            [kind, ..] => ["NONE", "CMD", "CMD-SHELL"].contains(&&**kind),
+        };
+        if !is_right {
+            return Err(yaml.wrong(
+                "`healthcheck.test` must be NONE, or CMD or CMD-SHELL followed by a command",
+            ));
+        }
+
+        // As in an image, 0 means that the default applies.
+        let time = |key| Ok::<_, ConfigError>(duration(yaml, key)?.filter(|it| !it.is_zero()));
+        Ok(HealthCheckConfig {
+            test,
+            interval: time("interval")?,
+            timeout: time("timeout")?,
+            start_period: time("start_period")?,
+            start_interval: time("start_interval")?,
+            retries: yaml
+                .get("retries")
+                .map(|it| it.number("retries"))
+                .transpose()?
+                .filter(|it| *it > 0),
+        })
+    }
+
+    /// Returns the networks of a service, and gives its group the aliases and the address that it has there.
+    fn networks(&self, service: &Yaml, group: &mut Group) -> Read<Vec<String>> {
+        const KEY: &str = "networks";
+        let mut names = Vec::new();
+        for (name, yaml) in service
+            .get(KEY)
+            .map(|it| it.named(KEY))
+            .transpose()?
+            .unwrap_or_default()
+        {
+            self.keys
+                .only(KEY, &yaml, "aliases gw_priority ipv4_address priority")?;
+            if name != "default" && !self.declares(KEY, &name) {
+                return Err(yaml.wrong(format!(
+                    "unknown network `{name}`; add it to the top-level `networks`"
+                )));
+            }
+            group.aliases.extend(
+                yaml.get("aliases")
+                    .map(|it| it.texts("aliases"))
+                    .transpose()?
+                    .unwrap_or_default(),
+            );
+            if let Some(address) = text(&yaml, "ipv4_address")? {
+                let parsed = address
+                    .parse()
+                    .ok()
+                    .filter(|_| !address.starts_with("10.0.0."));
+                if parsed.is_none() || group.address.is_some() || group.nodes.len() > 1 {
+                    return Err(yaml.wrong(
+                        "`ipv4_address` must be one address outside 10.0.0.0/24, for one replica",
+                    ));
+                }
+                group.address = parsed;
+            }
+            names.push(name);
+        }
+        if names.is_empty() {
+            names.push("default".to_owned());
+        }
+        Ok(names)
+    }
+
+    fn declares(&self, kind: &str, name: &str) -> bool {
+        let declared = self.top.get(kind).and_then(|it| it.entries(kind).ok());
+        declared.unwrap_or_default().iter().any(|it| it.0 == name)
+    }
+
+    fn volume(&self, yaml: &Yaml) -> Read<Volume> {
+        let volume = match &yaml.value {
+            Value::Scalar(text, _) => {
+                Volume::parse(text, self.here).map_err(|why| yaml.wrong(why))?
+            }
+            _ => self.long_volume(yaml)?,
+        };
+        match &volume.source {
+            VolumeSource::Named(name) if !self.declares("volumes", name) => Err(yaml.wrong(format!(
+                "unknown volume `{name}`; add it to the top-level `volumes`, or write ./{name} for a path"
+            ))),
+            _ => Ok(volume),
+        }
+    }
+
+    fn long_volume(&self, yaml: &Yaml) -> Read<Volume> {
+        self.keys.only(
+            "volumes",
+            yaml,
+            "bind consistency read_only source target tmpfs type volume",
+        )?;
+        let [bind, volume] =
+            ["bind", "volume"].map(|key| yaml.get(key).cloned().unwrap_or_default());
+        self.keys.only(
+            "volumes.bind",
+            &bind,
+            "create_host_path propagation selinux",
+        )?;
+        self.keys.only("volumes.volume", &volume, "nocopy")?;
+
+        let source =
+            match (text(yaml, "type")?.as_deref(), text(yaml, "source")?) {
+                (Some("volume"), Some(name)) => VolumeSource::Named(name),
+                (Some("volume"), None) => VolumeSource::Anonymous,
+                (Some("tmpfs"), None) => VolumeSource::Memory,
+                (Some("bind"), Some(path)) => VolumeSource::of_path(&path, self.here),
+                (Some(other @ ("image" | "npipe" | "cluster")), _) => {
+                    return Err(yaml.wrong(format!(
+                        "volumes of `type: {other}` are not supported; use bind, volume or tmpfs"
+                    )));
+                }
+                _ => return Err(yaml.wrong(
+                    "a volume needs `type: volume`, `type: tmpfs`, or `type: bind` with a `source`",
+                )),
+            };
+        if let VolumeSource::Host(path) = &source
+            && !path.exists()
+            && flag(&bind, "create_host_path")? == Some(false)
+        {
+            return Err(yaml.wrong(format!("{} does not exist", path.display())));
+        }
+
+        let target = text(yaml, "target")?.unwrap_or_default();
+        Ok(Volume {
+            is_read_only: flag(yaml, "read_only")?.unwrap_or(false),
+            copies: flag(&volume, "nocopy")? != Some(true),
+            ..Volume::new(source, &target).map_err(|why| yaml.wrong(why))?
+        })
+    }
+}

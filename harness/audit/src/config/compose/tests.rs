@@ -1,0 +1,123 @@
+//! Reads Compose files as people write them.
+
+use std::fs;
+
+use crate::config::settings::Settings;
+
+const PLAIN: &str = r##"
+services:
+  db:
+    image: store:1
+    command: [serve, "--name", "a b", "#{x}"]
+    environment: {MODE: fast, PORT: "7", EMPTY: ""}
+    healthcheck: {test: [CMD-SHELL, "probe 7"], interval: 90s}
+    volumes: [{type: volume, source: data, target: /data, read_only: true}]
+    scale: 2
+  proxy:
+    image: store:1
+    depends_on: {db: {condition: service_started}}
+volumes: {data: {}}
+"##;
+
+const FANCY: &str = r##"
+version: "3.9"
+x-image: &image
+  image: store:${STORE_TAG}
+  labels: [a=b]
+x-other: &other {image: other, init: true}
+services:
+  db:
+    <<: [*image, *other]
+    command: >
+      serve --name 'a b' #{x}
+    env_file: [db.env, {path: none.env, required: false}]
+    environment:
+      - MODE=${STORE_MODE:-fast}
+      - EMPTY=
+      - STORE_UNSET
+    healthcheck:
+      test: probe 7
+      interval: 1m30s
+    volumes:
+      - data:/data:ro,z
+    deploy:
+      replicas: 2
+    privileged: false
+  proxy:
+    <<: *image
+    depends_on: [db]
+  debugger:
+    image: other
+    profiles: [never-active]
+volumes:
+  data:
+"##;
+
+fn read(text: &str) -> Result<Settings, String> {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join(".env"), "STORE_TAG=1\r\n").unwrap();
+    fs::write(folder.path().join("db.env"), "PORT=\"7\"\r\nMODE=slow\r\n").unwrap();
+    let settings = Settings::parse(folder.path().join("compose.yaml"), text.to_owned());
+    settings.map_err(|error| error.replace(&format!("{}/", folder.path().display()), ""))
+}
+
+#[test]
+fn different_spellings_give_the_same_groups() {
+    let positions = regex_lite::Regex::new(r"span: \d+\.\.\d+|place: \d+|prefix: .*?,").unwrap();
+    let groups = |text: &str| {
+        let groups = format!("{:?}", read(text).unwrap().groups);
+        positions.replace_all(&groups, "").into_owned()
+    };
+    assert!(groups(PLAIN).contains("\"#{{x}}\""));
+    assert_eq!(groups(FANCY), groups(PLAIN));
+    assert_eq!(
+        groups(&format!("\u{feff}{}", FANCY.replace('\n', "\r\n"))),
+        groups(PLAIN)
+    );
+}
+
+#[test]
+fn errors_name_the_key_and_its_line() {
+    let endings = [
+        "    network_mode: host",
+        "    enviroment: {A: 1}",
+        "    deploy: {resources: {limits: {cpus: 1}}}",
+        "    volumes: [data:/data]",
+        "    depends_on: [cache]",
+        "    depends_on: [db]",
+        "    user: ${STORE_USER:?who}",
+        "    image: b",
+        "    command: [a",
+        "include: [other.yaml]",
+        "x-tribunal:\n  faults:\n    last_ms: [9, 1]",
+        "x-tribunal:\n  client:\n    comand: [a]",
+    ];
+    let error = |ending| read(&format!("services:\n  db:\n    image: a\n{ending}\n")).unwrap_err();
+    insta::assert_snapshot!(endings.map(error).join("\n"), @r#"
+    compose.yaml, line 4: service db: `network_mode` is not supported; remove it, or run without it: `x-tribunal: {ignore: [network_mode]}`
+    compose.yaml, line 4: service db: unknown key `enviroment`; did you mean `environment`?
+    compose.yaml, line 4: service db: `deploy.resources` is not supported; remove it, or run without it: `x-tribunal: {ignore: [deploy.resources]}`
+    compose.yaml, line 4: service db: unknown volume `data`; add it to the top-level `volumes`, or write ./data for a path
+    compose.yaml, line 4: unknown service `cache`; expected one of: db
+    compose.yaml, line 2: `db` can never start, because the dependencies form a cycle
+    compose.yaml, line 4: the variable STORE_USER is required (who); set it, or pass `--set STORE_USER=VALUE`
+    compose.yaml, line 4: `image` occurs twice; remove one of them
+    compose.yaml, line 5: invalid YAML: while parsing a flow sequence, expected ',' or ']'
+    compose.yaml, line 4: `include` is not supported; write the merged file with `docker compose config`
+    compose.yaml, line 6: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
+    compose.yaml, line 6: x-tribunal: unknown field `comand`, expected one of `command`, `http`, `redis`, `built_in`, `headers`, `definite`, `environment`, `timeout_ms`, `workloads`, `cut`, `on`
+    "#);
+    read("services: {db: {image: a, tty: true}}\nx-tribunal: {ignore: [tty]}").unwrap();
+}
+
+#[test]
+fn aliases_cannot_multiply_without_end() {
+    let levels = (1..12).map(|level| {
+        format!(
+            "x-{level}: &a{level} [{}]\n",
+            format!("*a{},", level - 1).repeat(9)
+        )
+    });
+    let text = format!("x-0: &a0 [a]\n{}", levels.collect::<String>());
+    assert!(read(&text).unwrap_err().contains("too large"));
+}

@@ -1,0 +1,229 @@
+//! Reads the groups of a subject file from `[node]` or `[group.NAME]`.
+
+use std::path::Path;
+use std::time::Duration;
+
+use toml::Spanned;
+
+use super::container::{ContainerSpec, Volume};
+use super::{Condition, Dependency, Group, Health, Probe, STOP_TIMEOUT, signal_named};
+use crate::config::error::{CommandLine, ConfigError, Text, ensure, named, wrong};
+use crate::config::image::HealthCheckConfig;
+use crate::config::placeholders::is_node_name;
+use crate::config::tables::{HealthTable, NodeTable, Tables, check_command, is_word};
+
+impl Tables {
+    /// Returns the groups of a subject file in the folder `here`, in the order of the file, and the names of all ports.
+    pub(crate) fn groups(&self, here: &Path) -> Result<(Vec<Group>, Vec<String>), ConfigError> {
+        let (mut groups, mut ports) = (Vec::new(), Vec::new());
+        if let Some(table) = &self.node {
+            if let Some(name) = self.group.keys().next() {
+                return Err(wrong(
+                    name,
+                    "a file has either [node] or groups; rename [node] to [group.NAME]",
+                ));
+            }
+            let why = "`count` and `after` are for [group.NAME]; set `nodes` instead";
+            ensure(
+                table.get_ref().count.is_none() && table.get_ref().after.is_empty(),
+                table,
+                why,
+            )?;
+            let hosts = self.hosts.as_ref().map(|hosts| hosts.names.get_ref().len());
+            let count = self
+                .nodes
+                .as_ref()
+                .map(|it| *it.get_ref())
+                .or(hosts)
+                .unwrap_or(3);
+            let group = Group::new("", table.span().start, count);
+            groups.push(self.filled(group, table.get_ref(), &mut ports, here)?);
+        } else if self.group.is_empty() {
+            return Err((
+                0,
+                "the file describes no nodes; add [node] with `command = [\"PROGRAM\", …]`"
+                    .to_owned(),
+            ));
+        } else if let Some(nodes) = &self.nodes {
+            return Err(wrong(
+                nodes,
+                "`nodes` is for [node]; give each group a `count` instead",
+            ));
+        }
+
+        let mut tables: Vec<_> = self.group.iter().collect();
+        tables.sort_by_key(|(name, _)| name.span().start);
+        for (name, table) in &tables {
+            let text = name.get_ref();
+            let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
+            let is_name = text.starts_with(char::is_alphabetic) && text.chars().all(is_plain);
+            let why = format!(
+                "invalid group name `{name}`; use letters, digits, `-` and `_`, and neither `leader` nor a node's name"
+            );
+            ensure(
+                is_name && text != "leader" && !is_node_name(text),
+                name,
+                why,
+            )?;
+            ensure(table.count != Some(0), name, "`count` must be at least 1")?;
+            let group = Group::new(text, name.span().start, table.count.unwrap_or(1));
+            groups.push(self.filled(group, table, &mut ports, here)?);
+        }
+        for (name, _) in tables {
+            let why = format!(
+                "`{name}` is also the name of a port, so {{all.{name}}} would be ambiguous; rename one of them"
+            );
+            ensure(!ports.contains(name.get_ref()), name, why)?;
+        }
+        Ok((groups, ports))
+    }
+
+    /// Completes a group from its table. Adds its ports to `all`.
+    fn filled(
+        &self,
+        mut group: Group,
+        table: &NodeTable,
+        all: &mut Vec<String>,
+        here: &Path,
+    ) -> Result<Group, ConfigError> {
+        let words = |command: &CommandLine| command.get_ref().clone();
+        group.command = table.command.as_ref().map(words);
+        (group.first, group.others) = (table.first.clone(), table.others.clone());
+        group.environment = table.environment.clone();
+        (group.in_order, group.takes_faults) = (table.in_order, table.faults);
+        let after =
+            |name: &Text| Dependency::new(name.get_ref(), Condition::Healthy, name.span().start);
+        group.after = table.after.iter().map(after).collect();
+        group.container = table.container(group.place, here)?;
+
+        let is_attached = self.hosts.as_ref().is_some_and(|hosts| hosts.attach);
+        if group.container.is_none() && !is_attached {
+            let none = Spanned::new(group.place..group.place, Vec::new());
+            check_command(table.command.as_ref().unwrap_or(&none))?;
+        }
+
+        let names = table.port_names()?;
+        for name in &names {
+            if !all.contains(name) {
+                all.push(name.clone());
+            }
+            group.ports.extend(all.iter().position(|it| it == name));
+        }
+        group.health = health(
+            table.health.as_ref().unwrap_or(&self.health),
+            &group,
+            &names,
+        )?;
+
+        let stop = table.stop.as_ref().unwrap_or(&self.stop);
+        group.stop_signal = stop.signal.as_ref().map(signal_named).transpose()?;
+        group.stop_timeout = stop.timeout_ms.map_or(STOP_TIMEOUT, Duration::from_millis);
+        Ok(group)
+    }
+}
+
+/// Returns the health check of a group whose ports have these names.
+fn health(
+    table: &Spanned<HealthTable>,
+    group: &Group,
+    ports: &[String],
+) -> Result<Health, ConfigError> {
+    let HealthTable {
+        tcp,
+        command,
+        timeout_ms,
+    } = table.get_ref();
+    ensure(
+        *timeout_ms.get_ref() > 0,
+        timeout_ms,
+        "timeout_ms must be greater than 0",
+    )?;
+    let has_image = group.container.is_some();
+
+    let probe = match (tcp, command) {
+        (Some(_), Some(_)) => {
+            return Err(wrong(
+                table,
+                "[health] cannot have both `tcp` and `command`; remove one of them",
+            ));
+        }
+        (Some(port), None) => match port.get_ref().parse() {
+            Ok(number) => Probe::FixedPort(number),
+            Err(_) => {
+                let known: Vec<_> = ports
+                    .iter()
+                    .map(String::as_str)
+                    .zip(group.ports.iter().copied())
+                    .collect();
+                Probe::Port(named("port", port, &known)?)
+            }
+        },
+        (None, Some(command)) => {
+            if !has_image || command.get_ref().is_empty() {
+                check_command(command)?;
+            }
+            Probe::Command(command.get_ref().clone())
+        }
+        (None, None) if has_image && !group.mentions("{listen") => {
+            Probe::Image(HealthCheckConfig::default())
+        }
+        (None, None) => {
+            let why = "node.ports is empty, so [health] needs `command = [\"PROGRAM\", …]`";
+            Probe::Port(*group.ports.first().ok_or_else(|| wrong(table, why))?)
+        }
+    };
+    Ok(Health {
+        timeout: Duration::from_millis(*timeout_ms.get_ref()),
+        ..Health::of(probe)
+    })
+}
+
+impl NodeTable {
+    fn port_names(&self) -> Result<Vec<String>, ConfigError> {
+        let Some(ports) = &self.ports else {
+            return Ok(vec!["client".to_owned()]);
+        };
+        let mut names: Vec<String> = Vec::new();
+        for port in ports {
+            let name = port.get_ref();
+            let why = format!(
+                "invalid port name `{name}`; names must be unique, with only lowercase letters and `_`"
+            );
+            let is_new = !name.is_empty() && is_word(name) && !names.contains(name);
+            ensure(is_new, port, why)?;
+            names.push(name.clone());
+        }
+        Ok(names)
+    }
+
+    fn container(&self, place: usize, here: &Path) -> Result<Option<ContainerSpec>, ConfigError> {
+        let Some(image) = &self.image else {
+            if self.entrypoint.is_some()
+                || self.user.is_some()
+                || self.working_dir.is_some()
+                || !self.volumes.is_empty()
+            {
+                return Err((
+                    place,
+                    "`entrypoint`, `user`, `working_dir` and `volumes` need an `image`".to_owned(),
+                ));
+            }
+            return Ok(None);
+        };
+
+        let volume = |text: &Text| {
+            let relative = text.get_ref().replace("{here}", ".");
+            Volume::parse(&relative, here).map_err(|why| wrong(text, why))
+        };
+        Ok(Some(ContainerSpec {
+            entrypoint: self
+                .entrypoint
+                .as_ref()
+                .map(|words| words.get_ref().clone()),
+            user: self.user.clone(),
+            working_dir: self.working_dir.clone(),
+            volumes: self.volumes.iter().map(volume).collect::<Result<_, _>>()?,
+            ..ContainerSpec::new(image.clone())
+        }))
+    }
+}

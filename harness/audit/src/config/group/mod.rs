@@ -1,0 +1,315 @@
+//! Groups of nodes. `[node]`, each `[group.NAME]` and each service of a Compose file is one.
+
+pub(crate) mod container;
+mod from_tables;
+
+use std::net::Ipv4Addr;
+use std::ops::Range;
+use std::time::Duration;
+
+use rustix::process::Signal;
+use toml::Spanned;
+use tribunal_histories::{NodeId, SortedMap};
+
+use self::container::ContainerSpec;
+use super::error::{ConfigError, Text, named};
+use super::image::HealthCheckConfig;
+
+/// The signals by which a node may be asked to end.
+const SIGNALS: [(&str, Signal); 5] = [
+    ("TERM", Signal::TERM),
+    ("INT", Signal::INT),
+    ("QUIT", Signal::QUIT),
+    ("HUP", Signal::HUP),
+    ("KILL", Signal::KILL),
+];
+
+/// Those that only images and services use.
+const MORE_SIGNALS: [(&str, Signal); 3] = [
+    ("USR1", Signal::USR1),
+    ("USR2", Signal::USR2),
+    ("WINCH", Signal::WINCH),
+];
+
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Nodes of one kind.
+#[derive(Clone, Debug)]
+pub(crate) struct Group {
+    /// Empty for `[node]`.
+    pub(crate) name: String,
+    /// Its position in the file.
+    pub(crate) place: usize,
+    /// The indexes of its nodes.
+    pub(crate) nodes: Range<usize>,
+    /// `None` if the image has it.
+    pub(crate) command: Option<Vec<Text>>,
+    /// More arguments for its first node, and for the others.
+    pub(crate) first: Vec<Text>,
+    pub(crate) others: Vec<Text>,
+    pub(crate) environment: SortedMap<String, Text>,
+    /// The positions of its ports among those of all groups.
+    pub(crate) ports: Vec<usize>,
+    /// The port on which it listens, if it is not told one.
+    pub(crate) fixed_port: Option<u16>,
+    pub(crate) address: Option<Ipv4Addr>,
+    /// More host names for its nodes, and the name of the project before a further one.
+    pub(crate) aliases: Vec<String>,
+    pub(crate) prefix: String,
+    /// True if each node starts only after the previous ones are healthy.
+    pub(crate) in_order: bool,
+    pub(crate) after: Vec<Dependency>,
+    /// True if random faults may hit it. `None` until that is decided.
+    pub(crate) takes_faults: Option<bool>,
+    pub(crate) health: Health,
+    pub(crate) stop_signal: Option<Signal>,
+    pub(crate) stop_timeout: Duration,
+    /// True for a service of a Compose file.
+    pub(crate) is_service: bool,
+    /// True if another group waits until it has completed.
+    pub(crate) is_job: bool,
+    pub(crate) restart: Restart,
+    pub(crate) container: Option<ContainerSpec>,
+}
+
+/// Another group that must be ready before a group starts.
+#[derive(Clone, Debug)]
+pub(crate) struct Dependency {
+    pub(crate) group: String,
+    pub(crate) condition: Condition,
+    pub(crate) is_required: bool,
+    pub(crate) place: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Started,
+    Healthy,
+    /// All its nodes have exited with code 0.
+    Completed,
+}
+
+/// When a node that has exited is started again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Restart {
+    Never,
+    /// At most this many times in a row.
+    OnFailure(u32),
+    Always,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Health {
+    pub(crate) probe: Probe,
+    /// The time after which a node that is not healthy has failed.
+    pub(crate) timeout: Duration,
+    /// When an image's check runs. Other checks run as often as they can.
+    pub(crate) timing: Option<Timing>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Probe {
+    /// Connects to the port at this position.
+    Port(usize),
+    FixedPort(u16),
+    Command(Vec<Text>),
+    /// The image's check with these changes. It is replaced when the image is loaded.
+    Image(HealthCheckConfig),
+    /// The node only has to stay up for a moment.
+    None,
+}
+
+/// The times of a health check, as in Docker.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timing {
+    pub(crate) interval: Duration,
+    pub(crate) timeout: Duration,
+    /// Failures do not count during this period, and have their own interval.
+    pub(crate) start_period: Duration,
+    pub(crate) start_interval: Duration,
+    pub(crate) retries: u32,
+}
+
+impl Timing {
+    /// That of a node without a check. A mistake in its command then shows before the run begins.
+    pub(super) const GRACE: Self = Self {
+        interval: Duration::from_millis(500),
+        timeout: Duration::ZERO,
+        start_period: Duration::ZERO,
+        start_interval: Duration::ZERO,
+        retries: 1,
+    };
+
+    pub(super) fn of(config: &HealthCheckConfig) -> Self {
+        Self {
+            interval: config.interval.unwrap_or(HEALTH_TIMEOUT),
+            timeout: config.timeout.unwrap_or(HEALTH_TIMEOUT),
+            start_period: config.start_period.unwrap_or_default(),
+            start_interval: config.start_interval.unwrap_or(Duration::from_secs(5)),
+            retries: config.retries.unwrap_or(3),
+        }
+    }
+
+    /// Returns the time before the next check of a node that is this old.
+    pub(crate) fn pause(self, age: Duration) -> Duration {
+        if age < self.start_period {
+            self.start_interval
+        } else {
+            self.interval
+        }
+    }
+
+    /// Returns the longest time until the last check has failed.
+    pub(super) fn total(self) -> Duration {
+        let checks = (self.interval + self.timeout).saturating_mul(self.retries);
+        checks
+            .saturating_add(self.start_period + self.start_interval)
+            .min(Duration::from_secs(3600))
+    }
+}
+
+impl Health {
+    pub(crate) fn of(probe: Probe) -> Self {
+        Self {
+            probe,
+            timeout: HEALTH_TIMEOUT,
+            timing: None,
+        }
+    }
+}
+
+impl Dependency {
+    pub(crate) fn new(group: &str, condition: Condition, place: usize) -> Self {
+        Self {
+            group: group.to_owned(),
+            condition,
+            is_required: true,
+            place,
+        }
+    }
+}
+
+/// Returns the signal with a name such as `TERM` or `SIGTERM`, or with a number.
+pub(crate) fn signal_named(name: &Text) -> Result<Signal, ConfigError> {
+    let short = name.get_ref().trim_start_matches("SIG").to_owned();
+    let is_it = |it: &(&str, Signal)| it.0 == short || it.1.as_raw().to_string() == short;
+    match SIGNALS.into_iter().chain(MORE_SIGNALS).find(is_it) {
+        Some((_, signal)) => Ok(signal),
+        None => named("signal", &Spanned::new(name.span(), short), &SIGNALS),
+    }
+}
+
+impl Group {
+    pub(crate) fn new(name: &str, place: usize, count: usize) -> Self {
+        Self {
+            name: name.to_owned(),
+            place,
+            nodes: 0..count,
+            command: None,
+            first: Vec::new(),
+            others: Vec::new(),
+            environment: SortedMap::new(),
+            ports: Vec::new(),
+            fixed_port: None,
+            address: None,
+            aliases: Vec::new(),
+            prefix: String::new(),
+            in_order: false,
+            after: Vec::new(),
+            takes_faults: None,
+            health: Health::of(Probe::None),
+            stop_signal: None,
+            stop_timeout: STOP_TIMEOUT,
+            is_service: false,
+            is_job: false,
+            restart: Restart::Never,
+            container: None,
+        }
+    }
+
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + Clone + use<> {
+        self.nodes.clone().map(NodeId::from_index)
+    }
+
+    /// Returns the command of one of its nodes.
+    pub(crate) fn command_of(&self, node: NodeId) -> impl Iterator<Item = &Text> {
+        let is_first = node.index() == self.nodes.start;
+        let more = if is_first { &self.first } else { &self.others };
+        self.command.iter().flatten().chain(more)
+    }
+
+    /// Returns every text that may have placeholders.
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &Text> {
+        let health = match &self.health.probe {
+            Probe::Command(words) => &**words,
+            _ => &[],
+        };
+        let entrypoint = self
+            .container
+            .iter()
+            .flat_map(|it| it.entrypoint.iter().flatten());
+        let words = self
+            .command
+            .iter()
+            .flatten()
+            .chain(&self.first)
+            .chain(&self.others);
+        words
+            .chain(entrypoint)
+            .chain(health)
+            .chain(self.environment.values())
+    }
+
+    /// Returns whether some text has a placeholder that begins like this: `{listen`.
+    pub(crate) fn mentions(&self, part: &str) -> bool {
+        self.texts()
+            .any(|text| text.get_ref().replace("{{", "").contains(part))
+    }
+
+    /// Returns whether a node that exits with code 0 has done its work. Otherwise, it has failed.
+    pub(crate) fn may_complete(&self) -> bool {
+        self.is_job || self.is_service && matches!(self.health.probe, Probe::None)
+    }
+
+    /// Returns the name of one of its nodes: `proxy` or `broker-2`.
+    pub(crate) fn name_of(&self, node: NodeId) -> String {
+        if self.nodes.len() == 1 {
+            self.name.clone()
+        } else {
+            self.numbered(node)
+        }
+    }
+
+    pub(crate) fn numbered(&self, node: NodeId) -> String {
+        format!("{}-{}", self.name, node.index() - self.nodes.start + 1)
+    }
+
+    /// Returns the host names of one of its nodes, its own first.
+    pub(crate) fn host_names(&self, node: NodeId) -> Vec<String> {
+        if self.name.is_empty() {
+            return vec![node.to_string()];
+        }
+        let own = self.container.as_ref().and_then(|it| it.hostname.clone());
+        let of_project = format!("{}{}", self.prefix, self.numbered(node));
+        let usual = [
+            self.name_of(node),
+            self.name.clone(),
+            self.numbered(node),
+            of_project,
+            node.to_string(),
+        ];
+
+        let mut names = Vec::new();
+        for name in own
+            .into_iter()
+            .chain(usual)
+            .chain(self.aliases.iter().cloned())
+        {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names
+    }
+}

@@ -1,0 +1,476 @@
+//! The settings of a subject file, after they were read and checked.
+
+mod hints;
+pub(crate) mod layout;
+mod schedule;
+mod test_templates;
+pub(crate) mod variables;
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound};
+use tribunal_engine::quantity::counted;
+use tribunal_engine::workload::{Entry, System};
+use tribunal_histories::{NodeId, SortedMap};
+use tribunal_report::exit::Failure;
+
+use self::hints::syntax_hint;
+use self::layout::Choices;
+use self::variables::TemplateVars;
+use super::compose::{self, is_compose};
+use super::error::{ConfigError, Source, Text, wrong};
+use super::group::Group;
+use super::network_kind::NetworkKind;
+use super::tables::Tables;
+use super::tables::output::OutputProperties;
+use super::tables::test_template::NO_CLIENTS;
+use super::tables::workload::WorkloadTable;
+use super::test_template::Templates;
+use super::topology::{Addresses, ProcessOwner, RemoteHost};
+
+/// The timeout for a service that must complete before others start.
+pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// A subject that a file describes.
+#[derive(Debug)]
+pub struct Settings {
+    /// The name in reports. Defaults to the name of the file.
+    pub name: String,
+    pub path: PathBuf,
+    /// The folder that contains the file.
+    pub(crate) here: PathBuf,
+    /// The number of nodes in all groups.
+    pub nodes: usize,
+    /// The groups, in the order of their nodes.
+    pub(crate) groups: Vec<Group>,
+    /// The nodes that have clients.
+    pub(crate) served: Vec<NodeId>,
+    pub(crate) choices: Choices,
+    pub(crate) templates: Templates,
+    /// Things in the file that are probably mistakes.
+    pub warnings: Vec<String>,
+    /// The variables of a Compose file that the command line has set.
+    pub(crate) variables: SortedMap<String, String>,
+    /// The network of the nodes, if the machine supports it.
+    pub network: NetworkKind,
+    /// The file's own parameters, and their values.
+    pub parameters: SortedMap<Text, String>,
+    /// The hosts of the nodes. Empty if they run on this machine.
+    pub(crate) remote_hosts: Vec<RemoteHost>,
+    /// The faults that it claims to survive, in addition to those of processes and links.
+    pub survives: Vec<&'static Family>,
+    /// The names of the ports of all groups.
+    pub(crate) ports: Vec<String>,
+    /// The workloads whose operations the client understands. The first is the default.
+    pub workloads: Vec<&'static Entry>,
+    /// How long faults last, and the calm between them.
+    pub pace: Pace,
+    pub(crate) output: OutputProperties,
+    /// The tables of the file, with everything that needs no other form.
+    pub(crate) tables: Tables,
+    source: Source,
+}
+
+impl Settings {
+    /// Reads and validates a subject file, or a Compose file with these `variables`. An error names the line, what is
+    /// wrong with it, and what to do.
+    pub fn read(path: impl AsRef<Path>, variables: &[(String, String)]) -> Result<Self, Failure> {
+        let path = path.as_ref();
+        let text = std::fs::read_to_string(path).map_err(|error| {
+            let hint = match error.kind() {
+                ErrorKind::NotFound => "; `tribunal init` writes an example",
+                _ => "",
+            };
+            Failure::cannot("read", path)(format!("{error}{hint}"))
+        })?;
+        Self::parse_with(path, text, variables).map_err(Failure::usage)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn parse(path: impl AsRef<Path>, text: String) -> Result<Self, String> {
+        Self::parse_with(path, text, &[])
+    }
+
+    pub(crate) fn parse_with(
+        path: impl AsRef<Path>,
+        text: String,
+        variables: &[(String, String)],
+    ) -> Result<Self, String> {
+        let path = path.as_ref();
+        let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+        let here = absolute.parent().unwrap_or(Path::new("/"));
+        let mut composed = None;
+        let source = if is_compose(path) {
+            let read = compose::read(&text, here, variables.iter().cloned().collect());
+            let read = read.map_err(|error| Source::default().located(path, error))?;
+            std::mem::take(&mut composed.insert(read).source)
+        } else {
+            Source {
+                text,
+                lines: Vec::new(),
+            }
+        };
+
+        let tables: Tables = toml::from_str(&source.text).map_err(|error| {
+            let place = error.span().map(|span| span.start);
+            if composed.is_some() {
+                return source.located(
+                    path,
+                    (
+                        place.unwrap_or(0),
+                        format!("x-tribunal: {}", error.message()),
+                    ),
+                );
+            }
+            let hint = place.and_then(|place| syntax_hint(&source.text, place));
+            format!("{}: {error}{}", path.display(), hint.unwrap_or_default())
+        })?;
+        let settings = Self::from_tables(path, here, tables, composed)
+            .map_err(|error| source.located(path, error))?;
+        Ok(Self { source, ..settings })
+    }
+
+    fn from_tables(
+        path: &Path,
+        here: &Path,
+        tables: Tables,
+        composed: Option<compose::Composed>,
+    ) -> Result<Self, ConfigError> {
+        tables.check()?;
+        let hosts = tables
+            .hosts
+            .as_ref()
+            .map(|hosts| hosts.hosts())
+            .transpose()?;
+        let stem = path
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        let (name, (groups, ports), variables, warnings) = match composed {
+            Some(it) => (
+                it.project,
+                (it.groups, Vec::new()),
+                it.variables,
+                it.warnings,
+            ),
+            None => (stem, tables.groups(here)?, SortedMap::new(), Vec::new()),
+        };
+
+        let mut settings = Self {
+            name: tables.name.clone().unwrap_or(name),
+            path: path.to_owned(),
+            here: here.to_owned(),
+            nodes: 0,
+            groups,
+            served: Vec::new(),
+            choices: Choices::default(),
+            templates: Templates::default(),
+            warnings,
+            variables,
+            remote_hosts: hosts.unwrap_or_default(),
+            network: tables.network()?,
+            parameters: tables.parameters.clone(),
+            survives: tables.survives()?,
+            ports,
+            workloads: tables.workloads()?,
+            pace: tables.pace()?,
+            output: tables.output.properties()?,
+            tables,
+            source: Source::default(),
+        };
+        if settings.has_containers() {
+            settings.network = NetworkKind::Namespaces;
+        }
+        settings.arrange()?;
+        Ok(settings)
+    }
+
+    /// Returns the text of a mistake, with its file and line.
+    pub(crate) fn located(&self, error: ConfigError) -> String {
+        self.source.located(&self.path, error)
+    }
+
+    /// Checks that every placeholder has a meaning.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let (hosts, nodes) = (self.remote_hosts.len(), self.nodes);
+        if (1..nodes).contains(&hosts) {
+            let (path, listed) = (self.path.display(), counted(hosts as u64, "host"));
+            return Err(format!(
+                "{path} lists {listed}, but {nodes} nodes need one each; add hosts, or use `--nodes {hosts}`"
+            ));
+        }
+        // Each text is filled in once with made-up addresses. This way a wrong placeholder is found now, and not when
+        // its program is started.
+        let numbers = vec![vec![1; self.ports.len()]; nodes];
+        let addresses = Addresses {
+            listen: numbers.clone(),
+            proxy_ports: numbers,
+            hosts: vec![Ipv4Addr::LOCALHOST; nodes],
+        };
+
+        let vars = TemplateVars {
+            owner: Some(ProcessOwner::Client(self.served[0])),
+            seed: 0,
+            workload: "",
+            folder: Path::new("/"),
+            settings: self,
+            addresses: &addresses,
+        };
+        let fill = |owner, text: &Text| {
+            let filled = TemplateVars { owner, ..vars }.fill(text.get_ref());
+            filled
+                .map(drop)
+                .map_err(|why| self.located(wrong(text, why)))
+        };
+        let first = |group: &Group| group.ids().next().map(ProcessOwner::Node);
+        for group in &self.groups {
+            group
+                .texts()
+                .try_for_each(|text| fill(first(group), text))?;
+        }
+        for (owner, text) in self.tables.templates() {
+            match owner {
+                // A fault of the user's may be meant for only one of the groups.
+                Some(ProcessOwner::Node(_))
+                    if self.groups.iter().any(|it| fill(first(it), text).is_ok()) => {}
+                Some(ProcessOwner::Client(_)) => fill(vars.owner, text)?,
+                _ => fill(owner, text)?,
+            }
+        }
+        vars.client_arguments()
+            .map(drop)
+            .map_err(|error| self.located(error))
+    }
+
+    /// Returns the faults that the file wants at given times.
+    pub fn schedule(&self) -> Result<Vec<ScheduledRound>, String> {
+        let rounds = self.tables.schedule.iter().map(|table| table.round(self));
+        let rounds: Result<_, ConfigError> = rounds.collect();
+        rounds.map_err(|error| self.located(error))
+    }
+
+    /// Sets a parameter to another value.
+    pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
+        if let Some(parameter) = self.parameters.get_mut(name) {
+            value.clone_into(parameter);
+            return Ok(());
+        }
+        if self.variables.contains_key(name) {
+            return Ok(());
+        }
+        let names = self.parameters.keys().map(Text::to_string);
+        let names: Vec<_> = names.collect();
+        let (path, all) = (self.path.display(), names.join(", "));
+        Err(if names.is_empty() && is_compose(&self.path) {
+            format!("cannot set `{name}`: {path} has no ${{{name}}}")
+        } else if names.is_empty() {
+            format!("cannot set `{name}`: {path} has no [parameters] table")
+        } else {
+            format!("{path} has no parameter `{name}`; expected one of: {all}")
+        })
+    }
+
+    /// Returns a workload, if the client supports it.
+    pub fn workload(&self, name: &str) -> Result<&'static Entry, String> {
+        let supported = |name: &str| self.workloads.iter().find(|known| known.name == name);
+        if let Some(workload) = supported(name) {
+            return Ok(workload);
+        }
+
+        if name == NO_CLIENTS.name {
+            return Ok(&NO_CLIENTS);
+        }
+        if self.workloads[0].name == NO_CLIENTS.name {
+            return Err(format!(
+                "workload `{name}` needs a client, and {} describes none",
+                self.path.display()
+            ));
+        }
+
+        // The name may be a synonym, such as `lin-kv` for `kv`.
+        let built_in = Entry::find_for(System::Program, name).map_err(|error| error.to_string())?;
+        if let Some(workload) = supported(built_in.name) {
+            return Ok(workload);
+        }
+
+        let names: Vec<_> = self.workloads.iter().map(|known| known.name).collect();
+        Err(format!(
+            "the client of {} does not support workload `{name}`; choose one of: {} (or add it to client.workloads in {})",
+            self.name,
+            names.join(", "),
+            self.path.display()
+        ))
+    }
+
+    /// Returns the table in the file that defines a workload, unless it is a built-in one.
+    pub(crate) fn own_workload(&self, workload: &Entry) -> Option<&WorkloadTable> {
+        let mut own = self.tables.workload.iter();
+        own.find(|(name, _)| name.get_ref() == workload.name)
+            .map(|(_, table)| table)
+    }
+
+    /// Returns the names of the remote hosts, if there are any: `db1, db2, db3`.
+    pub fn other_machines(&self) -> Option<String> {
+        let names: Vec<&str> = self.remote_hosts.iter().map(|host| &*host.name).collect();
+        (!names.is_empty()).then(|| names.join(", "))
+    }
+
+    /// Returns the faults that remote hosts support, if the nodes run on such.
+    pub(crate) fn remote_capabilities(&self) -> Option<BTreeSet<Capability>> {
+        let hosts = self.tables.hosts.as_ref()?;
+        let own = [Capability::Own, Capability::Partition];
+        let started = [Capability::Kill, Capability::Pause];
+        // Attached nodes are never killed or paused.
+        let started = started.into_iter().filter(|_| !hosts.attach);
+        Some(own.into_iter().chain(started).collect())
+    }
+
+    /// Returns the longest timeout of a health check.
+    pub(crate) fn health_timeout(&self) -> Duration {
+        self.groups
+            .iter()
+            .map(|it| it.health.timeout)
+            .max()
+            .unwrap_or_default()
+    }
+
+    /// Returns the longest possible time of a run outside its time limit, as far as the file decides it.
+    pub fn start_limit(&self) -> Duration {
+        let setup = self.tables.setup.as_ref();
+        let setup_ms = setup.map_or(0, |setup| *setup.timeout_ms.get_ref());
+        let groups = self.groups.iter().map(|it| {
+            if it.is_job {
+                JOB_TIMEOUT
+            } else {
+                it.health.timeout
+            }
+        });
+        // A run may wait for the end of the setup, for its first command, for its drivers, and for its last command.
+        let commands =
+            self.tables.template.timeout() * if self.templates.is_empty() { 0 } else { 4 };
+        groups.sum::<Duration>()
+            + self.health_timeout()
+            + Duration::from_millis(setup_ms)
+            + commands
+    }
+
+    /// Returns how long a client waits for an answer, in microseconds.
+    pub(crate) fn timeout_us(&self) -> u64 {
+        self.tables.client.get_ref().timeout_ms.get_ref() * 1_000
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::group::Probe;
+
+    const GOOD: &str = r#"
+[node]
+command = ["server", "--port", "{listen}", "--peers", "{peers}"]
+
+[health]
+tcp = "client"
+
+[client]
+command = ["{here}/client.py", "{port}"]
+workloads = ["register"]
+"#;
+
+    fn parse(text: &str) -> Result<Settings, String> {
+        let settings = Settings::parse(Path::new("x/a.toml"), text.to_owned())?;
+        settings.check().map(|()| settings)
+    }
+
+    #[test]
+    fn omitted_keys_have_defaults() {
+        let settings = parse(GOOD).unwrap();
+        assert_eq!((&*settings.name, settings.nodes), ("a", 3));
+        assert_eq!(settings.ports, ["client"]);
+        assert_eq!(settings.timeout_us(), 5_000_000);
+        assert_eq!(settings.workloads[0].name, "register");
+
+        let settings = parse("[node]\ncommand = ['a']\n[client]\ncommand = ['b']").unwrap();
+        assert!(matches!(settings.groups[0].health.probe, Probe::Port(0)));
+        assert_eq!(settings.workloads[0].name, "kv");
+        settings.workload("set").unwrap();
+    }
+
+    #[test]
+    fn workloads_are_found_by_their_synonyms() {
+        let settings = parse(&GOOD.replace("\"register\"", "\"lin-kv\", \"set\"")).unwrap();
+        for (asked, found) in [("kv", "kv"), ("lin-kv", "kv"), ("g-set", "set")] {
+            assert_eq!(settings.workload(asked).unwrap().name, found);
+        }
+        settings.workload("pn-counter").unwrap_err();
+    }
+
+    #[test]
+    fn parameters_are_set_by_name() {
+        let text = format!("{GOOD}[parameters]\nreads = \"old\"\n").replace("{peers}", "{reads}");
+        let mut settings = parse(&text).unwrap();
+        settings.set("reads", "new").unwrap();
+        assert_eq!(settings.parameters["reads"], "new");
+        let message = settings.set("writes", "new").unwrap_err();
+        assert_eq!(
+            message,
+            "x/a.toml has no parameter `writes`; expected one of: reads"
+        );
+    }
+
+    #[test]
+    fn placeholders_must_name_existing_nodes() {
+        let text = GOOD.replace("{port}", "{port.n5}");
+        let mut settings = Settings::parse(Path::new("a.toml"), text).unwrap();
+        for (nodes, exists) in [(5, true), (4, false)] {
+            settings.resize(nodes).unwrap();
+            assert_eq!(settings.check().is_ok(), exists);
+        }
+    }
+
+    #[test]
+    fn errors_name_the_line_and_the_remedy() {
+        let replaced = [
+            ("tcp = \"client\"", "tcp = \"bus\""),
+            ("tcp = \"client\"", "tcp = \"client\"\ncommand = [\"a\"]"),
+            ("tcp = \"client\"", "tcp = \"client\"\ntimeout_ms = 0"),
+            ("{peers}", "{pears}"),
+            ("{port}", "{port.n9}"),
+            ("{here}/client.py", "./client.py"),
+            ("[\"register\"]", "[\"heap\"]"),
+            ("[\"register\"]", "[]"),
+        ];
+        let added = [
+            "[stop]\nsignal = \"USR9\"",
+            "[parameters]\nhost = \"here\"",
+            "[faults]\nsurvives = [\"kill\"]",
+            "[faults]\nlast_ms = [500, 100]",
+        ];
+        let replaced = replaced.map(|(part, other)| GOOD.replace(part, other));
+        let added = added.map(|table| format!("{GOOD}{table}\n"));
+        let before = ["nodes = 17", "network = \"radio\""].map(|line| format!("{line}{GOOD}"));
+        let texts = replaced.into_iter().chain(added).chain(before);
+        let errors: Vec<_> = texts.map(|text| parse(&text).unwrap_err()).collect();
+        insta::assert_snapshot!(errors.join("\n"), @r#"
+        x/a.toml, line 6: unknown port `bus`; expected one of: client
+        x/a.toml, line 5: [health] cannot have both `tcp` and `command`; remove one of them
+        x/a.toml, line 7: timeout_ms must be greater than 0
+        x/a.toml, line 3: unknown placeholder {pears}; did you mean {peers}? The placeholders are {node}, {index}, {nodes}, {seed}, {workload}, {here}, {data}, {host}, {hosts}, {listen}, {port}, {peers}, {all}; write {{ and }} for literal braces
+        x/a.toml, line 9: {port.n9} refers to n9, but the cluster has 3 nodes; set `nodes = 9` or use `--nodes 9`
+        x/a.toml, line 9: `./client.py` is a relative path; write `{here}/./client.py` for a path relative to this file, or use an absolute path
+        x/a.toml, line 10: unknown workload `heap`; expected one of: append, unique-ids, set, counter, lock, fenced-lock, long-fork, kv, kafka, queue, register, txn-list-append, txn-rw-register, bank
+        x/a.toml, line 10: client.workloads is empty; list at least one workload
+        x/a.toml, line 12: unknown signal `USR9`; expected one of: TERM, INT, QUIT, HUP, KILL
+        x/a.toml, line 12: `host` is a built-in placeholder; choose another name for the parameter
+        x/a.toml, line 12: unknown optional fault `kill`; expected one of: clock, disk, full-disk, wipe, corruption, sync-error
+        x/a.toml, line 12: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
+        x/a.toml, line 1: `nodes` must be between 1 and 16
+        x/a.toml, line 1: unknown network `radio`; expected one of: loopback, namespaces
+        "#);
+    }
+}

@@ -1,0 +1,78 @@
+//! Turns the tables `[[schedule]]` into rounds of faults.
+
+use toml::Spanned;
+use tribunal_engine::nemesis::{ScheduledRound, Selection, Target};
+use tribunal_engine::quantity;
+
+use super::Settings;
+use crate::config::error::{ConfigError, Text, ensure, wrong};
+use crate::config::tables::schedule::{Names, ScheduleTable, names};
+
+/// The word that stands for the current leader.
+const LEADER: &str = "leader";
+
+impl ScheduleTable {
+    /// Returns the round that this entry describes.
+    pub(crate) fn round(&self, settings: &Settings) -> Result<ScheduledRound, ConfigError> {
+        let selection: Selection = self
+            .fault
+            .get_ref()
+            .parse()
+            .map_err(|error| wrong(&self.fault, format!("{error}")))?;
+        let [family] = selection.families()[..] else {
+            let why =
+                "`fault` must name exactly one fault; use a separate [[schedule]] table for each";
+            return Err(wrong(&self.fault, why));
+        };
+
+        let target = match &self.of {
+            None => Target::Drawn,
+            Some(of) => {
+                let why = format!(
+                    "`{}` cannot target specific nodes; remove `of`, or use a fault such as kill, pause or partition",
+                    family.name
+                );
+                ensure(family.can_be_aimed(), of, why)?;
+                target(of, settings)?
+            }
+        };
+        Ok(ScheduledRound {
+            at_us: microseconds(&self.at)?,
+            duration_us: microseconds(&self.duration)?,
+            family,
+            target,
+        })
+    }
+}
+
+fn target(of: &Spanned<Names>, settings: &Settings) -> Result<Target, ConfigError> {
+    if matches!(of.get_ref(), Names::One(name) if name == LEADER) {
+        return Ok(Target::Leaders);
+    }
+    let mut named = Vec::new();
+    for (name, place) in names(of) {
+        named.extend(settings.nodes_named(name).ok_or_else(|| {
+            let groups = settings.groups.iter().filter(|it| !it.name.is_empty());
+            let groups: String = groups.map(|it| format!(", {}", it.name)).collect();
+            (
+                place,
+                format!(
+                    "unknown node `{name}`; expected n1 to n{}{groups}, or `{LEADER}`",
+                    settings.nodes
+                ),
+            )
+        })?);
+    }
+    ensure(
+        !named.is_empty(),
+        of,
+        "`of` is empty; name at least one node",
+    )?;
+    Ok(Target::Nodes(named))
+}
+
+fn microseconds(time: &Text) -> Result<u64, ConfigError> {
+    let parsed = quantity::duration(time.get_ref());
+    let duration = parsed.map_err(|error| wrong(time, error.to_string()))?;
+    u64::try_from(duration.as_micros()).map_err(|_| wrong(time, "this duration is too long"))
+}

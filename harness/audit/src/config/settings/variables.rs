@@ -1,0 +1,307 @@
+//! The values of placeholders such as `{port}`, for one program in one run.
+
+use std::path::Path;
+
+use tribunal_engine::quantity::counted;
+use tribunal_histories::NodeId;
+
+use super::Settings;
+use crate::config::error::ConfigError;
+use crate::config::group::container::DATA;
+use crate::config::placeholders::{
+    ADDRESS, LITERAL_BRACES, NAMES, NODE, check_list_pattern, is_node_name, is_of_operation,
+    is_taken, meant, replace_placeholders,
+};
+use crate::config::tables::client::templates;
+use crate::config::topology::{Addresses, ProcessOwner};
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TemplateVars<'a> {
+    /// The node or client that the text belongs to. `None` for the setup.
+    pub(crate) owner: Option<ProcessOwner>,
+    pub(crate) seed: u64,
+    pub(crate) workload: &'a str,
+    /// The folder of the run, which contains a folder for each node.
+    pub(crate) folder: &'a Path,
+    pub(crate) settings: &'a Settings,
+    pub(crate) addresses: &'a Addresses,
+}
+
+impl TemplateVars<'_> {
+    /// Returns a text with its placeholders filled in.
+    pub(crate) fn fill(&self, text: &str) -> Result<String, String> {
+        replace_placeholders(text, &mut |name| self.value(name))
+    }
+
+    /// Returns the value of a placeholder, which is given without its braces.
+    pub(crate) fn value(&self, name: &str) -> Result<String, String> {
+        let (name, pattern) = name.split_once(" as ").unwrap_or((name, ADDRESS));
+        if let Some(error) = check_list_pattern(name, pattern) {
+            return Err(error);
+        }
+
+        let parts: Vec<_> = name.split('.').collect();
+        let (first, parts) = (parts[0], &parts[1..]);
+        let Addresses {
+            hosts,
+            listen,
+            proxy_ports,
+        } = self.addresses;
+        let own = self.owner.map(ProcessOwner::place);
+        let is_node = matches!(self.owner, Some(ProcessOwner::Node(_)));
+        // Without a name, a list has the node's own group, or the nodes that have clients.
+        let nodes: Vec<NodeId> = match own.filter(|_| is_node) {
+            Some(own) => self.settings.group_of(own).ids().collect(),
+            None => self.settings.served.clone(),
+        };
+        let is_name = |name: &str| is_node_name(name) || self.settings.nodes_named(name).is_some();
+        // No parameter has one of the names below, because that was checked when the file was read.
+        if let Some(value) = self.settings.parameters.get(name) {
+            return Ok(value.clone());
+        }
+
+        Ok(match (first, parts, own) {
+            ("nodes", [], _) => nodes.len().to_string(),
+            ("nodes", [group], _) if is_name(group) => self.named(name, group)?.len().to_string(),
+            ("seed", [], _) => self.seed.to_string(),
+            ("workload", [], _) => self.workload.to_owned(),
+            ("here", [], _) => self.settings.here.display().to_string(),
+            ("host", [], _) => hosts[own.unwrap_or(nodes[0]).index()].to_string(),
+            ("host", [node], _) if is_name(node) => {
+                hosts[self.named(name, node)?[0].index()].to_string()
+            }
+            ("node", [], Some(own)) => own.to_string(),
+            ("index", [], Some(own)) => nodes
+                .iter()
+                .position(|it| *it == own)
+                .unwrap_or(0)
+                .to_string(),
+            ("data", [], Some(own)) if is_node => {
+                let mut folder = self.folder.join(own.to_string());
+                folder.extend(self.settings.group_of(own).container.as_ref().map(|_| DATA));
+                folder.display().to_string()
+            }
+            ("listen", port @ ([] | [_]), Some(own)) if is_node => {
+                self.port(name, port, own, listen)?.to_string()
+            }
+            ("port", [node, port @ ..], _) if is_name(node) && port.len() < 2 => self
+                .port(name, port, self.named(name, node)?[0], proxy_ports)?
+                .to_string(),
+            ("port", port @ ([] | [_]), Some(own)) => {
+                self.port(name, port, own, proxy_ports)?.to_string()
+            }
+            ("hosts", [], _) => self.list(name, pattern, None, &nodes)?,
+            ("hosts", [group], _) if is_name(group) => {
+                self.list(name, pattern, None, &self.named(name, group)?)?
+            }
+            ("all", [group, port @ ..], _) if is_name(group) && port.len() < 2 => {
+                self.list(name, pattern, Some(port), &self.named(name, group)?)?
+            }
+            ("all", port @ ([] | [_]), _) => self.list(name, pattern, Some(port), &nodes)?,
+            ("peers", port @ ([] | [_]), Some(own)) => {
+                self.port(name, port, own, proxy_ports)?;
+                let others: Vec<_> = nodes.into_iter().filter(|node| *node != own).collect();
+                self.list(name, pattern, Some(port), &others)?
+            }
+            _ => return Err(self.unknown(name, first)),
+        })
+    }
+
+    /// Returns the arguments of the built-in client. Fails if a placeholder has no meaning.
+    pub(crate) fn client_arguments(&self) -> Result<Vec<String>, ConfigError> {
+        let Settings {
+            tables, path, here, ..
+        } = self.settings;
+        let file = here.join(path.file_name().unwrap_or_default());
+        let mut arguments = vec![file.display().to_string(), self.workload.to_owned()];
+
+        let client = tables.client.get_ref();
+        let mut texts = Vec::new();
+        for text in client.address().into_iter().chain(client.headers.values()) {
+            texts.push((text.span().start, text.get_ref().as_str(), false));
+        }
+        for (name, operation) in &tables.operation {
+            for text in templates(&operation.request, &operation.body) {
+                texts.push((name.span().start, text, true));
+            }
+        }
+        if let Some(leader) = tables.leader.as_ref().map(|leader| leader.get_ref())
+            && let Some(request) = &leader.request
+        {
+            for text in templates(request, &leader.body) {
+                texts.push((request.span().start, text, false));
+            }
+        }
+
+        for (place, text, is_request) in texts {
+            let checked = replace_placeholders(text, &mut |name| {
+                let name = name.split_once(" is ").map_or(name, |(name, _)| name);
+                if !(is_request && is_of_operation(name)?) {
+                    arguments.extend([name.to_owned(), self.value(name)?]);
+                }
+                Ok(String::new())
+            });
+            checked.map_err(|why| (place, why))?;
+        }
+        Ok(arguments)
+    }
+
+    fn unknown(&self, name: &str, first: &str) -> String {
+        if is_taken(first) {
+            let why = match self.owner {
+                Some(ProcessOwner::Node(_)) => "remove or correct the part after the dot",
+                Some(ProcessOwner::Client(_)) => {
+                    "clients have no {listen} or {data}; use {port} to reach a node"
+                }
+                None => "this program does not belong to a node; name one, as in {port.n1}",
+            };
+            return format!("{{{name}}} cannot be used here: {why}");
+        }
+
+        let own = || {
+            self.settings
+                .parameters
+                .keys()
+                .map(|name| &**name.get_ref())
+        };
+        let usual = NAMES.split(", ").map(|name| name.trim_matches(['{', '}']));
+        let meant = meant(first, usual.chain(own()));
+        let meant = meant.map_or(".".to_owned(), |ours| format!("; did you mean {{{ours}}}?"));
+        let own: String = own().map(|name| format!(", {{{name}}}")).collect();
+        format!(
+            "unknown placeholder {{{name}}}{meant} The placeholders are {NAMES}{own}; {LITERAL_BRACES}"
+        )
+    }
+
+    /// Returns the nodes with a name, which are at least one.
+    fn named(&self, whole: &str, node: &str) -> Result<Vec<NodeId>, String> {
+        self.settings.nodes_named(node).ok_or_else(|| {
+            let (number, nodes) = (&node[1..], counted(self.settings.nodes as u64, "node"));
+            format!(
+                "{{{whole}}} refers to {node}, but the cluster has {nodes}; set `nodes = {number}` or use `--nodes {number}`"
+            )
+        })
+    }
+
+    /// Returns the named port of a node, or its first port if none is named. `numbers` has those of all nodes.
+    fn port(
+        &self,
+        whole: &str,
+        name: &[&str],
+        node: NodeId,
+        numbers: &[Vec<u16>],
+    ) -> Result<u16, String> {
+        let group = self.settings.group_of(node);
+        let ports: Vec<&str> = group
+            .ports
+            .iter()
+            .map(|port| &*self.settings.ports[*port])
+            .collect();
+        let found = match (name, group.fixed_port) {
+            ([name, ..], _) => ports.iter().position(|port| port == name),
+            ([], Some(port)) => return Ok(port),
+            ([], None) => ports.first().map(|_| 0),
+        };
+
+        let table = if group.name.is_empty() {
+            "node".to_owned()
+        } else {
+            format!("group.{}", group.name)
+        };
+        found.map(|index| numbers[node.index()][group.ports[index]]).ok_or_else(|| match name {
+            _ if group.is_service => format!("{{{whole}}} needs a port of `{}`; write its number instead", group.name),
+            [name, ..] => format!(
+                "unknown port `{name}` in {{{whole}}}; add it to {table}.ports, or use one of: {}",
+                ports.join(", ")
+            ),
+            [] => format!("{{{whole}}} needs a port, but {table}.ports is empty"),
+        })
+    }
+
+    /// Returns the addresses of nodes, with or without a port, each inserted into a pattern.
+    fn list(
+        &self,
+        whole: &str,
+        pattern: &str,
+        port: Option<&[&str]>,
+        nodes: &[NodeId],
+    ) -> Result<String, String> {
+        let address = |node: &NodeId| {
+            let host = &self.addresses.hosts[node.index()];
+            let port = port
+                .map(|port| self.port(whole, port, *node, &self.addresses.proxy_ports))
+                .transpose()?;
+            let port = port.map_or(String::new(), |port| format!(":{port}"));
+            let named = pattern.replace(NODE, &node.to_string());
+            Ok(named.replace(ADDRESS, &format!("{host}{port}")))
+        };
+        Ok(nodes
+            .iter()
+            .map(address)
+            .collect::<Result<Vec<_>, String>>()?
+            .join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    const FILE: &str = r#"
+[node]
+command = ["server"]
+ports = ["client", "bus"]
+[health]
+tcp = "client"
+[client]
+command = ["client"]
+workloads = ["set"]
+[parameters]
+reads = "old"
+"#;
+
+    #[test]
+    fn placeholders_stand_for_ports_and_places() {
+        let settings = Settings::parse(Path::new("/here/a.toml"), FILE.to_owned()).unwrap();
+        let addresses = Addresses {
+            listen: vec![vec![1, 2], vec![3, 4], vec![5, 6]],
+            proxy_ports: vec![vec![11, 12], vec![13, 14], vec![15, 16]],
+            hosts: [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last)).to_vec(),
+        };
+        let vars = TemplateVars {
+            owner: Some(ProcessOwner::Node(NodeId(1))),
+            seed: 7,
+            workload: "set",
+            folder: Path::new("/run"),
+            settings: &settings,
+            addresses: &addresses,
+        };
+
+        for (text, filled) in [
+            ("{node} {index} {nodes} {seed} {workload}", "n2 1 3 7 set"),
+            ("{listen} {listen.bus} {port.bus}", "3 4 14"),
+            ("{port.n3} {port.n1.bus}", "15 12"),
+            ("{host}:{host.n1}", "10.0.0.2:10.0.0.1"),
+            ("{peers.bus} {reads}", "10.0.0.1:12,10.0.0.3:16 old"),
+            ("{all}", "10.0.0.1:11,10.0.0.2:13,10.0.0.3:15"),
+            ("{hosts}", "10.0.0.1,10.0.0.2,10.0.0.3"),
+            ("{hosts as a@ADDRESS}", "a@10.0.0.1,a@10.0.0.2,a@10.0.0.3"),
+            (
+                "{peers as NODE=ADDRESS/x}",
+                "n1=10.0.0.1:11/x,n3=10.0.0.3:15/x",
+            ),
+            ("{{\"a\": {here} {data}}}", "{\"a\": /here /run/n2}"),
+        ] {
+            assert_eq!(vars.fill(text).unwrap(), filled);
+        }
+        let wrong = |owner, text| TemplateVars { owner, ..vars }.fill(text).unwrap_err();
+        assert_eq!(
+            wrong(vars.owner, "{port.raft}"),
+            "unknown port `raft` in {port.raft}; add it to node.ports, or use one of: client, bus"
+        );
+        assert!(wrong(vars.owner, "{").contains("unmatched brace"));
+        assert!(wrong(None, "{port}").contains("name one, as in {port.n1}"));
+    }
+}

@@ -1,0 +1,277 @@
+//! The `[client]` and `[operation.NAME]` tables of a subject file. The client is either the user's program, or the
+//! built-in client, which sends the requests that the file describes.
+
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_engine::workload::{Entry, System};
+use tribunal_histories::{SortedMap, Value};
+
+use super::schedule::Names;
+use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
+use crate::config::operations::operations;
+use crate::config::reply::{Condition, ReplyPath};
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClientTable {
+    pub(crate) command: Option<CommandLine>,
+    /// The address of a server that speaks HTTP with JSON.
+    pub(crate) http: Option<Text>,
+    /// The address of a server that speaks Redis's protocol.
+    pub(crate) redis: Option<Text>,
+    /// The workloads that the built-in client performs, if `command` is there for the others.
+    built_in: Option<CommandLine>,
+    /// HTTP headers for every request.
+    #[serde(default)]
+    pub(crate) headers: SortedMap<String, Text>,
+    /// The errors after which no operation has had an effect: HTTP statuses, and parts of error messages.
+    #[serde(default)]
+    pub(crate) definite: Vec<Value>,
+    #[serde(default)]
+    pub(crate) environment: SortedMap<String, Text>,
+    #[serde(default = "default_ms::<5_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+    pub(crate) workloads: Option<CommandLine>,
+    /// True if a partition also applies to the clients of the partitioned nodes.
+    pub(crate) cut: Option<bool>,
+    /// The groups whose nodes have clients.
+    pub(crate) on: Option<Spanned<Names>>,
+}
+
+/// How the built-in client performs one kind of operation.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OperationTable {
+    /// An HTTP method and a path, or a Redis command and its arguments.
+    pub(crate) request: CommandLine,
+    /// The JSON body of an HTTP request.
+    #[serde(default)]
+    pub(crate) body: Value,
+    /// The part of the reply that is the operation's result. By default, that is the whole reply.
+    pub(crate) result: Option<Text>,
+    /// The part of the reply that says whether the operation took effect.
+    pub(crate) ok_if: Option<Text>,
+    /// The errors that mean that there is no value.
+    #[serde(default)]
+    pub(crate) absent: Vec<Value>,
+    /// More errors after which this operation has had no effect.
+    #[serde(default)]
+    pub(crate) definite: Vec<Value>,
+}
+
+/// The `[leader]` table: a program that names the leader, or a request that the built-in client sends to each node.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LeaderTable {
+    pub(crate) command: Option<CommandLine>,
+    pub(crate) request: Option<CommandLine>,
+    #[serde(default)]
+    pub(crate) body: Value,
+    /// The condition on the reply under which a node leads.
+    pub(crate) when: Option<Text>,
+}
+
+impl LeaderTable {
+    /// Finds mistakes in this table, which begins at `place`.
+    pub(crate) fn check(&self, place: usize, client: &ClientTable) -> Result<(), ConfigError> {
+        match (&self.command, &self.request, &self.when) {
+            (Some(_), None, None) if self.body.is_nil() => Ok(()),
+            (None, Some(request), Some(when)) => {
+                ensure(
+                    client.address().is_some(),
+                    request,
+                    "leader.request needs client.http or client.redis",
+                )?;
+                client.check_request(request, &self.body)?;
+                Condition::parse(when.get_ref())
+                    .map(drop)
+                    .map_err(|why| wrong(when, why))
+            }
+            _ => Err((
+                place,
+                "[leader] needs either `command = [\"PROGRAM\", …]`, or `request` and `when`"
+                    .to_owned(),
+            )),
+        }
+    }
+}
+
+pub(crate) type Operations = SortedMap<Text, OperationTable>;
+
+impl ClientTable {
+    /// Returns the table of a file that has none.
+    pub(crate) fn missing() -> Spanned<Self> {
+        let table = Self {
+            command: None,
+            http: None,
+            redis: None,
+            built_in: None,
+            headers: SortedMap::new(),
+            definite: Vec::new(),
+            environment: SortedMap::new(),
+            timeout_ms: default_ms::<5_000>(),
+            workloads: None,
+            cut: None,
+            on: None,
+        };
+        Spanned::new(0..0, table)
+    }
+
+    /// Returns the server's address, if the built-in client is used.
+    pub(crate) fn address(&self) -> Option<&Text> {
+        self.http.as_ref().or(self.redis.as_ref())
+    }
+
+    /// Returns the program that performs a workload. Returns `None` if the built-in client does.
+    pub(crate) fn program(&self, workload: &str) -> Option<&CommandLine> {
+        let mut built_in = self.built_in.iter().flat_map(|names| names.get_ref());
+        self.command
+            .as_ref()
+            .filter(|_| !built_in.any(|name| name.get_ref() == workload))
+    }
+
+    /// Finds mistakes in this table, which begins at `place`, and in the operations. `has_own_workloads` is true if
+    /// the file defines workloads, whose operations may have any name.
+    pub(crate) fn check(
+        &self,
+        place: usize,
+        operations: &Operations,
+        has_own_workloads: bool,
+    ) -> Result<(), ConfigError> {
+        let error = |why: &str| Err((place, why.to_owned()));
+        let kinds = [
+            self.command.is_some() && self.built_in.is_none(),
+            self.http.is_some(),
+            self.redis.is_some(),
+        ];
+        if kinds.iter().filter(|is_set| **is_set).count() != 1 {
+            return error(
+                "[client] needs exactly one of `command = [\"PROGRAM\", …]`, `http = \"{host}:{port}\"` and \
+                 `redis = \"{host}:{port}\"`, or `command` and one of the others with `built_in = [\"WORKLOAD\", …]`",
+            );
+        }
+        if let Some(names) = &self.built_in {
+            ensure(
+                self.command.is_some(),
+                names,
+                "client.built_in needs client.command for the other workloads",
+            )?;
+            for name in names.get_ref() {
+                let mut listed = self.workloads.iter().flat_map(|names| names.get_ref());
+                ensure(
+                    listed.any(|it| it == name),
+                    name,
+                    format!("`{name}` is not in client.workloads"),
+                )?;
+            }
+        }
+        if self.http.is_none() && !self.headers.is_empty() {
+            return error("client.headers needs client.http");
+        }
+
+        let Some(address) = self.address() else {
+            if operations.is_empty() && self.definite.is_empty() {
+                return Ok(());
+            }
+            return error(
+                "a client program cannot use [operation.NAME] or client.definite; replace client.command by \
+                 client.http or client.redis",
+            );
+        };
+        let why = "expected HOST:PORT without a scheme or path, such as \"{host}:{port}\"; TLS is not supported";
+        ensure(!address.get_ref().contains('/'), address, why)?;
+        if !self.environment.is_empty() && self.command.is_none() {
+            return error("client.environment needs client.command");
+        }
+        if operations.is_empty() {
+            return error("no operation is described; add tables such as [operation.read]");
+        }
+        if self.workloads.is_none() && !operations.contains_key("write") {
+            return error(
+                "the default workload, kv, needs [operation.write]; add that, or set client.workloads",
+            );
+        }
+
+        self.check_errors(&self.definite, address)?;
+        for (name, operation) in operations {
+            if !has_own_workloads {
+                check_name(name)?;
+            }
+            self.check_operation(name, operation)?;
+        }
+        Ok(())
+    }
+
+    fn check_request(&self, request: &CommandLine, body: &Value) -> Result<(), ConfigError> {
+        let first = request.get_ref().first();
+        let is_word = first.is_some_and(|word| !word.get_ref().contains(' '));
+        if self.http.is_some() {
+            let has_path =
+                matches!(&**request.get_ref(), [_, path] if path.get_ref().starts_with('/'));
+            let why = "expected a method and a path, as in `request = [\"GET\", \"/keys/{key}\"]`";
+            ensure(is_word && has_path, request, why)?;
+        } else {
+            let why =
+                "expected a command and its arguments, as in `request = [\"GET\", \"{key}\"]`";
+            ensure(is_word, request, why)?;
+            ensure(body.is_nil(), request, "`body` needs client.http")?;
+        }
+        Ok(())
+    }
+
+    fn check_operation(&self, name: &Text, operation: &OperationTable) -> Result<(), ConfigError> {
+        self.check_request(&operation.request, &operation.body)?;
+        for path in operation.result.iter().chain(&operation.ok_if) {
+            ReplyPath::parse(path.get_ref()).map_err(|why| wrong(path, why))?;
+        }
+        self.check_errors(&operation.absent, name)?;
+        self.check_errors(&operation.definite, name)
+    }
+
+    fn check_errors(&self, errors: &[Value], place: &Text) -> Result<(), ConfigError> {
+        for error in errors {
+            let is_error = match error {
+                Value::Text(text) => !text.is_empty(),
+                Value::Int(status) => self.http.is_some() && (300..600).contains(status),
+                _ => false,
+            };
+            let why = format!(
+                "{error} is not an error; expected a part of an error message or, for HTTP, a status from 300 to 599"
+            );
+            ensure(is_error, place, why)?;
+        }
+        Ok(())
+    }
+}
+
+/// Checks that some built-in workload has an operation with this name.
+fn check_name(name: &Text) -> Result<(), ConfigError> {
+    let mut known = Entry::all(System::Program).flat_map(operations);
+    let is_known = known.any(|line| line.split([' ', ',']).next() == Some(name.get_ref()));
+    let why = format!("no workload has an operation `{name}`; see `tribunal list file-workloads`");
+    ensure(is_known, name, why)
+}
+
+/// Returns every text of a request that may have placeholders.
+pub(crate) fn templates<'a>(request: &'a CommandLine, body: &'a Value) -> Vec<&'a str> {
+    let mut texts = Vec::new();
+    for word in request.get_ref() {
+        texts.push(word.get_ref().as_str());
+    }
+    collect_texts(body, &mut texts);
+    texts
+}
+
+fn collect_texts<'a>(value: &'a Value, texts: &mut Vec<&'a str>) {
+    match value {
+        Value::Text(text) => texts.push(text),
+        Value::List(items) => items.iter().for_each(|item| collect_texts(item, texts)),
+        Value::Map(fields) => {
+            for (name, field) in fields.iter() {
+                collect_texts(name, texts);
+                collect_texts(field, texts);
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,102 @@
+//! The table `[faults]` of a subject file, and the user-defined faults in it.
+//!
+//! ```toml
+//! [faults]
+//! last_ms = [1000, 3000]
+//!
+//! [faults.upgrade]
+//! begin = ["{here}/install.sh", "{node}", "2.0"]
+//! end = ["{here}/install.sh", "{node}", "1.9"]
+//! ```
+
+use serde::Deserialize;
+use serde::de::{Deserializer, MapAccess, Visitor};
+use toml::Spanned;
+use tribunal_engine::nemesis::{FAMILIES, SELECTIONS, add_family};
+
+use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
+
+#[derive(Debug, Default)]
+pub(crate) struct FaultsTable {
+    pub(crate) calm_ms: Option<Spanned<[u64; 2]>>,
+    pub(crate) last_ms: Option<Spanned<[u64; 2]>>,
+    pub(crate) settle_ms: Option<u64>,
+    pub(crate) survives: Vec<Text>,
+    /// The user's own faults, by their names.
+    pub(crate) own: Vec<(Text, OwnFaultTable)>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "calm_ms, last_ms, settle_ms, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
+)]
+pub(crate) struct OwnFaultTable {
+    pub(crate) begin: CommandLine,
+    pub(crate) end: Option<CommandLine>,
+    /// Which nodes it hits: `one`, `minority`, `majority`, `all` or `primaries`. One of these is drawn for each round.
+    #[serde(default)]
+    nodes: Vec<Text>,
+    #[serde(default = "default_ms::<30_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+/// Which nodes a fault hits by default.
+const DEFAULT_TARGETS: [&str; 2] = ["one", "primaries"];
+
+impl OwnFaultTable {
+    /// Registers the fault, so that `--faults` accepts its name.
+    pub(crate) fn register(&self, name: &Text) -> Result<(), ConfigError> {
+        let families = FAMILIES.iter().map(|family| family.name);
+        let mut taken = families.chain(SELECTIONS.iter().map(|(name, _)| *name));
+        let why = format!("`{name}` is a built-in fault; choose another name");
+        ensure(!taken.any(|taken| taken == name.get_ref()), name, why)?;
+        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
+        let why = format!("invalid fault name `{name}`; use only letters, digits, `-` and `_`");
+        ensure(name.get_ref().chars().all(is_plain), name, why)?;
+
+        let targets: Vec<&str> = match &*self.nodes {
+            [] => DEFAULT_TARGETS.to_vec(),
+            nodes => nodes.iter().map(|text| text.get_ref().as_str()).collect(),
+        };
+        add_family(name.get_ref(), &targets).map_err(|unknown| {
+            let mut nodes = self.nodes.iter();
+            let place = nodes.find(|text| *text.get_ref() == unknown);
+            let why = format!(
+                "unknown target `{unknown}`; expected one of: one, minority, majority, all, primaries"
+            );
+            wrong(place.unwrap_or(name), why)
+        })
+    }
+}
+
+impl<'de> Deserialize<'de> for FaultsTable {
+    /// Treats every unknown key as the name of a user-defined fault.
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Fields;
+
+        impl<'de> Visitor<'de> for Fields {
+            type Value = FaultsTable;
+
+            fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str("a table")
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<FaultsTable, A::Error> {
+                let mut table = FaultsTable::default();
+                while let Some(name) = map.next_key::<Text>()? {
+                    match name.get_ref().as_str() {
+                        "calm_ms" => table.calm_ms = Some(map.next_value()?),
+                        "last_ms" => table.last_ms = Some(map.next_value()?),
+                        "settle_ms" => table.settle_ms = Some(map.next_value()?),
+                        "survives" => table.survives = map.next_value()?,
+                        _ => table.own.push((name, map.next_value()?)),
+                    }
+                }
+                Ok(table)
+            }
+        }
+
+        deserializer.deserialize_map(Fields)
+    }
+}

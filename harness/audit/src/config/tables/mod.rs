@@ -1,0 +1,400 @@
+//! The tables of a subject file, as they are in TOML, and what each of them may contain.
+
+pub(crate) mod client;
+mod faults;
+mod hosts;
+pub(crate) mod output;
+pub(crate) mod schedule;
+pub(crate) mod test_template;
+pub(crate) mod workload;
+
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_engine::nemesis::{FAMILIES, Family, Pace, add_disk_family};
+use tribunal_engine::workload::{Entry, System};
+use tribunal_histories::{NodeId, SortedMap};
+
+use self::client::{ClientTable, LeaderTable, Operations};
+use self::faults::FaultsTable;
+use self::hosts::HostsTable;
+use self::output::OutputTable;
+use self::schedule::ScheduleTable;
+use self::test_template::{NO_CLIENTS, TemplateTable};
+use self::workload::WorkloadTable;
+use super::claims::{CLAIMED, DISK_ERRORS};
+use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
+use super::network_kind::NetworkKind;
+use super::placeholders::is_taken;
+use super::topology::{NODES_MAX, ProcessOwner};
+
+/// The file as TOML. `docs/reference/subject-file.md` explains its keys.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Tables {
+    pub(crate) name: Option<String>,
+    pub(crate) nodes: Option<Spanned<usize>>,
+    network: Option<Text>,
+    pub(crate) hosts: Option<HostsTable>,
+    #[serde(default)]
+    pub(crate) parameters: SortedMap<Text, String>,
+    pub(crate) node: Option<Spanned<NodeTable>>,
+    #[serde(default)]
+    pub(crate) group: SortedMap<Text, NodeTable>,
+    /// The paths of images, by their names.
+    #[serde(default)]
+    pub(crate) images: SortedMap<String, Text>,
+    #[serde(default)]
+    pub(crate) template: TemplateTable,
+    #[serde(default = "default_health")]
+    pub(crate) health: Spanned<HealthTable>,
+    #[serde(default)]
+    pub(crate) stop: StopTable,
+    pub(crate) setup: Option<SetupTable>,
+    #[serde(default = "ClientTable::missing")]
+    pub(crate) client: Spanned<ClientTable>,
+    /// The requests of the built-in client, by the names of their operations.
+    #[serde(default)]
+    pub(crate) operation: Operations,
+    #[serde(default)]
+    pub(crate) faults: FaultsTable,
+    #[serde(default)]
+    pub(crate) logs: SortedMap<LogFormat, Text>,
+    pub(crate) leader: Option<Spanned<LeaderTable>>,
+    #[serde(default)]
+    pub(crate) output: OutputTable,
+    /// Additional programs that judge the history, by name.
+    #[serde(default)]
+    pub(crate) checker: SortedMap<String, CheckerTable>,
+    /// Programs that are models, by their names.
+    #[serde(default)]
+    pub(crate) model: SortedMap<String, ModelTable>,
+    #[serde(default)]
+    pub(crate) schedule: Vec<ScheduleTable>,
+    /// Additional workloads that the file defines, by name.
+    #[serde(default)]
+    pub(crate) workload: SortedMap<Text, WorkloadTable>,
+}
+
+/// `[node]`, or `[group.NAME]`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NodeTable {
+    /// `None` if the image has it, or if the audit attaches to running nodes.
+    pub(crate) command: Option<CommandLine>,
+    #[serde(default)]
+    pub(crate) first: Vec<Text>,
+    #[serde(default)]
+    pub(crate) others: Vec<Text>,
+    #[serde(default)]
+    pub(crate) environment: SortedMap<String, Text>,
+    pub(crate) ports: Option<Vec<Text>>,
+    /// True if each node starts only after the previous ones are healthy.
+    #[serde(default)]
+    pub(crate) in_order: bool,
+    pub(crate) count: Option<usize>,
+    /// The groups that must be healthy first.
+    #[serde(default)]
+    pub(crate) after: Vec<Text>,
+    pub(crate) faults: Option<bool>,
+    pub(crate) health: Option<Spanned<HealthTable>>,
+    pub(crate) stop: Option<StopTable>,
+    pub(crate) image: Option<Text>,
+    pub(crate) entrypoint: Option<CommandLine>,
+    pub(crate) user: Option<String>,
+    pub(crate) working_dir: Option<String>,
+    #[serde(default)]
+    pub(crate) volumes: Vec<Text>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct HealthTable {
+    pub(crate) tcp: Option<Text>,
+    pub(crate) command: Option<CommandLine>,
+    #[serde(default = "default_ms::<30_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StopTable {
+    pub(crate) signal: Option<Text>,
+    pub(crate) timeout_ms: Option<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SetupTable {
+    pub(crate) command: CommandLine,
+    #[serde(default = "default_ms::<30_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CheckerTable {
+    pub(crate) command: CommandLine,
+    #[serde(default = "default_ms::<60_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ModelTable {
+    pub(crate) command: CommandLine,
+    /// How long an answer may take.
+    #[serde(default = "default_ms::<5_000>")]
+    pub(crate) timeout_ms: Spanned<u64>,
+}
+
+/// A node is healthy when its first port accepts connections.
+fn default_health() -> Spanned<HealthTable> {
+    let health = HealthTable {
+        tcp: None,
+        command: None,
+        timeout_ms: default_ms::<30_000>(),
+    };
+    Spanned::new(0..0, health)
+}
+
+/// The workload of a client that lists none.
+const DEFAULT_WORKLOAD: &str = "kv";
+
+/// An arbitrary node and client. They show which placeholders a text may have.
+const NODE: Option<ProcessOwner> = Some(ProcessOwner::Node(NodeId(0)));
+const CLIENT: Option<ProcessOwner> = Some(ProcessOwner::Client(NodeId(0)));
+
+pub(super) fn is_word(name: &str) -> bool {
+    let mut letters = name.bytes();
+    letters.all(|letter| letter.is_ascii_lowercase() || letter == b'_')
+}
+
+/// Finds mistakes in a command that runs on this machine.
+pub(super) fn check_command(command: &CommandLine) -> Result<(), ConfigError> {
+    let none = || {
+        wrong(
+            command,
+            "`command` is missing or empty; write `command = [\"PROGRAM\", …]`",
+        )
+    };
+    let program = command.get_ref().first().ok_or_else(none)?;
+    let name = program.get_ref();
+    let why = format!(
+        "`{name}` is not a program; no shell splits the command, so write one string for each word"
+    );
+    let first_word = name.split_once(' ').map(|(word, _)| word);
+    ensure(
+        first_word.is_none_or(|word| word.contains(['/', '{'])),
+        program,
+        why,
+    )?;
+
+    let why = format!(
+        "`{name}` is a relative path; write `{{here}}/{name}` for a path relative to this file, or use an absolute path"
+    );
+    // `redis-server` is looked up in the PATH, and `/usr/bin/redis-server` is found from any folder. `./server`
+    // is not, because each node is started in its own folder.
+    ensure(
+        !name.contains('/') || name.starts_with(['/', '{']),
+        program,
+        why,
+    )
+}
+
+/// A server whose logs can be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum LogFormat {
+    EtcdWal,
+    Zookeeper,
+    /// The tables and logs of the nodes of a Redis Cluster.
+    RedisCluster,
+}
+
+impl Tables {
+    /// Returns every command outside the groups, with its owner.
+    fn commands(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &CommandLine)> {
+        let of_nodes = self
+            .faults
+            .own
+            .iter()
+            .flat_map(|(_, fault)| [&fault.begin].into_iter().chain(&fault.end));
+
+        let setup = self.setup.as_ref().map(|setup| &setup.command);
+        let leader = self
+            .leader
+            .as_ref()
+            .and_then(|leader| leader.get_ref().command.as_ref());
+        let checkers = self.checker.values().map(|checker| &checker.command);
+        let models = self.model.values().map(|model| &model.command);
+        let workloads = self
+            .workload
+            .values()
+            .filter_map(|own| own.operations.as_ref());
+        let unowned = setup
+            .into_iter()
+            .chain(leader)
+            .chain(checkers)
+            .chain(models)
+            .chain(workloads);
+
+        let of_nodes = of_nodes.map(|command| (NODE, command));
+        let unowned = unowned.map(|command| (None, command));
+        let client = self.client.get_ref().command.as_ref();
+        of_nodes
+            .chain(client.map(|command| (CLIENT, command)))
+            .chain(unowned)
+    }
+
+    /// Returns every text outside the groups that may have placeholders, with its owner.
+    pub(crate) fn templates(&self) -> impl Iterator<Item = (Option<ProcessOwner>, &Text)> {
+        let node = self.logs.values().chain(self.template.environment.values());
+        let node = node.map(|text| (NODE, text));
+        let client = self.client.get_ref().environment.values();
+        let words = self.commands().flat_map(|(owner, command)| {
+            let words = command.get_ref().iter();
+            words.map(move |text| (owner, text))
+        });
+        words.chain(node).chain(client.map(|text| (CLIENT, text)))
+    }
+
+    fn has_client(&self) -> bool {
+        !self.client.span().is_empty()
+    }
+
+    /// Finds mistakes in values that need no conversion.
+    pub(crate) fn check(&self) -> Result<(), ConfigError> {
+        let (client, has_own_workloads) = (self.client.get_ref(), !self.workload.is_empty());
+        if self.has_client() || has_own_workloads || !self.operation.is_empty() {
+            client.check(self.client.span().start, &self.operation, has_own_workloads)?;
+        } else if let Some(node) = self.node.as_ref().filter(|it| it.get_ref().image.is_none()) {
+            let why = "nothing tests the nodes; add [client] with `command = [\"PROGRAM\", …]`, or [template] with `folder`";
+            ensure(self.template.folder.is_some(), node, why)?;
+        }
+        self.template.check()?;
+        if let Some(leader) = &self.leader {
+            leader.get_ref().check(leader.span().start, client)?;
+        }
+
+        for (_, command) in self.commands() {
+            check_command(command)?;
+        }
+
+        let setup = self.setup.as_ref().map(|setup| &setup.timeout_ms);
+        let checkers = self.checker.values().map(|checker| &checker.timeout_ms);
+        let models = self.model.values().map(|model| &model.timeout_ms);
+        let faults = self.faults.own.iter().map(|(_, fault)| &fault.timeout_ms);
+        let all = [&self.client.get_ref().timeout_ms].into_iter().chain(setup);
+        for timeout in all.chain(checkers).chain(models).chain(faults) {
+            ensure(
+                *timeout.get_ref() > 0,
+                timeout,
+                "timeout_ms must be greater than 0",
+            )?;
+        }
+
+        for name in self.parameters.keys() {
+            let why =
+                format!("invalid parameter name `{name}`; use only lowercase letters and `_`");
+            ensure(is_word(name.get_ref()), name, why)?;
+            let why = format!(
+                "`{name}` is a built-in placeholder; choose another name for the parameter"
+            );
+            ensure(!is_taken(name.get_ref()), name, why)?;
+        }
+
+        for (name, fault) in &self.faults.own {
+            fault.register(name)?;
+        }
+
+        for name in self.workload.keys() {
+            let why = format!("`{name}` is a built-in workload; choose another name");
+            // A synonym of a built-in workload is free: the file's own workload takes precedence.
+            let is_free = Entry::all(System::Program).all(|entry| entry.name != name.get_ref());
+            ensure(is_free, name, why)?;
+        }
+
+        if let Some(nodes) = &self.nodes {
+            let why = format!("`nodes` must be between 1 and {NODES_MAX}");
+            ensure((1..=NODES_MAX).contains(nodes.get_ref()), nodes, why)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn network(&self) -> Result<NetworkKind, ConfigError> {
+        let kinds =
+            [NetworkKind::Loopback, NetworkKind::Namespaces].map(|kind| (kind.name(), kind));
+        let Some(name) = &self.network else {
+            return Ok(NetworkKind::default());
+        };
+        named("network", name, &kinds)
+    }
+
+    /// Returns the families of faults that the file claims to survive, of those that need such a claim.
+    pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, ConfigError> {
+        let is_claim = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
+        let claims = FAMILIES.iter().filter(is_claim);
+        let claims = claims.map(|family| (family.name, Some(family)));
+        let claims: Vec<_> = claims.chain(DISK_ERRORS.map(|name| (name, None))).collect();
+        let claimed = self.faults.survives.iter().map(|name| {
+            let family = named("optional fault", name, &claims)?;
+            Ok(family.unwrap_or_else(|| add_disk_family(name.get_ref())))
+        });
+        claimed.collect()
+    }
+
+    pub(crate) fn workloads(&self) -> Result<Vec<&'static Entry>, ConfigError> {
+        if let Some(test) = crate::embedded::host() {
+            return Ok(vec![test.workload]);
+        }
+        if !self.has_client() {
+            return Ok(vec![&NO_CLIENTS]);
+        }
+        let Some(names) = &self.client.get_ref().workloads else {
+            // `--workload` may choose any other.
+            let (mut all, others): (Vec<_>, Vec<_>) =
+                Entry::all(System::Program).partition(|entry| entry.name == DEFAULT_WORKLOAD);
+            let why = "this workload is never used; add it to client.workloads";
+            if let Some(name) = self.workload.keys().next() {
+                return Err(wrong(name, why));
+            }
+            all.extend(others);
+            return Ok(all);
+        };
+        let why = "client.workloads is empty; list at least one workload";
+        ensure(!names.get_ref().is_empty(), names, why)?;
+        let checkers: Vec<&str> = self.checker.keys().map(|name| &**name).collect();
+        let workloads = names.get_ref().iter().map(|name| {
+            let own = self
+                .workload
+                .iter()
+                .find(|(own, _)| own.get_ref() == name.get_ref());
+            if let Some((name, own)) = own {
+                let models = self.model.keys().map(|name| &**name).collect();
+                return own.entry(name, &checkers, &models);
+            }
+            let workload = Entry::find_for(System::Program, name.get_ref());
+            workload.map_err(|unknown| wrong(name, unknown.to_string()))
+        });
+        workloads.collect()
+    }
+
+    /// Returns how long faults last, and the calm between them.
+    pub(crate) fn pace(&self) -> Result<Pace, ConfigError> {
+        Ok(Pace {
+            calm_us: between(&self.faults.calm_ms)?,
+            fault_us: between(&self.faults.last_ms)?,
+        })
+    }
+}
+
+/// Returns the shortest and the longest time, in microseconds.
+fn between(given_ms: &Option<Spanned<[u64; 2]>>) -> Result<(u64, u64), ConfigError> {
+    let Some(given_ms) = given_ms else {
+        return Ok((300_000, 1_500_000));
+    };
+    let [shortest, longest] = *given_ms.get_ref();
+    let why = "expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0";
+    ensure(shortest <= longest && longest > 0, given_ms, why)?;
+    Ok((shortest * 1_000, longest * 1_000))
+}

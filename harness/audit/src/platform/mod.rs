@@ -1,0 +1,27 @@
+//! The operating system's side of an audit. It knows nothing about workloads, clients or verdicts.
+//!
+//! | module | job |
+//! |---|---|
+//! | `process` | starts, watches and kills processes, and sets their clocks |
+//! | `quiescence`, `pinned` | detects that a process is idle; keeps threads on one processor |
+//! | `network` | gives nodes addresses, and partitions and disturbs their links |
+//! | `disk`, `folder` | disks that lose unsynced changes, slow down, fill up or fail |
+//! | `image`, `container` | unpacks images, and builds a node's root folder from one |
+//! | `namespaces` | restarts the audit in its own Linux namespaces |
+//! | `hosts` | places nodes and clients on the hosts of a world |
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "external programs run in real time"
+)]
+
+pub(crate) mod container;
+pub(crate) mod disk;
+pub(crate) mod folder;
+pub(crate) mod hosts;
+pub(crate) mod image;
+pub(crate) mod namespaces;
+pub(crate) mod network;
+pub(crate) mod pinned;
+pub(crate) mod process;
+pub(crate) mod quiescence;

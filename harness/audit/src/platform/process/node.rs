@@ -1,0 +1,312 @@
+//! A node: its process and its health check.
+
+use std::cell::OnceCell;
+use std::net::{SocketAddr, TcpStream};
+use std::process::ExitStatus;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+use tribunal_histories::NodeId;
+
+use super::netns::NetworkHost;
+use super::program::{Program, ProgramStart};
+use crate::config::group::{self, Restart, Timing};
+use crate::platform::container::Container;
+
+const HEALTH_CHECK_INTERVAL: Duration = Duration::from_millis(30);
+
+const FIRST_RETRY: Duration = Duration::from_millis(100);
+
+/// A server may open its port before it has joined its cluster, and its clients may meanwhile succeed elsewhere.
+const SERVING: Duration = Duration::from_millis(100);
+
+/// The most restarts in a row by a service's own policy. A longer life than [`SETTLED`] ends a row.
+const RESTARTS_MAX: u32 = 30;
+const SETTLED: Duration = Duration::from_secs(10);
+
+/// Runs a node's health check once, with a timeout. The error says why it failed.
+pub(crate) type HealthCheck = Arc<dyn Fn(Duration) -> Result<(), String> + Send + Sync>;
+
+/// Set once the health check has passed or timed out.
+type Health = OnceLock<Result<(), String>>;
+
+/// The unexpected exit of a node's command.
+pub(crate) struct NodeExit {
+    pub(crate) status: ExitStatus,
+    /// The names of the programs that it started and that still run: the server went to the background.
+    pub(crate) left: Vec<String>,
+}
+
+pub(crate) struct ServerNode {
+    pub(crate) id: NodeId,
+    pub(crate) start: ProgramStart,
+    pub(crate) health_check: HealthCheck,
+    pub(crate) health_timeout: Duration,
+    health_timing: Option<Timing>,
+    pub(crate) container: Option<Container>,
+    /// True if it has done its work and exited.
+    pub(crate) has_completed: bool,
+    /// True if it has ever exited with code 0.
+    pub(crate) has_succeeded: bool,
+    /// When it was last started.
+    pub(crate) began: Instant,
+    pub(crate) program: Option<Program>,
+    pub(crate) health: Arc<Health>,
+    pub(crate) is_paused: bool,
+    /// The length of its log when it was last started.
+    pub(crate) log_start: u64,
+    pub(crate) retries: Retries,
+    /// Why a signal did not reach its host, if that has happened.
+    pub(crate) signal_error: OnceCell<String>,
+}
+
+/// Starts a node again that has given up while it was starting in the middle of other faults, as a service manager would.
+#[derive(Debug, Default)]
+pub(crate) struct Retries {
+    /// True if it was restarted, and has not served clients since.
+    is_starting: bool,
+    /// True if another fault may have disturbed that start.
+    is_allowed: bool,
+    /// When one of its clients first succeeded since then.
+    first_success: Option<Instant>,
+    /// The number of failed starts in a row, and when the next is due.
+    count: u32,
+    due: Option<Instant>,
+}
+
+impl Retries {
+    /// Records a restart. `is_disturbed` is true if other faults may overlap with it.
+    pub(crate) fn restarted(&mut self, is_disturbed: bool) {
+        (self.is_starting, self.is_allowed) = (true, is_disturbed);
+        self.first_success = None;
+    }
+
+    /// Records a fault at another node, which this one may need in order to start.
+    pub(crate) fn disturb(&mut self) {
+        self.is_allowed |= self.is_starting;
+    }
+
+    /// Records that a client has succeeded. The start is complete when clients have done so for [`SERVING`].
+    fn succeeded(&mut self, now: Instant) {
+        if now - *self.first_success.get_or_insert(now) >= SERVING {
+            *self = Self::default();
+        }
+    }
+
+    /// Plans another start, each after twice as long. Returns false if none is allowed.
+    pub(crate) fn plan(&mut self) -> bool {
+        if self.is_allowed {
+            self.wait();
+        }
+        self.is_allowed
+    }
+
+    fn wait(&mut self) {
+        self.due = Some(Instant::now() + FIRST_RETRY * (1 << self.count.min(3)));
+        self.count += 1;
+    }
+
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.due.is_some() && !self.is_due()
+    }
+
+    pub(crate) fn is_due(&self) -> bool {
+        self.due.is_some_and(|due| due <= Instant::now())
+    }
+}
+
+impl ServerNode {
+    pub(crate) fn new(
+        id: NodeId,
+        start: ProgramStart,
+        container: Option<Container>,
+        check: HealthCheck,
+        health: &group::Health,
+    ) -> Self {
+        Self {
+            id,
+            start,
+            health_check: check,
+            health_timeout: health.timeout,
+            health_timing: health.timing,
+            container,
+            has_completed: false,
+            has_succeeded: false,
+            began: Instant::now(),
+            program: None,
+            health: Arc::default(),
+            is_paused: false,
+            log_start: 0,
+            retries: Retries::default(),
+            signal_error: OnceCell::new(),
+        }
+    }
+
+    /// Starts the process and its health check. Does nothing if the node is up or has completed.
+    pub(crate) fn start(&mut self) -> Result<(), String> {
+        if !self.is_up() && !self.has_completed {
+            let reset = self.container.iter().try_for_each(Container::reset);
+            reset.map_err(|error| format!("cannot reset the container: {error}"))?;
+            self.log_start = self.start.log.metadata().map_or(0, |log| log.len());
+            (self.retries.due, self.began) = (None, Instant::now());
+            self.program = Some(self.start.spawn(None)?);
+            self.start_health_check();
+        }
+        Ok(())
+    }
+
+    /// Plans another start of a node that has exited, if its policy wants one. Returns whether it does.
+    pub(crate) fn plan_restart(&mut self, policy: Restart, status: ExitStatus) -> bool {
+        let most = match policy {
+            Restart::OnFailure(most) if !status.success() => most.min(RESTARTS_MAX),
+            Restart::Always if status.success() => u32::MAX,
+            Restart::Always => RESTARTS_MAX,
+            _ => return false,
+        };
+        if self.began.elapsed() >= SETTLED {
+            self.retries.count = 0;
+        }
+        let is_wanted = self.retries.count < most;
+        if is_wanted {
+            self.retries.wait();
+        }
+        is_wanted
+    }
+
+    /// Repeats the health check in the background until it passes, times out, or is no longer needed.
+    fn start_health_check(&mut self) {
+        self.health = Arc::default();
+        let (health_check, health_timeout) = (Arc::clone(&self.health_check), self.health_timeout);
+        let (answer, timing) = (Arc::downgrade(&self.health), self.health_timing);
+        std::thread::spawn(move || {
+            let began = Instant::now();
+            let left = || health_timeout.saturating_sub(began.elapsed());
+            let mut reason = None;
+            if let Some(timing) = timing {
+                std::thread::sleep(timing.pause(Duration::ZERO));
+            }
+            while answer.strong_count() > 0 {
+                let health =
+                    health_check(timing.map_or(left().max(HEALTH_CHECK_INTERVAL), |it| it.timeout));
+                if health.is_ok() || left().is_zero() {
+                    // The time of the last check may have been too short for an answer, but an earlier one says why.
+                    let health = health.map_err(|last| reason.unwrap_or(last));
+                    let _ = answer.upgrade().map(|answer| answer.set(health));
+                    return;
+                }
+                reason = health.err();
+                // Back off while a node is slow to start.
+                let pause = timing.map_or(began.elapsed() / 10, |it| it.pause(began.elapsed()));
+                std::thread::sleep(HEALTH_CHECK_INTERVAL.max(pause).min(left()));
+            }
+        });
+    }
+
+    /// Restarts a health check that timed out, perhaps because of a fault.
+    pub(crate) fn retry_health_check(&mut self) {
+        if let Some(Err(_)) = self.health.get() {
+            self.start_health_check();
+        }
+    }
+
+    /// Records that one of its clients has succeeded. The client may have asked another node.
+    pub(crate) fn has_served(&mut self) {
+        if self.is_healthy() {
+            self.retries.succeeded(Instant::now());
+        }
+    }
+
+    pub(crate) fn is_up(&self) -> bool {
+        self.program.is_some()
+    }
+
+    pub(crate) fn is_healthy(&self) -> bool {
+        self.has_completed || matches!(self.health.get(), Some(Ok(())))
+    }
+
+    /// If the process has exited unexpectedly, returns how. The node then counts as down.
+    pub(crate) fn poll_exit(&mut self) -> Option<NodeExit> {
+        let status = self.program.as_mut()?.child.try_wait().ok().flatten()?;
+        // These programs are killed with the node, so they must be found before that.
+        let left = if status.success() && self.container.is_none() {
+            self.start.processes.running(self.id)
+        } else {
+            Vec::new()
+        };
+        self.kill();
+        self.has_succeeded |= status.success();
+        Some(NodeExit { status, left })
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) {
+        if let Err(why) = self.start.signal(self.id, signal) {
+            self.signal_error.get_or_init(|| why);
+        }
+    }
+
+    /// Kills its process and everything that the process has started. Does nothing if the node is down.
+    pub(crate) fn kill(&mut self) {
+        self.is_paused = false;
+        if self.is_up() {
+            // Children are killed first, because they can no longer be identified after their parent is gone.
+            self.signal(Signal::KILL);
+            self.program = None;
+            self.health = Arc::default();
+        }
+    }
+
+    /// Asks its process to end, and kills it if it does not end in time.
+    pub(crate) fn stop(&mut self, signal: Signal, timeout: Duration) {
+        if self.is_up() {
+            self.signal(Signal::CONT);
+            self.signal(signal);
+        }
+        if let Some(program) = &mut self.program {
+            program.ended_within(timeout);
+        }
+        self.kill();
+    }
+}
+
+impl Drop for ServerNode {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+/// Returns whether this address accepts connections from a host, or from this machine if there is none.
+pub(crate) fn accepts(
+    address: SocketAddr,
+    host: Option<&NetworkHost>,
+    timeout: Duration,
+) -> Result<(), String> {
+    let connect = || TcpStream::connect_timeout(&address, timeout).map(drop);
+    let port = address.port();
+    let failed = |error| format!("cannot connect to port {port}: {error}");
+    NetworkHost::enter(host, connect).map_err(failed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_start_is_retried_only_if_a_fault_disturbed_it() {
+        let mut retries = Retries::default();
+        retries.disturb();
+        assert!(!retries.plan());
+
+        retries.restarted(false);
+        assert!(!retries.plan());
+
+        let now = Instant::now();
+        retries.succeeded(now);
+        retries.disturb();
+        assert!(retries.plan());
+
+        retries.succeeded(now + SERVING);
+        retries.disturb();
+        assert!(!retries.plan());
+    }
+}

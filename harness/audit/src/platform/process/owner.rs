@@ -1,0 +1,262 @@
+//! Finds out which node or client a process belongs to: the processes that we started, those that these have started,
+//! and those that carry our mark.
+//!
+//! This makes it possible to kill a node with everything that it has started. It also tells the proxies who is at the
+//! other end of a connection: the kernel names the socket, and the socket's process has an owner. Children are
+//! identified by their parents and their process group. Daemons leave both, but keep a variable in their environment,
+//! unless they overwrite it, as programs do that change their title.
+
+use std::ffi::OsStr;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use procfs::net::{TcpNetEntry, tcp, tcp6};
+use procfs::process::{FDTarget, Process, all_processes};
+use rustix::process::{Pid, Signal, kill_process};
+use tribunal_histories::{NodeId, SortedMap};
+use tribunal_virtual_time::hosts::{self, Host};
+use tribunal_virtual_time::nodes;
+
+use crate::config::topology::{NODES_MAX, ProcessOwner};
+use crate::platform::hosts::{host_of_clients, host_of_node};
+
+pub(crate) const VARIABLE: &str = "TRIBUNAL_PROCESS";
+
+impl ProcessOwner {
+    /// Returns the host of its processes in virtual time.
+    pub(crate) fn host(self) -> Host {
+        match self {
+            Self::Node(node) => host_of_node(node),
+            Self::Client(node) => host_of_clients(node),
+        }
+    }
+}
+
+/// The processes of one run.
+#[derive(Clone, Debug)]
+pub(crate) struct Processes {
+    run: String,
+    /// The processes that we started ourselves.
+    known: Arc<Mutex<SortedMap<i32, ProcessOwner>>>,
+    /// True if clients are cut off together with their node.
+    is_client_cut: bool,
+    /// True if the processes run in a world, where each must be placed on its owner's host.
+    pub(super) in_world: bool,
+}
+
+static RUNS: AtomicU64 = AtomicU64::new(0);
+
+impl Processes {
+    pub(crate) fn new(is_client_cut: bool) -> Self {
+        let number = RUNS.fetch_add(1, Ordering::Relaxed);
+        Self {
+            run: format!("{}-{number}", std::process::id()),
+            known: Arc::default(),
+            is_client_cut,
+            in_world: false,
+        }
+    }
+
+    /// Like [`new`](Self::new), for a run in virtual time.
+    pub(crate) fn in_world(is_client_cut: bool) -> Self {
+        Self {
+            in_world: true,
+            ..Self::new(is_client_cut)
+        }
+    }
+
+    /// Returns the node with which a process is cut off. Returns `None` for a client if clients are never cut off.
+    pub(crate) fn cut_with(&self, owner: ProcessOwner) -> Option<NodeId> {
+        let is_cut = self.is_client_cut || matches!(owner, ProcessOwner::Node(_));
+        is_cut.then(|| owner.place())
+    }
+
+    /// Returns the mark that the owner's processes carry in their environment.
+    pub(crate) fn mark(&self, owner: ProcessOwner) -> String {
+        format!("{}/{owner}", self.run)
+    }
+
+    /// Records that a process has started. It has done nothing yet.
+    pub(crate) fn began(&self, process: u32, owner: ProcessOwner) {
+        if self.in_world {
+            // Every world has such hosts, so this cannot fail.
+            let _ = hosts::place(process, owner.host());
+        }
+        self.lock().insert(process.cast_signed(), owner);
+    }
+
+    pub(crate) fn ended(&self, process: u32) {
+        self.lock().remove(&process.cast_signed());
+    }
+
+    /// Sends a signal to every process of a node, even to daemons.
+    pub(crate) fn signal(&self, node: NodeId, signal: Signal) {
+        if self.in_world && [Signal::KILL, Signal::STOP, Signal::CONT].contains(&signal) {
+            // The supervisor knows the processes of each host, so this cannot fail.
+            let _ = nodes::signal(host_of_node(node), signal.as_raw());
+            return;
+        }
+        for process in self.of(node).into_iter().filter_map(Pid::from_raw) {
+            // A process that has ended in the meantime needs no signal.
+            let _ = kill_process(process, signal);
+        }
+    }
+
+    pub(crate) fn of(&self, node: NodeId) -> Vec<i32> {
+        let mut all = self.all();
+        all.retain(|(_, owner)| *owner == ProcessOwner::Node(node));
+        all.into_iter().map(|(process, _)| process).collect()
+    }
+
+    /// Returns the running programs of a node, such as `redis-server (pid 4711)`.
+    pub(crate) fn running(&self, node: NodeId) -> Vec<String> {
+        let running = self.of(node).into_iter().filter_map(|process| {
+            let stat = Process::new(process).ok()?.stat().ok()?;
+            // A process that has ended is still listed until its parent has asked for its exit code.
+            let is_over = ['Z', 'X'].contains(&stat.state);
+            (!is_over).then(|| format!("{} (pid {process})", stat.comm))
+        });
+        running.collect()
+    }
+
+    /// Returns the owner of the process at the first of these two ends of a connection. Returns `None` if the process
+    /// is not ours.
+    pub(crate) fn owner_of_connection(&self, ends: [SocketAddr; 2]) -> Option<ProcessOwner> {
+        let ends = ends.map(canonical);
+        let mut sockets = sockets();
+        let socket =
+            sockets.find(|socket| [socket.local_address, socket.remote_address] == ends)?;
+        let has_it = |(process, _): &(i32, _)| sockets_of(*process).any(|it| it == socket.inode);
+        // Searching all processes takes longer.
+        let known = self.lock().clone().into_iter().find(has_it);
+        let owner = known.or_else(|| self.all().into_iter().find(has_it));
+        owner.map(|(_, owner)| owner)
+    }
+
+    /// Returns all open sockets with their owners.
+    pub(crate) fn sockets(&self) -> Vec<(ProcessOwner, TcpNetEntry)> {
+        let inodes = |(process, owner)| sockets_of(process).map(move |inode| (inode, owner));
+        let owners: SortedMap<u64, _> = self.all().into_iter().flat_map(inodes).collect();
+        let owned = |socket: TcpNetEntry| Some((*owners.get(&socket.inode)?, socket));
+        sockets().filter_map(owned).collect()
+    }
+
+    fn all(&self) -> Vec<(i32, ProcessOwner)> {
+        let known = self.lock().clone();
+        let processes = all_processes().into_iter().flatten().flatten();
+        let stats = processes.filter_map(|process| process.stat().ok());
+        // For each process, its parent and its group.
+        let places = stats.map(|stat| (stat.pid, (stat.ppid, stat.pgrp)));
+        let places: SortedMap<i32, (i32, i32)> = places.collect();
+        let owner_of = |process: i32| {
+            let mut ancestor = process;
+            while let Some((parent, group)) = places.get(&ancestor) {
+                if let Some(owner) = known.get(&ancestor).or_else(|| known.get(group)) {
+                    return Some(*owner);
+                }
+                ancestor = *parent;
+            }
+            let variables = Process::new(process).ok()?.environ().ok()?;
+            let mark = variables.get(OsStr::new(VARIABLE))?.to_str()?;
+            let mut owners = NodeId::all(NODES_MAX)
+                .flat_map(|node| [ProcessOwner::Node(node), ProcessOwner::Client(node)]);
+            owners.find(|owner| self.mark(*owner) == mark)
+        };
+
+        let owned = |process: &i32| Some((*process, owner_of(*process)?));
+        places.keys().filter_map(owned).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, SortedMap<i32, ProcessOwner>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns the TCP sockets that a process has open. Some programs open a socket for both versions of IP, for example on
+/// the JVM, .NET and Go. Such a socket is in the IPv6 table even if it is connected by IPv4.
+fn sockets() -> impl Iterator<Item = TcpNetEntry> {
+    let all = tcp().into_iter().chain(tcp6()).flatten();
+    let open = all.filter(|socket| socket.inode != 0);
+    open.map(|mut socket| {
+        socket.local_address = canonical(socket.local_address);
+        socket.remote_address = canonical(socket.remote_address);
+        socket
+    })
+}
+
+/// Returns the IPv4 address if it is written as an IPv6 address.
+fn canonical(address: SocketAddr) -> SocketAddr {
+    SocketAddr::new(address.ip().to_canonical(), address.port())
+}
+
+/// Returns the numbers of the sockets that a process has open.
+fn sockets_of(process: i32) -> impl Iterator<Item = u64> {
+    let files = Process::new(process).and_then(|process| process.fd());
+    let files = files.into_iter().flatten().flatten();
+    files.filter_map(|file| match file.target {
+        FDTarget::Socket(inode) => Some(inode),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener, TcpStream};
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn the_process_at_the_end_of_a_connection_is_known() {
+        let four = IpAddr::from(Ipv4Addr::LOCALHOST);
+        let mapped = IpAddr::from(Ipv4Addr::LOCALHOST.to_ipv6_mapped());
+        let six = IpAddr::from(Ipv6Addr::LOCALHOST);
+
+        for (listen, connect) in [(four, four), (four, mapped), (mapped, four), (six, six)] {
+            let Ok(listener) = TcpListener::bind((listen, 0)) else {
+                assert_eq!(listen, six, "only IPv6 may be missing");
+                continue;
+            };
+            let port = listener.local_addr().unwrap().port();
+            let stream = TcpStream::connect((connect, port)).unwrap();
+            let (accepted, theirs) = listener.accept().unwrap();
+            let ours = accepted.local_addr().unwrap();
+            let processes = Processes::new(true);
+            let owner = || processes.owner_of_connection([theirs, ours]);
+            assert_eq!(owner(), None);
+            let client = ProcessOwner::Client(NodeId(2));
+            processes.began(std::process::id(), client);
+            assert_eq!(owner(), Some(client));
+            drop((stream, accepted));
+            assert_eq!(owner(), None, "nobody has it open any more");
+        }
+    }
+
+    #[test]
+    fn children_are_owned_through_their_parents_and_daemons_through_their_mark() {
+        let processes = Processes::new(true);
+        let node = ProcessOwner::Node(NodeId(0));
+        let is_nodes = |process: u32| processes.all().contains(&(process.cast_signed(), node));
+        let sleeper = |mark: &str| {
+            let mut command = Command::new("sleep");
+            command.arg("60").env(VARIABLE, mark).spawn().unwrap()
+        };
+        let (mut child, mut daemon) = (sleeper("another"), sleeper(&processes.mark(node)));
+
+        // A program has its environment only after it has begun.
+        while !is_nodes(daemon.id()) {
+            std::thread::yield_now();
+        }
+        assert!(!is_nodes(child.id()));
+        processes.began(std::process::id(), node);
+        assert!(is_nodes(child.id()));
+        processes.ended(std::process::id());
+        processes.signal(NodeId(1), Signal::KILL);
+        processes.signal(NodeId(0), Signal::KILL);
+        assert!(!daemon.wait().unwrap().success());
+        assert!(child.try_wait().unwrap().is_none());
+        child.kill().unwrap();
+        child.wait().unwrap();
+    }
+}

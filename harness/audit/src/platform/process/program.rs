@@ -1,0 +1,250 @@
+//! The programs of a subject. Each is started with a mark and a log, and runs to its end within a time limit, or is
+//! killed.
+
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
+use tribunal_histories::{NodeId, SortedMap};
+use tribunal_virtual_time::containers::{self, Identity};
+
+use super::guard::Guard;
+use super::netns::NetworkHost;
+use super::owner::{Processes, VARIABLE};
+use super::remote;
+use crate::config::topology::{ProcessOwner, RemoteHost};
+use crate::output::cannot_start;
+
+/// The time between two checks of the programs, and of whether the run should stop.
+pub(crate) const TICK: Duration = Duration::from_millis(20);
+
+/// The longest line that a program may write.
+const LINE_BYTES_MAX: u64 = 16 << 20;
+
+/// Receives each line of a program's standard output, and `None` when the output is closed.
+pub(crate) type Listener = Box<dyn FnMut(Option<String>) + Send>;
+
+#[derive(Clone, Debug)]
+pub(crate) struct ProgramStart {
+    pub(crate) command: Vec<String>,
+    pub(crate) environment: SortedMap<String, String>,
+    /// The node or client that it belongs to. `None` for the setup and for health checks.
+    pub(crate) owner: Option<ProcessOwner>,
+    pub(crate) processes: Processes,
+    pub(crate) folder: PathBuf,
+    /// The file to which its output is appended.
+    pub(crate) log: PathBuf,
+    pub(crate) host: Option<Arc<NetworkHost>>,
+    /// The other machine on which it runs, if it does.
+    pub(crate) remote: Option<RemoteHost>,
+    pub(crate) inside: Inside,
+}
+
+/// The view of a program in a world.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Inside {
+    /// The root of its container. The program's folder is then in that, and it inherits no variables.
+    pub(crate) root: Option<PathBuf>,
+    pub(crate) identity: Identity,
+}
+
+impl ProgramStart {
+    /// Starts the program. If it has a listener, it also gets an input. Otherwise it reads nothing, and its output goes
+    /// only to its log.
+    pub(crate) fn spawn(&self, listener: Option<Listener>) -> Result<Program, String> {
+        let program = &self.command[0];
+        let spawn = || {
+            let log = File::options().create(true).append(true).open(&self.log)?;
+            let (stdin, stdout) = match listener {
+                Some(_) => (Stdio::piped(), Stdio::piped()),
+                None => (Stdio::null(), log.try_clone()?.into()),
+            };
+            let mut command = match &self.remote {
+                Some(remote) => remote.shell(),
+                None => {
+                    let mut command = Command::new(program);
+                    if self.inside.root.is_some() {
+                        command.env_clear();
+                    }
+                    command
+                        .args(&self.command[1..])
+                        .envs(&self.environment)
+                        .stdin(stdin);
+                    command
+                }
+            };
+            command
+                .stdout(stdout)
+                .stderr(log)
+                // Ctrl-C must reach only us, and we then end the programs.
+                .process_group(0);
+            self.place(&mut command)?;
+            NetworkHost::enter(self.host.as_deref(), || command.spawn())
+        };
+        let child: io::Result<Child> = spawn();
+        let mut child = child.map_err(|error| match (&self.inside.root, error.kind()) {
+            (Some(_), io::ErrorKind::NotFound) => {
+                format!(
+                    "`{program}` or its interpreter is not in the image; check the command and PATH"
+                )
+            }
+            _ => cannot_start(program, &error),
+        })?;
+        if self.remote.is_some() {
+            let (folder, pid) = (&self.folder, self.pid_file());
+            let script = remote::script(&self.command, &self.environment, folder, &pid);
+            // If the shell has exited, the caller notices that.
+            let _ = remote::tell(&mut child, &script);
+        }
+        if let Some(owner) = self.owner {
+            self.processes.began(child.id(), owner);
+        }
+        let Identity { ids, seed, .. } = &self.inside.identity;
+        if self.processes.in_world && (ids.is_some() || seed.is_some()) {
+            // This fails only if the program has ended.
+            let _ = containers::identify(child.id(), self.inside.identity.clone());
+        }
+
+        if let Some((stdout, listener)) = child.stdout.take().zip(listener) {
+            std::thread::spawn(move || listen(stdout, listener));
+        }
+        let mut program = Program {
+            child,
+            guard: None,
+            processes: self.processes.clone(),
+        };
+        if let Some(owner @ ProcessOwner::Node(_)) = self.owner
+            && self.outlives_us()
+        {
+            let guard = Guard::new(program.child.id(), &self.processes.mark(owner));
+            program.guard = Some(guard.map_err(|error| cannot_start("sh", &error))?);
+        }
+        Ok(program)
+    }
+
+    /// Makes a command start in its folder, so that its owner can be found.
+    fn place(&self, command: &mut Command) -> io::Result<()> {
+        if let Some(root) = &self.inside.root {
+            return tribunal_virtual_time::confine(command, root, &self.folder);
+        }
+        if let Some(owner) = self.owner {
+            command.env(VARIABLE, self.processes.mark(owner));
+        }
+        command.current_dir(&self.folder);
+        fs::create_dir_all(&self.folder)
+    }
+
+    /// Returns whether the program could continue without us. On other hosts, and in virtual time, it cannot.
+    fn outlives_us(&self) -> bool {
+        self.host.is_none() && self.remote.is_none() && !self.processes.in_world
+    }
+
+    /// Returns the file with its number, if it runs on another machine.
+    fn pid_file(&self) -> PathBuf {
+        self.log.with_extension("pid")
+    }
+
+    /// Sends a signal to it and to all that it has started, if it is a node.
+    pub(crate) fn signal(&self, node: NodeId, signal: Signal) -> Result<(), String> {
+        match &self.remote {
+            Some(remote) => remote.signal(&self.pid_file(), signal),
+            None => {
+                self.processes.signal(node, signal);
+                Ok(())
+            }
+        }
+    }
+
+    /// Runs the program to its end. It must succeed, and in time.
+    pub(crate) fn run(&self, timeout: Duration) -> Result<(), String> {
+        let ended = self.spawn(None)?.ended_within(timeout);
+        let (words, timeout_ms) = (self.command.join(" "), timeout.as_millis());
+        match ended {
+            Some(status) if status.success() => Ok(()),
+            Some(status) => Err(format!("`{words}` failed ({status})")),
+            None => Err(format!("`{words}` did not finish within {timeout_ms} ms")),
+        }
+    }
+}
+
+/// Returns whether a program that this process has started has ended, and was not waited for.
+pub(crate) fn has_ended_child() -> bool {
+    let peek = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    waitid(WaitId::All, peek).is_ok_and(|status| status.is_some())
+}
+
+fn listen(stdout: ChildStdout, mut listener: Listener) {
+    let mut reader = BufReader::new(stdout);
+    loop {
+        let mut line = Vec::new();
+        let mut rest = reader.by_ref().take(LINE_BYTES_MAX);
+        match rest.read_until(b'\n', &mut line) {
+            Ok(1..) => listener(Some(String::from_utf8_lossy(&line).into_owned())),
+            _ => return listener(None),
+        }
+    }
+}
+
+/// A running program. When this is dropped, the program is killed with its process group.
+#[derive(Debug)]
+pub(crate) struct Program {
+    pub(crate) child: Child,
+    /// Ends a node if we are killed.
+    guard: Option<Guard>,
+    processes: Processes,
+}
+
+impl Program {
+    /// Returns how it ended, if it ends within this time.
+    pub(crate) fn ended_within(&mut self, timeout: Duration) -> Option<ExitStatus> {
+        let began = Instant::now();
+        loop {
+            let status = self.child.try_wait().ok().flatten();
+            if status.is_some() || began.elapsed() >= timeout {
+                return status;
+            }
+            std::thread::sleep((began.elapsed() / 8).clamp(TICK / 10, TICK * 5));
+        }
+    }
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        // A program that has already ended needs no signal.
+        let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+        let _ = self.child.wait();
+        self.guard = None;
+        self.processes.ended(self.child.id());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_listener_gets_every_line() {
+        let folder = tempfile::tempdir().unwrap();
+        let start = ProgramStart {
+            command: ["printf", "one\\ntwo"].map(str::to_owned).to_vec(),
+            environment: SortedMap::new(),
+            owner: None,
+            processes: Processes::new(true),
+            folder: folder.path().to_owned(),
+            log: folder.path().join("log"),
+            host: None,
+            remote: None,
+            inside: Inside::default(),
+        };
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let listener = Box::new(move |line| sender.send(line).unwrap());
+        let _program = start.spawn(Some(listener)).unwrap();
+        let lines: Vec<Option<String>> = receiver.iter().collect();
+        assert_eq!(lines, [Some("one\n".into()), Some("two".into()), None]);
+    }
+}

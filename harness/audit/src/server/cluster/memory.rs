@@ -1,0 +1,100 @@
+//! Remembers the successful operations of a run, and forges requests and replies from them.
+//!
+//! For example, `read x` has returned 1, 1 and then 2. The stale result for the last of these is 1.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use serde_json::{Value as Json, json};
+use tribunal_engine::generator::Call;
+use tribunal_engine::workload::Entry;
+
+use crate::server::codec::{self, has_result, is_own};
+
+/// How many reads and writes are remembered. A write that is repeated this much later has often been overwritten.
+const RECENT: usize = 4;
+
+#[derive(Debug, Default)]
+pub(crate) struct Memory {
+    /// For each thing that was read, its last result and the different one before that.
+    results: BTreeMap<String, (Json, Option<Json>)>,
+    /// For each function that has succeeded, its last result that was more than an acknowledgement.
+    functions: BTreeMap<&'static str, Option<Json>>,
+    /// The latest operations, oldest first.
+    pub(crate) reads: VecDeque<Call>,
+    pub(crate) writes: VecDeque<Call>,
+}
+
+/// Returns, for each step of a transaction, whether it is a read.
+fn steps(call: &Call) -> impl Iterator<Item = bool> {
+    let steps = call.value.as_items().unwrap_or_default().iter();
+    steps.map(|step| step.as_items().and_then(|it| it.first()?.as_name()) == Some("r"))
+}
+
+fn is_transaction(workload: &Entry, call: &Call) -> bool {
+    call.function == "txn" && !is_own(workload)
+}
+
+impl Memory {
+    /// Returns whether a call only reads. One of the user's own is taken to if it has no argument, but a result.
+    fn is_read(&self, workload: &Entry, call: &Call) -> bool {
+        if is_transaction(workload, call) {
+            return steps(call).all(|is_read| is_read);
+        }
+        let has_result = matches!(self.functions.get(call.function), Some(Some(_)));
+        codec::is_read(call) || is_own(workload) && call.value.is_nil() && has_result
+    }
+
+    /// Records the result of a call. If it is a read that used to have another result, returns that.
+    pub(crate) fn record(&mut self, workload: &Entry, call: &Call, result: &Json) -> Option<Json> {
+        let known = self.functions.entry(call.function).or_default();
+        if !result.is_null() && *result != json!(call.value) {
+            *known = Some(result.clone());
+        }
+
+        let is_read = self.is_read(workload, call);
+        let recent = if is_read {
+            &mut self.reads
+        } else {
+            &mut self.writes
+        };
+        recent.push_back(call.clone());
+        recent.drain(..recent.len().saturating_sub(RECENT));
+        if !is_read {
+            return None;
+        }
+        if !is_transaction(workload, call) {
+            return self.earlier(codec::request(workload, call), result);
+        }
+
+        let mut stale = result.clone();
+        for step in stale.as_array_mut()? {
+            if let Some(earlier) = self.earlier(step[1].to_string(), step) {
+                *step = earlier;
+            }
+        }
+        (stale != *result).then_some(stale)
+    }
+
+    fn earlier(&mut self, read: String, result: &Json) -> Option<Json> {
+        let (last, earlier) = self.results.entry(read).or_insert((result.clone(), None));
+        if last != result {
+            *earlier = Some(std::mem::replace(last, result.clone()));
+        }
+        earlier.clone()
+    }
+
+    /// Returns a result with which a write can be acknowledged, unless that depends on what the system holds.
+    pub(crate) fn acknowledgement(&self, workload: &Entry, call: &Call) -> Option<Json> {
+        let last = self.functions.get(call.function)?;
+        let observes = if is_transaction(workload, call) {
+            steps(call).any(|is_read| is_read)
+        } else {
+            self.is_read(workload, call) || ["cas", "dequeue", "drain"].contains(&call.function)
+        };
+
+        let needs_result =
+            !is_transaction(workload, call) && (is_own(workload) || has_result(workload, call));
+        let result = last.clone().filter(|_| needs_result);
+        (!observes).then(|| result.unwrap_or(json!(call.value)))
+    }
+}

@@ -1,0 +1,249 @@
+//! The protocol between Tribunal and a server's clients: one JSON request and one JSON reply for each operation.
+
+use serde::{Deserialize, Deserializer};
+use tribunal_engine::generator::Call;
+use tribunal_engine::workload::{self, Entry, kafka, transactions};
+use tribunal_histories::{Kind, SortedMap, Value};
+
+use crate::config::operations::operations;
+
+/// Returns whether the user defined the workload, so that its operations are not known here.
+pub(crate) fn is_own(workload: &Entry) -> bool {
+    operations(workload).is_empty()
+}
+
+/// Returns the expected form of an operation's result, in words, and whether a value has that form. Forms that the
+/// workload itself checks are accepted here.
+fn result(workload: &Entry, value: &Value) -> (&'static str, bool) {
+    let (is_null, is_number) = (value.is_nil(), value.as_int().is_some());
+    let mut items = value.as_items().into_iter().flatten();
+    let is_list = value.as_items().is_some() && items.all(|item| item.as_int().is_some());
+    match workload.name {
+        "register" | "kv" => ("a number, or null", is_number || is_null),
+        "append" => ("a list of numbers, or null", is_list || is_null),
+        "set" => ("a list of numbers", is_list),
+        "counter" | "fenced-lock" => ("a number", is_number),
+        "bank" => (
+            "a map from account to balance",
+            matches!(value, Value::Map(_)),
+        ),
+        "txn-list-append" => ("the transaction with the lists that were read", true),
+        "txn-rw-register" | "long-fork" => {
+            ("the transaction with the numbers that were read", true)
+        }
+        "unique-ids" => ("an identifier", !is_null),
+        "queue" => ("a number, null, or a list", is_number || is_null || is_list),
+        _ => ("the result of the operation", true),
+    }
+}
+
+/// The line that a client writes when an operation has ended.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ClientReply {
+    #[serde(rename = "type")]
+    kind: ReplyKind,
+    #[serde(default, deserialize_with = "given")]
+    value: Option<Value>,
+    #[serde(default)]
+    error: Value,
+    /// True if the built-in client has read a reply up to the end of its connection.
+    #[serde(default)]
+    unframed: bool,
+}
+
+/// Returns whether a client's line rests on a reply that the death of the server would have cut unnoticed.
+pub(crate) fn is_unframed(line: &str) -> bool {
+    serde_json::from_str(line).is_ok_and(|reply: ClientReply| reply.unframed)
+}
+
+/// Reads a value that is present, which may be null.
+fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum ReplyKind {
+    Ok,
+    Fail,
+    Info,
+}
+
+/// Returns an operation that changes little or nothing. It shows whether the client answers at all.
+pub(crate) fn warm_up_call(workload: &Entry) -> Call {
+    match workload.evidence {
+        [["generate"]] => Call::new("generate", Value::Nil, Value::Nil),
+        [["send"], ..] => Call::new("assign", Value::Nil, Value::list(["0".into()])),
+        // No client holds the lock yet.
+        [["acquire"], ..] => Call::new("release", Value::Nil, Value::Nil),
+        [["enqueue"], ..] => Call::new("dequeue", Value::Nil, Value::Nil),
+        [["txn"], ..] => {
+            let read = Value::list([Value::text("r"), Value::Int(0), Value::Nil]);
+            Call::new("txn", Value::Nil, Value::list([read]))
+        }
+        _ => {
+            let keys = (workload.keys)(&workload::Options::default());
+            let key = keys.into_iter().next().unwrap_or(Value::Nil);
+            Call::new("read", key, Value::Nil)
+        }
+    }
+}
+
+/// Returns the line that sends an operation to a client, with its line break.
+pub(crate) fn request(workload: &Entry, call: &Call) -> String {
+    let (key, value) = match workload.name {
+        // In a history, sends and polls have another form than in requests.
+        "kafka" => kafka::arguments(call),
+        _ => (call.key.clone(), call.value.clone()),
+    };
+    let function = function_of(call).into();
+    let mut fields = vec![("f", function), ("key", key), ("value", value)];
+    fields.retain(|(_, value)| !value.is_nil());
+    let fields: SortedMap<&str, Value> = fields.into_iter().collect();
+    serde_json::to_string(&fields).unwrap_or_default() + "\n"
+}
+
+/// Returns how a reply ends an operation.
+pub(crate) fn completion(
+    workload: &Entry,
+    call: &Call,
+    line: &str,
+) -> Result<(Kind, Value), String> {
+    let reply: ClientReply = serde_json::from_str(line).map_err(|error| error.to_string())?;
+    match reply.kind {
+        ReplyKind::Fail => return Ok((Kind::Fail, reply.error)),
+        ReplyKind::Info => return Ok((Kind::Info, reply.error)),
+        // For operations that the user defined, it is not known which of them have results.
+        ReplyKind::Ok if is_own(workload) => {
+            return Ok((Kind::Ok, reply.value.unwrap_or_else(|| call.value.clone())));
+        }
+        ReplyKind::Ok if !has_result(workload, call) => return Ok((Kind::Ok, call.value.clone())),
+        ReplyKind::Ok => {}
+    }
+
+    let function = function_of(call);
+    let (what, is_right) = result(workload, reply.value.as_ref().unwrap_or(&Value::Nil));
+    let Some(value) = reply.value else {
+        return Err(format!(
+            "`value` is missing; for `{function}` it must be {what}"
+        ));
+    };
+    if call.function == "txn" {
+        let is_list = workload.name == "txn-list-append";
+        transactions::answered(&call.value, &value, is_list)?;
+    }
+
+    let result = match workload.name {
+        "kafka" => kafka::answered(call, &value),
+        _ => is_right.then_some(value).ok_or(what),
+    };
+    let wrong = |what| format!("for `{function}`, `value` must be {what}");
+    result.map(|value| (Kind::Ok, value)).map_err(wrong)
+}
+
+/// Returns whether an operation of a built-in workload returns something.
+pub(crate) fn has_result(workload: &Entry, call: &Call) -> bool {
+    const WITH_RESULT: [&str; 7] = [
+        "generate", "txn", "dequeue", "drain", "send", "poll", "assign",
+    ];
+    let is_token = workload.name == "fenced-lock" && call.function == "acquire";
+    is_read(call) || is_token || WITH_RESULT.contains(&function_of(call))
+}
+
+/// The operation that makes a client end, with an unknown outcome. Another client takes its place.
+pub(crate) const CRASH: &str = "crash";
+
+/// The operations that change nothing.
+pub(crate) const READS: [&str; 3] = ["read", "poll", "assign"];
+
+/// Returns whether a call changes nothing. If such a call is not answered, it counts as not having happened.
+pub(crate) fn is_read(call: &Call) -> bool {
+    READS.contains(&function_of(call))
+}
+
+/// Returns the usual name of the function, so that a client need not know about final reads.
+fn function_of(call: &Call) -> &'static str {
+    match call.function {
+        "final-read" => "read",
+        "final-poll" => "poll",
+        function => function,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::workload::System;
+
+    use super::*;
+
+    fn workload(name: &str) -> &'static Entry {
+        Entry::find_for(System::Program, name).unwrap()
+    }
+
+    #[test]
+    fn the_warm_up_operation_belongs_to_the_workload() {
+        for workload in Entry::all(System::Program) {
+            let function = function_of(&warm_up_call(workload));
+            let mut known = operations(workload).into_iter();
+            let is_known = known.any(|operation| operation.starts_with(function));
+            assert!(is_known, "{function}, of {}", workload.name);
+        }
+    }
+
+    #[test]
+    fn requests_are_lines_of_json() {
+        let step = Value::list(["send".into(), "0".into(), Value::Int(3)]);
+        let cas = Value::list([Value::Int(3), Value::Int(4)]);
+        let requests = [
+            ("kv", Call::new("cas", "x", cas)),
+            ("kv", Call::new("final-read", Value::Nil, Value::Nil)),
+            // Without the parts that only a history has.
+            ("kafka", Call::new("send", Value::Nil, Value::list([step]))),
+        ];
+        let lines = requests.map(|(name, call)| request(workload(name), &call));
+        insta::assert_snapshot!(lines.concat(), @r#"
+        {"f":"cas","key":"x","value":[3,4]}
+        {"f":"read"}
+        {"f":"send","key":"0","value":3}
+        "#);
+    }
+
+    #[test]
+    fn replies_are_parsed_or_rejected() {
+        let step = Value::list(["send".into(), "0".into(), Value::Int(3)]);
+        let send = ("kafka", Call::new("send", Value::Nil, Value::list([step])));
+        let read = ("register", Call::new("read", Value::Nil, Value::Nil));
+        let write = ("register", Call::new("write", Value::Nil, 3));
+        let replies = [
+            (&read, r#"{"type":"ok","value":3}"#),
+            (&read, r#"{"type":"ok","value":null}"#),
+            (&read, r#"{"type":"ok"}"#),
+            (&read, r#"{"type":"ok","value":"3"}"#),
+            (&read, r#"{"type":"ok","result":3}"#),
+            (&read, "thanks"),
+            (&write, r#"{"type":"ok"}"#),
+            (&write, r#"{"type":"info","error":"gone"}"#),
+            (&send, r#"{"type":"ok","value":7}"#),
+            (&send, r#"{"type":"ok","value":"7"}"#),
+            (&send, r#"{"type":"ok"}"#),
+        ];
+        let ends = replies.map(|((name, call), line)| {
+            let ended = completion(workload(name), call, line);
+            ended.map_or_else(|why| why, |(kind, value)| format!("{kind:?} {value}"))
+        });
+        insta::assert_snapshot!(ends.join("\n"), @r#"
+        Ok 3
+        Ok nil
+        `value` is missing; for `read` it must be a number, or null
+        for `read`, `value` must be a number, or null
+        unknown field `result`, expected one of `type`, `value`, `error`, `unframed` at line 1 column 21
+        expected ident at line 1 column 2
+        Ok 3
+        Info "gone"
+        Ok [["send" "0" [7 3]]]
+        for `send`, `value` must be an integer
+        `value` is missing; for `send` it must be the result of the operation
+        "#);
+    }
+}

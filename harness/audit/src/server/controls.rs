@@ -1,0 +1,58 @@
+//! The bugs that a [self-test](super::self_test) plants, and its kinds of runs.
+
+use serde::Serialize;
+
+/// A defect that a test should notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Control {
+    /// Syncs do nothing, and all nodes lose power.
+    IgnoredSyncs,
+    /// All nodes restart from an older copy of their data.
+    OlderData,
+    /// An acknowledged operation is never performed.
+    DroppedWrite,
+    /// An acknowledged operation is performed again later.
+    RepeatedWrite,
+    /// A read returns an earlier result.
+    StaleRead,
+    /// All nodes are down, so reads must fail. The three controls before it act between the audit and the client, and
+    /// would be caught even if the client never asked a node.
+    NodesDown,
+}
+
+impl Control {
+    pub const ALL: [Self; 6] = [
+        Self::IgnoredSyncs,
+        Self::OlderData,
+        Self::DroppedWrite,
+        Self::RepeatedWrite,
+        Self::StaleRead,
+        Self::NodesDown,
+    ];
+
+    pub fn is_about_disks(self) -> bool {
+        matches!(self, Self::IgnoredSyncs | Self::OlderData)
+    }
+
+    /// Returns the trial that differs from its own only by the planted bug.
+    pub(super) fn twin(self) -> Trial {
+        match self {
+            Self::IgnoredSyncs => Trial::PowerFailure,
+            Self::OlderData => Trial::Restart,
+            _ => Trial::Plain,
+        }
+    }
+}
+
+/// A kind of run in a self-test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Trial {
+    /// No faults. Afterwards, clients read while [all nodes are down](Control::NodesDown).
+    Plain,
+    /// All nodes lose power once.
+    PowerFailure,
+    /// All nodes are killed once.
+    Restart,
+    Planted(Control),
+}

@@ -1,0 +1,10 @@
+//! The parts of the configuration that are used outside Linux too.
+
+#[path = "../config/built_in.rs"]
+pub mod built_in;
+#[path = "../config/environment.rs"]
+pub(crate) mod environment;
+#[path = "../config/network_kind.rs"]
+pub(crate) mod network_kind;
+#[path = "../config/operations.rs"]
+pub(crate) mod operations;

@@ -1,0 +1,7 @@
+//! The parts of the platform that Maelstrom programs and worlds need to compile outside Linux.
+
+pub(crate) mod folder;
+#[path = "../platform/hosts.rs"]
+pub(crate) mod hosts;
+pub(crate) mod pinned;
+pub(crate) mod quiescence;
