@@ -5,11 +5,10 @@
 //!
 //! This module reads templates. `server::plan::turns` chooses the commands of a run, and `server::cluster::commands` runs them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-
-use tribunal_histories::{SortedMap, SortedSet};
 
 use super::group::container::ContainerSpec;
 
@@ -72,7 +71,7 @@ pub(crate) struct Template {
 
 /// The templates that an audit runs, by name.
 #[derive(Debug, Default)]
-pub(crate) struct Templates(pub(crate) SortedMap<String, Template>);
+pub(crate) struct Templates(pub(crate) BTreeMap<String, Template>);
 
 /// The files in which templates are looked for: those of a container, or of this machine.
 #[derive(Clone, Copy)]
@@ -85,7 +84,7 @@ impl View<'_> {
     }
 
     /// Returns the names in a folder, without helpers and hidden files.
-    fn list(self, folder: &Path) -> SortedSet<String> {
+    fn list(self, folder: &Path) -> BTreeSet<String> {
         let mut names = self
             .0
             .map(|container| container.list(folder))

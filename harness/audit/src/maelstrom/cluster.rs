@@ -23,7 +23,7 @@ use tribunal_engine::generator::Invocation;
 use tribunal_engine::nemesis::{Fault, Grudge, Nemesis, PacketRates};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts;
 
 use super::members::Node;
@@ -60,7 +60,7 @@ pub(super) struct Cluster {
     /// Messages that will arrive twice.
     doubled: BTreeSet<MessageKey>,
     /// Messages that have arrived at nodes that do not accept them yet.
-    held: SortedMap<Node, Vec<MessageKey>>,
+    held: BTreeMap<Node, Vec<MessageKey>>,
     /// True if nodes get messages before they have answered `init`, because some nodes wait for each other before they
     /// answer.
     delivers_early: bool,
@@ -96,7 +96,7 @@ impl Cluster {
             scheduled: 0,
             evidence: Evidence::default(),
             doubled: BTreeSet::new(),
-            held: SortedMap::new(),
+            held: BTreeMap::new(),
             delivers_early: false,
             paused: BTreeSet::new(),
             ended: Vec::new(),

@@ -2,7 +2,7 @@
 //!
 //! A parser turns integers beyond 64 bits into floats, and two different integers may become the same float.
 
-use tribunal_histories::SortedMap;
+use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 use serde_json::{Value as Json, from_str};
@@ -16,7 +16,7 @@ pub(super) fn exact(text: &str) -> serde_json::Result<Json> {
             items.collect::<serde_json::Result<_>>()?
         }
         Json::Object(_) => {
-            let fields: SortedMap<String, &RawValue> = from_str(text)?;
+            let fields: BTreeMap<String, &RawValue> = from_str(text)?;
             let fields = fields.into_iter();
             let fields = fields.map(|(name, field)| Ok((name, exact(field.get())?)));
             Json::Object(fields.collect::<serde_json::Result<_>>()?)

@@ -5,12 +5,12 @@
 //! it.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt;
 
 use clap::ValueEnum;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use tribunal_histories::SortedMap;
 
 use super::exact::canonical;
 use super::members::{Members, Node};
@@ -85,7 +85,7 @@ pub(super) struct BodyHeader {
 
 impl BodyHeader {
     pub(super) fn of(body: &str) -> Self {
-        let fields: SortedMap<String, &RawValue> = serde_json::from_str(body).unwrap_or_default();
+        let fields: BTreeMap<String, &RawValue> = serde_json::from_str(body).unwrap_or_default();
         let field = |name: &str| {
             let field = canonical(fields.get(name)?.get());
             (field != "null").then_some(field)

@@ -4,11 +4,10 @@
 //! there is a choice, the seed makes it: for example, which old state a sequential read sees, or which replica a write
 //! reaches. After Maelstrom's `doc/services.md`.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use serde_json::value::RawValue;
-use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::error_code::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
@@ -24,7 +23,7 @@ type Fields = Vec<(&'static str, String)>;
 type Answer = Result<(&'static str, Fields), (i64, String)>;
 
 /// The values of a store by key, both as JSON in canonical form.
-type State = SortedMap<String, String>;
+type State = BTreeMap<String, String>;
 
 #[derive(Debug)]
 pub(super) struct Services {
@@ -52,7 +51,7 @@ impl Services {
         self.asked += 1;
         // The seed decides where a service has a choice.
         let draw = Draw::keyed(self.seed, Domain::Service, self.asked, 0);
-        let fields: SortedMap<String, &RawValue> =
+        let fields: BTreeMap<String, &RawValue> =
             serde_json::from_str(&message.body).unwrap_or_default();
         let fields = fields.into_iter();
         let fields = fields.map(|(name, field)| (name, canonical(field.get())));
@@ -105,7 +104,7 @@ pub(super) fn error(in_reply_to: &str, code: i64, text: String) -> String {
 struct Request<'a> {
     kind: &'a str,
     /// The fields of a request, as JSON in canonical form.
-    fields: SortedMap<String, String>,
+    fields: BTreeMap<String, String>,
 }
 
 impl Request<'_> {
@@ -175,7 +174,7 @@ struct Replica {
     /// The timestamp of its next write.
     clock: u64,
     /// For each key, its value and the value's timestamp.
-    values: SortedMap<String, (u64, String)>,
+    values: BTreeMap<String, (u64, String)>,
 }
 
 impl LwwKv {
@@ -242,7 +241,7 @@ struct SeqKv {
     /// The number of the oldest state that is kept.
     first: u64,
     /// For each client, the number of the newest state that it has seen.
-    seen: SortedMap<Endpoint, u64>,
+    seen: BTreeMap<Endpoint, u64>,
     edition: Edition,
 }
 
@@ -251,7 +250,7 @@ impl SeqKv {
         Self {
             states: VecDeque::from([Arc::default()]),
             first: 0,
-            seen: SortedMap::new(),
+            seen: BTreeMap::new(),
             edition,
         }
     }

@@ -1,8 +1,7 @@
 //! Topologies: which neighbours a `broadcast` node is told about. After Maelstrom's `--topology`.
 
+use std::collections::BTreeMap;
 use std::fmt;
-
-use tribunal_histories::SortedMap;
 
 use super::members::Members;
 use crate::output::show_choice;
@@ -37,7 +36,7 @@ impl fmt::Display for Topology {
 
 impl Topology {
     /// Returns the neighbours of each node, by name.
-    pub(super) fn neighbours(self, members: Members) -> SortedMap<String, Vec<String>> {
+    pub(super) fn neighbours(self, members: Members) -> BTreeMap<String, Vec<String>> {
         let are_neighbours = |a: usize, b: usize| match self {
             Self::Line => b - a == 1,
             Self::Total => true,

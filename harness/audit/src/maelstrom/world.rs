@@ -14,7 +14,6 @@ use std::io;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::RunLog;
-use tribunal_histories::SortedMap;
 use tribunal_virtual_time::hosts;
 
 use super::members::{Members, Node};
@@ -48,7 +47,7 @@ pub(super) struct MaelstromWorld {
     pub(super) in_flight: BTreeMap<MessageKey, Message>,
     /// The last message number in total, and on each link.
     numbered: u64,
-    links: SortedMap<(Endpoint, Endpoint), u32>,
+    links: BTreeMap<(Endpoint, Endpoint), u32>,
     services: Services,
     /// The clients, one for each thread.
     clients: Vec<Client>,
@@ -82,7 +81,7 @@ impl MaelstromWorld {
             programs: nodes.map(|_| Program::default()).collect(),
             in_flight: BTreeMap::new(),
             numbered: 0,
-            links: SortedMap::new(),
+            links: BTreeMap::new(),
             services: Services::new(setup.seed, setup.config.edition),
             clients: vec![Client::default(); setup.config.concurrency],
             end,

@@ -27,6 +27,7 @@
 //! and end if there is none. Until then, they cannot be told from a thread that does something every ten seconds.
 //! [`QuiescenceProbe::idle`] has both kinds.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::time::Duration;
@@ -35,7 +36,6 @@ use procfs::ProcResult;
 use procfs::process::{Process, Syscall, Task};
 use rustix::time::{ClockId, clock_gettime};
 use syscalls::Sysno;
-use tribunal_histories::SortedMap;
 
 /// If a timeout ends within this time, the program depends on it. Longer timeouts may belong to the runtime: Go wakes
 /// once a minute to check whether it should collect garbage.
@@ -64,7 +64,7 @@ pub(crate) struct QuiescenceProbe {
     /// Why the program seems to depend on real time. `None` if it does not seem to.
     pub(crate) timer: Option<String>,
     /// The threads that may be waiting for work, by their numbers, and until when.
-    pub(crate) idle: SortedMap<i32, IdleThread>,
+    pub(crate) idle: BTreeMap<i32, IdleThread>,
     /// The threads that were blocked in the last pass.
     pub(crate) threads: Vec<Blocked>,
     /// All threads at an earlier moment, blocked or polling. This must be cleared before the program gets new input.
@@ -195,7 +195,7 @@ impl QuiescenceProbe {
 struct Seen<'a> {
     blocked: &'a mut Vec<Blocked>,
     timer: &'a mut Option<String>,
-    idle: &'a mut SortedMap<i32, IdleThread>,
+    idle: &'a mut BTreeMap<i32, IdleThread>,
 }
 
 /// A process and its children.
@@ -203,7 +203,7 @@ struct Seen<'a> {
 struct WatchedProcess {
     process: i32,
     threads: Vec<Task>,
-    children: SortedMap<i32, Self>,
+    children: BTreeMap<i32, Self>,
 }
 
 impl WatchedProcess {

@@ -1,13 +1,14 @@
 //! The conditions between nodes: which links are cut, and how messages are disturbed. Also records whether they had any
 //! effect.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::nemesis::{Fault, Grudge, PacketFaults, PacketRates};
-use tribunal_histories::{NodeId, SortedSet};
+use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
 /// A directed link: its sender and its receiver.
@@ -16,7 +17,7 @@ pub type LinkEnds = (NodeId, NodeId);
 /// The current partitions and packet faults.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions {
-    pub(crate) cuts: LinkCondition<SortedSet<LinkEnds>>,
+    pub(crate) cuts: LinkCondition<BTreeSet<LinkEnds>>,
     pub(crate) rates: LinkCondition<PacketRates>,
 }
 
@@ -109,13 +110,13 @@ mod tests {
         let mut conditions = Conditions::default();
         assert!(conditions.lets_pass(one));
         assert_eq!(conditions.cuts.idle(), 0, "there is none");
-        conditions.cuts.change(SortedSet::from([one]));
+        conditions.cuts.change(BTreeSet::from([one]));
         assert!(conditions.lets_pass(other));
         assert_eq!(conditions.cuts.idle(), 1);
         assert!(!conditions.lets_pass(one));
         assert_eq!(conditions.cuts.idle(), 0);
-        conditions.cuts.change(SortedSet::from([other]));
-        conditions.cuts.change(SortedSet::new());
+        conditions.cuts.change(BTreeSet::from([other]));
+        conditions.cuts.change(BTreeSet::new());
         assert_eq!(conditions.cuts.idle(), 1, "the second, which nobody met");
     }
 }

@@ -7,6 +7,7 @@
 
 mod conditions;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener as BlockingListener};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +17,6 @@ use serde::Serialize;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tribunal_engine::evidence::Evidence;
-use tribunal_histories::SortedSet;
 
 pub use conditions::Conditions;
 pub use conditions::LinkEnds;
@@ -120,7 +120,7 @@ impl Relay {
 
     /// Cuts exactly these links from now on.
     pub fn cut(&self, links: impl IntoIterator<Item = LinkEnds>) {
-        let links: SortedSet<LinkEnds> = links.into_iter().collect();
+        let links: BTreeSet<LinkEnds> = links.into_iter().collect();
         self.conditions
             .send_modify(|conditions| conditions.cuts.change(links));
     }

@@ -1,9 +1,11 @@
 //! The protocol between Tribunal and a server's clients: one JSON request and one JSON reply for each operation.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Deserializer};
 use tribunal_engine::generator::Call;
 use tribunal_engine::workload::{self, Entry, kafka, transactions};
-use tribunal_histories::{Kind, SortedMap, Value};
+use tribunal_histories::{Kind, Value};
 
 use crate::config::operations::operations;
 
@@ -100,7 +102,7 @@ pub(crate) fn request(workload: &Entry, call: &Call) -> String {
     let function = function_of(call).into();
     let mut fields = vec![("f", function), ("key", key), ("value", value)];
     fields.retain(|(_, value)| !value.is_nil());
-    let fields: SortedMap<&str, Value> = fields.into_iter().collect();
+    let fields: BTreeMap<&str, Value> = fields.into_iter().collect();
     serde_json::to_string(&fields).unwrap_or_default() + "\n"
 }
 

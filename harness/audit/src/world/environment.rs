@@ -5,13 +5,13 @@
 //! For example, a run in CI had `BUILD_NUMBER=17`. A replay that has no such variable of two bytes gets
 //! `BUILD_NUMBER=00`, and is identical unless a program uses the value.
 
-use tribunal_histories::SortedMap;
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::config::environment::is_recorded;
 
-pub(super) type Variables = SortedMap<String, String>;
+pub(super) type Variables = BTreeMap<String, String>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -21,7 +21,7 @@ enum Recorded {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Environment(SortedMap<String, Recorded>);
+pub(super) struct Environment(BTreeMap<String, Recorded>);
 
 impl Environment {
     pub(super) fn record(variables: Variables) -> Self {

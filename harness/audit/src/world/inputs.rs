@@ -1,19 +1,19 @@
 //! The files that a run depends on, each with a digest, so that a replay can say which of them have changed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use tribunal_histories::{Digest, SortedMap};
+use tribunal_histories::Digest;
 use tribunal_virtual_time::file_digest;
 
 use super::moved::Moved;
 
 /// Files whose digests are known, by path, with their size and time. A hundred runs of a server open the same files.
-static KNOWN: Mutex<SortedMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(SortedMap::new());
+static KNOWN: Mutex<BTreeMap<PathBuf, (u64, SystemTime, Digest)>> = Mutex::new(BTreeMap::new());
 
 fn digest(path: &Path) -> io::Result<Digest> {
     let metadata = fs::metadata(path)?;
@@ -30,7 +30,7 @@ fn digest(path: &Path) -> io::Result<Digest> {
 }
 
 /// Returns the digests of these files. Leaves out files that cannot be read.
-pub(super) fn digests(files: &BTreeSet<PathBuf>) -> SortedMap<PathBuf, Digest> {
+pub(super) fn digests(files: &BTreeSet<PathBuf>) -> BTreeMap<PathBuf, Digest> {
     let digests = files
         .iter()
         .filter_map(|path| Some((path.clone(), digest(path).ok()?)));
@@ -38,7 +38,7 @@ pub(super) fn digests(files: &BTreeSet<PathBuf>) -> SortedMap<PathBuf, Digest> {
 }
 
 /// Returns the recorded paths of the files that have changed.
-pub(super) fn changed<'a>(then: &'a SortedMap<PathBuf, Digest>, moved: &Moved) -> Vec<&'a PathBuf> {
+pub(super) fn changed<'a>(then: &'a BTreeMap<PathBuf, Digest>, moved: &Moved) -> Vec<&'a PathBuf> {
     let is_other =
         |(path, then): &(&PathBuf, &Digest)| digest(&moved.now(path)).ok() != Some(**then);
     then.iter().filter(is_other).map(|(path, _)| path).collect()

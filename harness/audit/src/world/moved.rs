@@ -4,10 +4,11 @@
 //! The files that the run had opened are found below `/home/me/app`, so the replay's world shows that folder at
 //! `/builds/app`. Its programs then see the same paths as before.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::{Digest, SortedMap};
+use tribunal_histories::Digest;
 
 use super::inputs;
 
@@ -23,7 +24,7 @@ impl Moved {
     /// recorded `files` are unchanged.
     pub(super) fn find(
         directory: &Path,
-        files: &SortedMap<PathBuf, Digest>,
+        files: &BTreeMap<PathBuf, Digest>,
         candidates: &[PathBuf],
     ) -> Self {
         let score = |moved: &Self| {

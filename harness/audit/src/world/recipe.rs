@@ -1,5 +1,6 @@
 //! The recipe of a world, which is stored in `world.json` so that the run can be repeated.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{Digest, SortedMap};
+use tribunal_histories::Digest;
 use tribunal_report::directory::write_json;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Branch, Ending, Outcome, World};
@@ -82,10 +83,10 @@ pub(crate) struct Recipe {
     variables: Environment,
     /// In version 0, the environment variables, each with a digest of its value.
     #[serde(default)]
-    environment: SortedMap<String, Digest>,
+    environment: BTreeMap<String, Digest>,
     /// The files that programs opened or ran, each with a digest.
     #[serde(default)]
-    files: SortedMap<PathBuf, Digest>,
+    files: BTreeMap<PathBuf, Digest>,
     /// The outcome of the world, once it has ended.
     pub(crate) outcome: Option<Outcome>,
     #[serde(skip)]
@@ -122,7 +123,7 @@ pub static ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(|| {
 /// The flag that names an earlier run.
 const EARLIER_RUN: &str = "--schedule-from";
 
-fn environment() -> SortedMap<String, String> {
+fn environment() -> BTreeMap<String, String> {
     let is_wanted = |name: &str| name != INSIDE && !SHELL_VARIABLES.contains(&name);
     let variables = std::env::vars_os().filter_map(|(name, value)| {
         // A variable that is not valid text cannot be stored in the file.
@@ -169,8 +170,8 @@ impl Recipe {
             version: VERSION,
             processor: processor("model name"),
             variables: Environment::record(environment()),
-            environment: SortedMap::new(),
-            files: SortedMap::new(),
+            environment: BTreeMap::new(),
+            files: BTreeMap::new(),
             outcome: None,
             is_replay: false,
             moved: Moved::default(),
@@ -211,7 +212,7 @@ impl Recipe {
 
         #[cfg(target_os = "linux")]
         {
-            let variables = recipe.variables.restore(&SortedMap::new());
+            let variables = recipe.variables.restore(&BTreeMap::new());
             let images =
                 crate::platform::image::restore(&variables, &|path| recipe.moved.now(path));
             recipe
@@ -247,7 +248,7 @@ impl Recipe {
     /// Hides the recorded home folder behind an empty one, if it is another user's. Programs look for their settings
     /// there, and would notice that they may not.
     pub(super) fn hide_foreign_home(&mut self, empty: &Path) {
-        if let Some(home) = self.variables.restore(&SortedMap::new()).get("HOME")
+        if let Some(home) = self.variables.restore(&BTreeMap::new()).get("HOME")
             && fs::read_dir(home)
                 .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
             && fs::create_dir_all(empty).is_ok()
@@ -323,7 +324,7 @@ impl Recipe {
     }
 
     /// Returns the environment of the run.
-    fn environment(&self) -> SortedMap<String, String> {
+    fn environment(&self) -> BTreeMap<String, String> {
         let mut environment = environment();
         let restored = self.variables.restore(&environment);
         environment.retain(|name, _| self.environment.contains_key(name));

@@ -1,7 +1,9 @@
 //! Recognises the common ways in which a read is wrong.
 
+use std::collections::BTreeSet;
+
 use tribunal_checkers::verdict::Core;
-use tribunal_histories::{History, Operation, Outcome, SortedSet, Value};
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::Anomaly;
 
@@ -209,7 +211,7 @@ pub(super) fn unwritten(history: &History, core: &Core) -> Option<Anomaly> {
     };
 
     let writes = history.operations().filter(|other| other.key == read.key);
-    let written: SortedSet<_> = writes
+    let written: BTreeSet<_> = writes
         .filter_map(|other| written(history, &other))
         .collect();
     let value = candidates

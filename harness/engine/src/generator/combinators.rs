@@ -1,11 +1,11 @@
 //! The generators, and the functions that combine them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use tribunal_histories::{Kind, SortedSet};
+use tribunal_histories::Kind;
 use tribunal_protocols::draw::Draw;
 
 use super::{Call, Context, Generator, Next, Update};
@@ -143,7 +143,7 @@ impl dyn Generator {
     /// Stops when more than `count` processes have been seen. Each operation that ends in `info` starts a new process,
     /// and makes the checker's work exponential, so these need a limit. Jepsen's `process-limit`.
     pub fn process_limit(self: Box<Self>, count: usize) -> Box<Self> {
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         self.guarded(move |generator, context| {
             seen.extend(context.processes());
             if seen.len() > count {
@@ -188,7 +188,7 @@ impl dyn Generator {
         Box::new(UntilOk {
             generator: self,
             succeeded: false,
-            active: SortedSet::new(),
+            active: BTreeSet::new(),
         })
     }
 
@@ -268,7 +268,7 @@ struct UntilOk {
     generator: Box<dyn Generator>,
     succeeded: bool,
     /// The processes that have an operation of this generator in flight.
-    active: SortedSet<u32>,
+    active: BTreeSet<u32>,
 }
 
 impl Generator for UntilOk {

@@ -8,7 +8,9 @@
 //! upgrade over   end upgrade
 //! ```
 
-use tribunal_histories::{Additions, SortedMap};
+use std::collections::BTreeMap;
+
+use tribunal_histories::Additions;
 
 use super::families::TARGETS;
 use super::family::PlanRound;
@@ -63,7 +65,7 @@ fn family(name: &str, targets: &[&str]) -> Result<Family, String> {
 /// Returns the families that files have added. If a file was read twice, its last version counts.
 pub(super) fn added() -> impl Iterator<Item = &'static Family> {
     let families = FAMILIES.all().into_iter();
-    let by_name: SortedMap<_, _> = families.map(|family| (family.name, family)).collect();
+    let by_name: BTreeMap<_, _> = families.map(|family| (family.name, family)).collect();
     by_name.into_values()
 }
 

@@ -1,12 +1,11 @@
 //! Selects the families of faults of a run: those that were named on the command line, all, none, or a random subset
 //! for each seed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 use std::sync::LazyLock;
 
-use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::DiskLoss;
@@ -200,7 +199,7 @@ impl Selection {
             .iter()
             .filter_map(family)
             .map(|family| (family.name, family));
-        let families: SortedMap<_, _> = families.collect();
+        let families: BTreeMap<_, _> = families.collect();
         if families.is_empty() {
             Self::None
         } else {

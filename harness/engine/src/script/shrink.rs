@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use tribunal_histories::{Digest, Process, SortedSet};
+use tribunal_histories::{Digest, Process};
 
 use super::parts::Part;
 use super::trials::{Trials, cores, in_parallel};
@@ -61,7 +61,7 @@ pub(super) struct Shrinker<'a> {
     /// The variation that failed last. It is tried first.
     variation: u64,
     /// The digests of the candidates that did not fail, if there is only one variation.
-    passed: SortedSet<Digest>,
+    passed: BTreeSet<Digest>,
 }
 
 pub(super) struct Failing {
@@ -112,7 +112,7 @@ pub fn shrink(
             tried: 0,
         },
         variation: 0,
-        passed: SortedSet::new(),
+        passed: BTreeSet::new(),
     };
 
     let mut best = Failing { parts, run: None };

@@ -1,8 +1,6 @@
 //! Runs clients and a nemesis against a subject, from the first operation to the final reads.
 
-use std::collections::BTreeSet;
-
-use tribunal_histories::SortedMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coverage::Coverage;
 use crate::generator::{Generator, Invocation};
@@ -61,7 +59,7 @@ struct AuditDriver<'a> {
     orchestrator: Orchestrator,
     timeout_us: u64,
     /// For each thread, the time at which its client gives up.
-    deadlines_us: SortedMap<usize, u64>,
+    deadlines_us: BTreeMap<usize, u64>,
     healed_after: Option<usize>,
     stop: &'a dyn Fn() -> bool,
 }
@@ -82,7 +80,7 @@ pub fn drive(
             options.nemesis,
         ),
         timeout_us: options.timeout_us,
-        deadlines_us: SortedMap::new(),
+        deadlines_us: BTreeMap::new(),
         healed_after: None,
         stop,
     };

@@ -4,7 +4,9 @@
 //! at 4 and 5. It commits 5, and polls from 6. Now and then, a client ends and another one begins. At the end, new
 //! clients read all logs from the beginning, until nothing new has come for a while. Maelstrom's clients do the same.
 
-use tribunal_histories::{Kind, SortedMap, Value};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{Kind, Value};
 use tribunal_protocols::draw::Draw;
 
 use super::entry::{Entry, Options, System, USUAL};
@@ -29,7 +31,7 @@ pub(super) const ENTRY: Entry = Entry {
         Box::new(LogClients {
             logs: logs(options).collect(),
             sent: 0,
-            clients: SortedMap::new(),
+            clients: BTreeMap::new(),
         })
     },
     keys: |_| Vec::new(),
@@ -58,7 +60,7 @@ const ASSIGN_PPM: u32 = 60_000;
 const CRASH_PPM: u32 = 20_000;
 
 /// An offset for each log: the next one to poll, or the committed one.
-type Offsets = SortedMap<Value, i64>;
+type Offsets = BTreeMap<Value, i64>;
 
 fn logs(options: &Options) -> impl Iterator<Item = Value> {
     (0..options.keys.max(1)).map(|log| Value::text(&log.to_string()))
@@ -70,7 +72,7 @@ struct LogClients {
     logs: Vec<Value>,
     sent: i64,
     /// For each process, its client, once it was assigned logs.
-    clients: SortedMap<u32, LogClient>,
+    clients: BTreeMap<u32, LogClient>,
 }
 
 #[derive(Clone, Default)]

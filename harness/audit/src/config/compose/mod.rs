@@ -17,9 +17,8 @@ mod tests;
 mod variables;
 mod yaml;
 
+use std::collections::BTreeMap;
 use std::path::Path;
-
-use tribunal_histories::SortedMap;
 
 use self::keys::Keys;
 use self::variables::Variables;
@@ -40,7 +39,7 @@ pub(super) struct Composed {
     /// The tables of `x-tribunal`.
     pub(super) source: Source,
     /// The variables from the command line that the file uses.
-    pub(super) variables: SortedMap<String, String>,
+    pub(super) variables: BTreeMap<String, String>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -67,7 +66,7 @@ fn plain(text: &str) -> String {
 pub(super) fn read(
     text: &str,
     here: &Path,
-    given: SortedMap<String, String>,
+    given: BTreeMap<String, String>,
 ) -> Result<Composed, ConfigError> {
     let mut top = yaml::parse(&plain(text))?;
     let mut variables = Variables {

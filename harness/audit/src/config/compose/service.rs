@@ -1,9 +1,8 @@
 //! Reads a service of a Compose file as a group of nodes.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
-
-use tribunal_histories::SortedMap;
 
 use super::yaml::{Value, Yaml};
 use super::{OURS, Project};
@@ -260,7 +259,7 @@ impl Project<'_> {
     }
 
     /// Returns the variables of `env_file` and `environment`. One that has no value anywhere stays unset.
-    fn environment(&mut self, service: &Yaml) -> Read<SortedMap<String, Text>> {
+    fn environment(&mut self, service: &Yaml) -> Read<BTreeMap<String, Text>> {
         let mut all = Vec::new();
         for file in items(service, "env_file") {
             let path = self
@@ -312,7 +311,7 @@ impl Project<'_> {
             None => {}
         }
 
-        let mut environment = SortedMap::new();
+        let mut environment = BTreeMap::new();
         for (name, value) in all {
             match value.or_else(|| self.variables.get(&name)) {
                 Some(value) => environment.insert(name, literal(service.place, &value)),

@@ -1,9 +1,8 @@
 //! Interpolates variables, as in `${TAG:-latest}`, and reads the files that define them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
-
-use tribunal_histories::{SortedMap, SortedSet};
 
 use super::yaml::{Value, Yaml};
 use crate::config::error::ConfigError;
@@ -12,13 +11,13 @@ use crate::config::error::ConfigError;
 #[derive(Debug, Default)]
 pub(super) struct Variables {
     /// Those that the user has set on the command line.
-    pub(super) given: SortedMap<String, String>,
+    pub(super) given: BTreeMap<String, String>,
     /// Those of `.env`. The environment comes between the two.
-    pub(super) defaults: SortedMap<String, String>,
+    pub(super) defaults: BTreeMap<String, String>,
     /// The names that the file uses, those of them that the environment has, and those that nothing has.
-    pub(super) used: SortedSet<String>,
-    pub(super) from_environment: SortedSet<String>,
-    pub(super) missing: SortedSet<String>,
+    pub(super) used: BTreeSet<String>,
+    pub(super) from_environment: BTreeSet<String>,
+    pub(super) missing: BTreeSet<String>,
 }
 
 /// The variables of a file. One without a value is taken from the variables of the Compose file.

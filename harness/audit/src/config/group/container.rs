@@ -1,10 +1,10 @@
 //! The container of a group: what the file says about it, combined with the defaults of its image.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::IpAddr;
 use std::path::{Component, Path, PathBuf};
 
-use tribunal_histories::SortedSet;
 use tribunal_virtual_time::containers::resolve;
 
 use super::{Group, Probe, Timing, signal_named};
@@ -156,7 +156,7 @@ impl ContainerSpec {
     }
 
     /// Returns the names in a folder of a new container.
-    pub(crate) fn list(&self, folder: &Path) -> SortedSet<String> {
+    pub(crate) fn list(&self, folder: &Path) -> BTreeSet<String> {
         let entries = fs::read_dir(self.locate(folder))
             .into_iter()
             .flatten()

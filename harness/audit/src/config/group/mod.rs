@@ -3,13 +3,14 @@
 pub(crate) mod container;
 mod from_tables;
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::time::Duration;
 
 use rustix::process::Signal;
 use toml::Spanned;
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 
 use self::container::ContainerSpec;
 use super::error::{ConfigError, Text, named};
@@ -48,7 +49,7 @@ pub(crate) struct Group {
     /// More arguments for its first node, and for the others.
     pub(crate) first: Vec<Text>,
     pub(crate) others: Vec<Text>,
-    pub(crate) environment: SortedMap<String, Text>,
+    pub(crate) environment: BTreeMap<String, Text>,
     /// The positions of its ports among those of all groups.
     pub(crate) ports: Vec<usize>,
     /// The port on which it listens, if it is not told one.
@@ -209,7 +210,7 @@ impl Group {
             command: None,
             first: Vec::new(),
             others: Vec::new(),
-            environment: SortedMap::new(),
+            environment: BTreeMap::new(),
             ports: Vec::new(),
             fixed_port: None,
             address: None,

@@ -6,7 +6,7 @@ mod schedule;
 mod test_templates;
 pub(crate) mod variables;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::workload::{Entry, System};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_report::exit::Failure;
 
 use self::hints::syntax_hint;
@@ -54,11 +54,11 @@ pub struct Settings {
     /// Things in the file that are probably mistakes.
     pub warnings: Vec<String>,
     /// The variables of a Compose file that the command line has set.
-    pub(crate) variables: SortedMap<String, String>,
+    pub(crate) variables: BTreeMap<String, String>,
     /// The network of the nodes, if the machine supports it.
     pub network: NetworkKind,
     /// The file's own parameters, and their values.
-    pub parameters: SortedMap<Text, String>,
+    pub parameters: BTreeMap<Text, String>,
     /// The hosts of the nodes. Empty if they run on this machine.
     pub(crate) remote_hosts: Vec<RemoteHost>,
     /// The faults that it claims to survive, in addition to those of processes and links.
@@ -158,7 +158,7 @@ impl Settings {
                 it.variables,
                 it.warnings,
             ),
-            None => (stem, tables.groups(here)?, SortedMap::new(), Vec::new()),
+            None => (stem, tables.groups(here)?, BTreeMap::new(), Vec::new()),
         };
 
         let mut settings = Self {

@@ -1,10 +1,10 @@
 //! Finds the test templates of a subject.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::spelling;
 use tribunal_engine::workload::Entry;
-use tribunal_histories::SortedSet;
 
 use super::Settings;
 use crate::config::error::{ConfigError, ensure};
@@ -79,7 +79,7 @@ impl Settings {
                 .map(|it| (View(None), &*it.0, None)),
         );
 
-        let (chosen, mut found) = (&self.choices.templates, SortedSet::new());
+        let (chosen, mut found) = (&self.choices.templates, BTreeSet::new());
         for (view, folder, group) in sources {
             for folder in view.templates(folder) {
                 let name = folder

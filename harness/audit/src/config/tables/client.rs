@@ -1,10 +1,12 @@
 //! The `[client]` and `[operation.NAME]` tables of a subject file. The client is either the user's program, or the
 //! built-in client, which sends the requests that the file describes.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_engine::workload::{Entry, System};
-use tribunal_histories::{SortedMap, Value};
+use tribunal_histories::Value;
 
 use super::schedule::Names;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
@@ -23,12 +25,12 @@ pub(crate) struct ClientTable {
     built_in: Option<CommandLine>,
     /// HTTP headers for every request.
     #[serde(default)]
-    pub(crate) headers: SortedMap<String, Text>,
+    pub(crate) headers: BTreeMap<String, Text>,
     /// The errors after which no operation has had an effect: HTTP statuses, and parts of error messages.
     #[serde(default)]
     pub(crate) definite: Vec<Value>,
     #[serde(default)]
-    pub(crate) environment: SortedMap<String, Text>,
+    pub(crate) environment: BTreeMap<String, Text>,
     #[serde(default = "default_ms::<5_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
     pub(crate) workloads: Option<CommandLine>,
@@ -96,7 +98,7 @@ impl LeaderTable {
     }
 }
 
-pub(crate) type Operations = SortedMap<Text, OperationTable>;
+pub(crate) type Operations = BTreeMap<Text, OperationTable>;
 
 impl ClientTable {
     /// Returns the table of a file that has none.
@@ -106,9 +108,9 @@ impl ClientTable {
             http: None,
             redis: None,
             built_in: None,
-            headers: SortedMap::new(),
+            headers: BTreeMap::new(),
             definite: Vec::new(),
-            environment: SortedMap::new(),
+            environment: BTreeMap::new(),
             timeout_ms: default_ms::<5_000>(),
             workloads: None,
             cut: None,

@@ -8,11 +8,13 @@ pub(crate) mod schedule;
 pub(crate) mod test_template;
 pub(crate) mod workload;
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_engine::nemesis::{FAMILIES, Family, Pace, add_disk_family};
 use tribunal_engine::workload::{Entry, System};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 
 use self::client::{ClientTable, LeaderTable, Operations};
 use self::faults::FaultsTable;
@@ -36,13 +38,13 @@ pub(crate) struct Tables {
     network: Option<Text>,
     pub(crate) hosts: Option<HostsTable>,
     #[serde(default)]
-    pub(crate) parameters: SortedMap<Text, String>,
+    pub(crate) parameters: BTreeMap<Text, String>,
     pub(crate) node: Option<Spanned<NodeTable>>,
     #[serde(default)]
-    pub(crate) group: SortedMap<Text, NodeTable>,
+    pub(crate) group: BTreeMap<Text, NodeTable>,
     /// The paths of images, by their names.
     #[serde(default)]
-    pub(crate) images: SortedMap<String, Text>,
+    pub(crate) images: BTreeMap<String, Text>,
     #[serde(default)]
     pub(crate) template: TemplateTable,
     #[serde(default = "default_health")]
@@ -58,21 +60,21 @@ pub(crate) struct Tables {
     #[serde(default)]
     pub(crate) faults: FaultsTable,
     #[serde(default)]
-    pub(crate) logs: SortedMap<LogFormat, Text>,
+    pub(crate) logs: BTreeMap<LogFormat, Text>,
     pub(crate) leader: Option<Spanned<LeaderTable>>,
     #[serde(default)]
     pub(crate) output: OutputTable,
     /// Additional programs that judge the history, by name.
     #[serde(default)]
-    pub(crate) checker: SortedMap<String, CheckerTable>,
+    pub(crate) checker: BTreeMap<String, CheckerTable>,
     /// Programs that are models, by their names.
     #[serde(default)]
-    pub(crate) model: SortedMap<String, ModelTable>,
+    pub(crate) model: BTreeMap<String, ModelTable>,
     #[serde(default)]
     pub(crate) schedule: Vec<ScheduleTable>,
     /// Additional workloads that the file defines, by name.
     #[serde(default)]
-    pub(crate) workload: SortedMap<Text, WorkloadTable>,
+    pub(crate) workload: BTreeMap<Text, WorkloadTable>,
 }
 
 /// `[node]`, or `[group.NAME]`.
@@ -86,7 +88,7 @@ pub(crate) struct NodeTable {
     #[serde(default)]
     pub(crate) others: Vec<Text>,
     #[serde(default)]
-    pub(crate) environment: SortedMap<String, Text>,
+    pub(crate) environment: BTreeMap<String, Text>,
     pub(crate) ports: Option<Vec<Text>>,
     /// True if each node starts only after the previous ones are healthy.
     #[serde(default)]

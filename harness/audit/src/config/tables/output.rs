@@ -5,18 +5,19 @@
 //! one-leader-per-term = '(?<value>n\d+) leads in term (?<key>\d+)'
 //! ```
 
+use std::collections::BTreeMap;
+
 use regex_lite::Regex;
 use serde::Deserialize;
-use tribunal_histories::SortedMap;
 
 use crate::config::error::{ConfigError, Text, ensure, wrong};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct OutputTable {
-    never: SortedMap<String, Text>,
-    sometimes: SortedMap<String, Text>,
-    agree: SortedMap<String, Text>,
+    never: BTreeMap<String, Text>,
+    sometimes: BTreeMap<String, Text>,
+    agree: BTreeMap<String, Text>,
     ignore: Vec<Text>,
 }
 
@@ -41,7 +42,7 @@ fn pattern(text: &Text) -> Result<Regex, ConfigError> {
 }
 
 /// The file is read once, so the names may leak.
-fn properties(table: &SortedMap<String, Text>) -> Result<Vec<Property>, ConfigError> {
+fn properties(table: &BTreeMap<String, Text>) -> Result<Vec<Property>, ConfigError> {
     let properties = table
         .iter()
         .map(|(name, text)| Ok((&*name.clone().leak(), pattern(text)?)));

@@ -1,11 +1,11 @@
 //! The table `[template]`, which says where test commands are and how they run.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_engine::workload::{Entry, System, USUAL};
-use tribunal_histories::SortedMap;
 
 use super::schedule::Names;
 use crate::config::error::{ConfigError, Text, ensure, wrong};
@@ -29,7 +29,7 @@ pub(crate) struct TemplateTable {
     pub(crate) folder: Option<Text>,
     /// The groups on whose nodes its commands run. Without any, they run as clients.
     pub(crate) on: Option<Spanned<Names>>,
-    pub(crate) environment: SortedMap<String, Text>,
+    pub(crate) environment: BTreeMap<String, Text>,
     concurrency: Option<Spanned<u32>>,
     rate: Option<Spanned<u32>>,
     timeout_ms: Option<Spanned<u32>>,

@@ -1,10 +1,12 @@
 //! The `[workload.NAME]` tables of a subject file: workloads that the user defines.
 
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 use tribunal_checkers::CheckerEntry;
 use tribunal_engine::generator::seq;
 use tribunal_engine::workload::{Entry, System};
-use tribunal_histories::{SortedSet, Value};
+use tribunal_histories::Value;
 
 use crate::config::error::{CommandLine, ConfigError, Text, wrong};
 
@@ -45,7 +47,7 @@ impl WorkloadTable {
         &self,
         name: &Text,
         checkers: &[&str],
-        models: &SortedSet<&str>,
+        models: &BTreeSet<&str>,
     ) -> Result<&'static Entry, ConfigError> {
         if self.operations.is_some() != self.mix.is_empty() {
             let why = "a workload needs exactly one of `operations = [\"PROGRAM\", …]` and `mix = [{ f = \"NAME\" }, …]`";

@@ -5,6 +5,7 @@
 //! number of the old one, for example 17. The new folder then gets another number here ([`DiskState::number`]), because
 //! Linux would otherwise take it for the old one.
 
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{File, Metadata};
 use std::io;
@@ -16,7 +17,6 @@ use std::time::Duration;
 
 use fuser::{FileAttr, FileType, INodeNo};
 use rustix::io::Errno;
-use tribunal_histories::SortedMap;
 
 use crate::platform::folder::Folder;
 
@@ -30,21 +30,21 @@ const RENUMBERED: u64 = 1 << 62;
 #[derive(Debug)]
 pub(super) struct DiskState {
     /// For each number, the number of the file's folder, and its name there.
-    pub(super) places: SortedMap<INodeNo, (INodeNo, OsString)>,
+    pub(super) places: BTreeMap<INodeNo, (INodeNo, OsString)>,
     /// For files whose number here differs from the one underneath, the number here, by the number underneath.
-    renumbered: SortedMap<u64, INodeNo>,
+    renumbered: BTreeMap<u64, INodeNo>,
     /// The number of files that have lost their last name.
     removed: u64,
     /// The attributes of removed files that Linux still knows. For example, a program may still be in a removed folder.
-    pub(super) gone: SortedMap<INodeNo, FileAttr>,
+    pub(super) gone: BTreeMap<INodeNo, FileAttr>,
     /// The open files, and how often each is open. They may have lost their names.
-    pub(super) open: SortedMap<INodeNo, (Arc<File>, usize)>,
+    pub(super) open: BTreeMap<INodeNo, (Arc<File>, usize)>,
     /// For each open folder, its entries when its reader began. They keep their positions while files are removed.
-    pub(super) listings: SortedMap<u64, Vec<Entry>>,
+    pub(super) listings: BTreeMap<u64, Vec<Entry>>,
     /// The number of folders that were opened so far.
     pub(super) listed: u64,
     /// The bytes that a thread has just written to a file with `O_DSYNC`. Linux follows that with a sync for just these.
-    pub(super) durable_writes: SortedMap<(u32, INodeNo), Range<u64>>,
+    pub(super) durable_writes: BTreeMap<(u32, INodeNo), Range<u64>>,
     pub(super) folder: Folder,
     /// How much longer each sync takes.
     pub(super) delay: Duration,
@@ -53,14 +53,14 @@ pub(super) struct DiskState {
 impl DiskState {
     pub(super) fn new(folder: Folder) -> Self {
         Self {
-            places: SortedMap::new(),
-            renumbered: SortedMap::new(),
+            places: BTreeMap::new(),
+            renumbered: BTreeMap::new(),
             removed: 0,
-            gone: SortedMap::new(),
-            open: SortedMap::new(),
-            listings: SortedMap::new(),
+            gone: BTreeMap::new(),
+            open: BTreeMap::new(),
+            listings: BTreeMap::new(),
             listed: 0,
-            durable_writes: SortedMap::new(),
+            durable_writes: BTreeMap::new(),
             folder,
             delay: Duration::ZERO,
         }

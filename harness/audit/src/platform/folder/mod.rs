@@ -11,6 +11,7 @@ mod orders;
 mod tests;
 mod tree;
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::ops::Range;
@@ -21,7 +22,6 @@ use rustix::io::Errno;
 use tribunal_engine::disk::{Change, Entry, FileId, Unsynced};
 use tribunal_engine::evidence::{Effect, Omission};
 use tribunal_engine::nemesis::DiskLoss;
-use tribunal_histories::SortedMap;
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_virtual_time::nodes::{Disk, DiskCall, DiskFolder, Loss, SyncScope};
 
@@ -42,11 +42,11 @@ pub(crate) struct Folder {
     unsynced: Unsynced,
     /// The names that the last call may have changed, each with its entry as it was before.
     changing: Vec<(PathBuf, Entry)>,
-    mapped: SortedMap<FileId, MappedFile>,
+    mapped: BTreeMap<FileId, MappedFile>,
     /// The mapped files that another host writes too. No power failure changes them.
     exempt: Vec<FileId>,
     /// For each file, up to where it has reserved space beyond its end.
-    reserved: SortedMap<FileId, u64>,
+    reserved: BTreeMap<FileId, u64>,
     pub(crate) is_full: bool,
     fails_next_sync: bool,
     ignores_syncs: bool,
@@ -81,9 +81,9 @@ impl Folder {
             ids: Ids::default(),
             unsynced: Unsynced::default(),
             changing: Vec::new(),
-            mapped: SortedMap::new(),
+            mapped: BTreeMap::new(),
             exempt: Vec::new(),
-            reserved: SortedMap::new(),
+            reserved: BTreeMap::new(),
             is_full: false,
             fails_next_sync: false,
             ignores_syncs: false,

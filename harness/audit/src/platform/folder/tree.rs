@@ -1,5 +1,6 @@
 //! Finds the files of a folder by their ids, and changes them as a power failure does.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
@@ -9,7 +10,6 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{SeekFrom, seek};
 use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Files};
-use tribunal_histories::SortedSet;
 use tribunal_virtual_time::nodes::Loss;
 
 /// A number of bytes that is cheap to read.
@@ -18,7 +18,7 @@ pub(super) const CHUNK: u64 = 16 * BLOCK;
 /// Gives files their ids. An id is the number of the inode, unless that belonged to a folder that was removed.
 #[derive(Debug, Default)]
 pub(crate) struct Ids {
-    retired: SortedSet<FileId>,
+    retired: BTreeSet<FileId>,
 }
 
 impl Ids {

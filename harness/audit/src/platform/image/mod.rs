@@ -20,11 +20,10 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-
-use tribunal_histories::SortedMap;
 
 use self::find::Finder;
 pub(crate) use self::subject::load_images;
@@ -121,7 +120,7 @@ pub(crate) fn variable() -> Option<(String, String)> {
 /// Unpacks the images of a run with these recorded `variables`, if this machine lacks them. `now` finds a recorded path on this machine.
 /// Returns the recorded folders that are now elsewhere, each with its new place.
 pub(crate) fn restore(
-    variables: &SortedMap<String, String>,
+    variables: &BTreeMap<String, String>,
     now: &dyn Fn(&Path) -> PathBuf,
 ) -> Result<Vec<(PathBuf, PathBuf)>, String> {
     let recorded = variables

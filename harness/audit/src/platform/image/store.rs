@@ -3,13 +3,13 @@
 //! The first have `index.json`, which leads to manifests in `blobs/`. The second have `manifest.json`. Both end at a
 //! configuration and a list of layers. An archive is read in place: none of its names becomes a path on this machine.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use tribunal_engine::quantity::{counted, size};
-use tribunal_histories::SortedMap;
 use tribunal_report::progress::note;
 
 use super::compression::{Stream, is_compressed};
@@ -47,7 +47,7 @@ enum Member {
 
 enum Files {
     Folder(PathBuf),
-    Archive(File, SortedMap<PathBuf, Member>),
+    Archive(File, BTreeMap<PathBuf, Member>),
 }
 
 /// An image in a store: its tags, and the names of its files.
@@ -84,7 +84,7 @@ impl Files {
             file.rewind()?;
         }
 
-        let mut members = SortedMap::new();
+        let mut members = BTreeMap::new();
         for entry in tar::Archive::new(&file).entries_with_seek()? {
             let entry =
                 entry.map_err(|_| io::Error::other("it is not a tar archive, or it is damaged"))?;

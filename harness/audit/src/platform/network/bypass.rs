@@ -1,9 +1,10 @@
 //! Finds connections that bypass the proxies. No cut affects them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use procfs::net::TcpState;
-use tribunal_histories::{NodeId, SortedMap, SortedSet};
+use tribunal_histories::NodeId;
 
 use crate::config::topology::ProcessOwner;
 use crate::platform::process::owner::Processes;
@@ -24,7 +25,7 @@ pub(crate) type FirstBypass = Arc<OnceLock<Bypass>>;
 
 impl Bypass {
     /// Returns a connection that bypasses the proxies while these links are cut, if there is one.
-    pub(crate) fn find(processes: &Processes, cuts: &SortedSet<LinkEnds>) -> Option<Self> {
+    pub(crate) fn find(processes: &Processes, cuts: &BTreeSet<LinkEnds>) -> Option<Self> {
         let sockets = processes.sockets();
         let in_state = |state| {
             sockets
@@ -32,7 +33,7 @@ impl Bypass {
                 .filter(move |(_, socket)| socket.state == state)
         };
 
-        let ends: SortedMap<_, _> = in_state(TcpState::Established)
+        let ends: BTreeMap<_, _> = in_state(TcpState::Established)
             .map(|(owner, socket)| ((socket.local_address, socket.remote_address), *owner))
             .collect();
         ends.iter().find_map(|(&(here, there), &from)| {
@@ -90,7 +91,7 @@ mod tests {
         drop(command);
         let processes = Processes::new(true);
         let [n1, n2, n3] = [0, 1, 2].map(NodeId);
-        let find = |cut| Bypass::find(&processes, &SortedSet::from([cut]));
+        let find = |cut| Bypass::find(&processes, &BTreeSet::from([cut]));
         processes.began(server.id(), ProcessOwner::Node(n2));
         assert_eq!(find((n2, n1)), None, "the other end is nobody's");
         processes.began(std::process::id(), ProcessOwner::Node(n1));

@@ -12,11 +12,12 @@
 //! A shell on each machine removes the table when the audit has ended, however it did.
 
 use std::cell::{Cell, OnceCell};
+use std::collections::BTreeMap;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use tribunal_engine::nemesis::Grudge;
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 
 use crate::config::topology::RemoteHost;
 use crate::platform::process::remote::{TIMEOUT, tell};
@@ -70,7 +71,7 @@ impl Firewall {
 
     /// Cuts exactly these links.
     pub(crate) fn cut(&mut self, grudge: &Grudge) {
-        let mut dropped: SortedMap<NodeId, Vec<String>> = SortedMap::new();
+        let mut dropped: BTreeMap<NodeId, Vec<String>> = BTreeMap::new();
         for (at, from) in grudge.links() {
             let address = self.hosts[from.index()].address.to_string();
             dropped.entry(at).or_default().push(address);

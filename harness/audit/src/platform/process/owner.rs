@@ -6,6 +6,7 @@
 //! identified by their parents and their process group. Daemons leave both, but keep a variable in their environment,
 //! unless they overwrite it, as programs do that change their title.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use procfs::net::{TcpNetEntry, tcp, tcp6};
 use procfs::process::{FDTarget, Process, all_processes};
 use rustix::process::{Pid, Signal, kill_process};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::{self, Host};
 use tribunal_virtual_time::nodes;
 
@@ -38,7 +39,7 @@ impl ProcessOwner {
 pub(crate) struct Processes {
     run: String,
     /// The processes that we started ourselves.
-    known: Arc<Mutex<SortedMap<i32, ProcessOwner>>>,
+    known: Arc<Mutex<BTreeMap<i32, ProcessOwner>>>,
     /// True if clients are cut off together with their node.
     is_client_cut: bool,
     /// True if the processes run in a world, where each must be placed on its owner's host.
@@ -137,7 +138,7 @@ impl Processes {
     /// Returns all open sockets with their owners.
     pub(crate) fn sockets(&self) -> Vec<(ProcessOwner, TcpNetEntry)> {
         let inodes = |(process, owner)| sockets_of(process).map(move |inode| (inode, owner));
-        let owners: SortedMap<u64, _> = self.all().into_iter().flat_map(inodes).collect();
+        let owners: BTreeMap<u64, _> = self.all().into_iter().flat_map(inodes).collect();
         let owned = |socket: TcpNetEntry| Some((*owners.get(&socket.inode)?, socket));
         sockets().filter_map(owned).collect()
     }
@@ -148,7 +149,7 @@ impl Processes {
         let stats = processes.filter_map(|process| process.stat().ok());
         // For each process, its parent and its group.
         let places = stats.map(|stat| (stat.pid, (stat.ppid, stat.pgrp)));
-        let places: SortedMap<i32, (i32, i32)> = places.collect();
+        let places: BTreeMap<i32, (i32, i32)> = places.collect();
         let owner_of = |process: i32| {
             let mut ancestor = process;
             while let Some((parent, group)) = places.get(&ancestor) {
@@ -168,7 +169,7 @@ impl Processes {
         places.keys().filter_map(owned).collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, SortedMap<i32, ProcessOwner>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<i32, ProcessOwner>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

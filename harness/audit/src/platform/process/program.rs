@@ -1,6 +1,7 @@
 //! The programs of a subject. Each is started with a mark and a log, and runs to its end within a time limit, or is
 //! killed.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::process::CommandExt;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers::{self, Identity};
 
 use super::guard::Guard;
@@ -32,7 +33,7 @@ pub(crate) type Listener = Box<dyn FnMut(Option<String>) + Send>;
 #[derive(Clone, Debug)]
 pub(crate) struct ProgramStart {
     pub(crate) command: Vec<String>,
-    pub(crate) environment: SortedMap<String, String>,
+    pub(crate) environment: BTreeMap<String, String>,
     /// The node or client that it belongs to. `None` for the setup and for health checks.
     pub(crate) owner: Option<ProcessOwner>,
     pub(crate) processes: Processes,
@@ -232,7 +233,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let start = ProgramStart {
             command: ["printf", "one\\ntwo"].map(str::to_owned).to_vec(),
-            environment: SortedMap::new(),
+            environment: BTreeMap::new(),
             owner: None,
             processes: Processes::new(true),
             folder: folder.path().to_owned(),

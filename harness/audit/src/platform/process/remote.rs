@@ -16,13 +16,13 @@
 //! `cat` exits when that standard input closes: the audit ended, was killed, or lost its connection. So no process
 //! outlives the audit. `remote.sh` defines `signal_node`.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, io, io::Write};
 
 use rustix::process::Signal;
-use tribunal_histories::SortedMap;
 
 use crate::config::topology::RemoteHost;
 
@@ -90,7 +90,7 @@ pub(crate) fn tell(child: &mut Child, script: &str) -> io::Result<()> {
 /// Returns the script that runs a program in a folder, and ends it when the shell's input closes.
 pub(crate) fn script(
     command: &[String],
-    environment: &SortedMap<String, String>,
+    environment: &BTreeMap<String, String>,
     folder: &Path,
     pid: &Path,
 ) -> String {
@@ -172,7 +172,7 @@ mod tests {
             "setsid sleep 60 & echo $! >../child; echo \"$WORD\" >said; wait",
         ]
         .map(str::to_owned);
-        let environment = SortedMap::from([
+        let environment = BTreeMap::from([
             ("WORD".to_owned(), "it's me".to_owned()),
             ("a.b".to_owned(), "c".to_owned()),
         ]);

@@ -3,6 +3,7 @@
 //! For example, a script runs `echo A > sdk.jsonl; echo B > sdk.jsonl` between two polls. `A` is lost. But inotify has
 //! seen two writers and the file has one line, so the loss is noticed.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::mem::MaybeUninit;
@@ -11,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::io::Errno;
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 
 use crate::platform::container::MESSAGES;
 
@@ -19,7 +20,7 @@ use crate::platform::container::MESSAGES;
 pub(super) struct LiveFiles {
     inotify: OwnedFd,
     /// The files by the numbers of their folders' watches.
-    files: SortedMap<i32, LiveFile>,
+    files: BTreeMap<i32, LiveFile>,
 }
 
 #[derive(Default)]
@@ -42,7 +43,7 @@ impl LiveFiles {
         let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
         Ok(Self {
             inotify,
-            files: SortedMap::new(),
+            files: BTreeMap::new(),
         })
     }
 

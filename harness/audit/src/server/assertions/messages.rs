@@ -6,10 +6,12 @@
 //!
 //! With `"hit": false`, that would only declare the assertion. Messages with unknown keys are events of the user's.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tribunal_engine::assertions::{AssertionKind, Assertions};
-use tribunal_histories::{Digest, NodeId, SortedMap};
+use tribunal_histories::{Digest, NodeId};
 
 use crate::output::shown;
 
@@ -36,7 +38,7 @@ pub(crate) struct Failed {
 pub(crate) struct Received {
     pub(crate) assertions: Assertions,
     /// Digests of the conditions that have held and of the guidance, each with the time at which it first appeared.
-    pub(crate) goals: SortedMap<u64, u64>,
+    pub(crate) goals: BTreeMap<u64, u64>,
     /// The first line that should be an assertion and is not.
     pub(crate) unreadable: Option<String>,
     /// The first failure, until it is handled.

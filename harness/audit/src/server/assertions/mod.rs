@@ -8,13 +8,14 @@
 mod live;
 mod messages;
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::assertions::Assertions;
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers::{self, Tap};
 use tribunal_virtual_time::hosts::NOWHERE;
 
@@ -51,7 +52,7 @@ pub(super) struct Channels {
 }
 
 /// Returns the variables that tell a program where its channel is.
-pub(super) fn variables(channel: &Path) -> SortedMap<String, String> {
+pub(super) fn variables(channel: &Path) -> BTreeMap<String, String> {
     let variables = [
         ("ANTITHESIS_OUTPUT_DIR", channel.to_owned()),
         ("ANTITHESIS_SDK_LOCAL_OUTPUT", channel.join(MESSAGES)),

@@ -1,9 +1,9 @@
 //! The disks and clocks of a subject's nodes, and the faults that were injected into them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 
 use crate::platform::disk::{NodeDisk, OpenFiles};
 use crate::platform::process::clock::ClockState;
@@ -14,13 +14,13 @@ pub(crate) struct Damages {
     /// The disks with their nodes. Empty if no fault needs them.
     pub(crate) disks: Vec<(NodeId, NodeDisk)>,
     /// In real time, the files that each node has kept elsewhere.
-    pub(crate) outside: SortedMap<NodeId, OpenFiles>,
+    pub(crate) outside: BTreeMap<NodeId, OpenFiles>,
     /// The nodes whose disks are full. They may end because of that.
     pub(crate) full: BTreeSet<NodeId>,
     /// The nodes that have ended while their disks were full.
     pub(crate) awaiting_space: BTreeSet<NodeId>,
     /// The nodes whose disks have space again, each with the time until which its process may still end because of that.
-    pub(crate) was_full: SortedMap<NodeId, Instant>,
+    pub(crate) was_full: BTreeMap<NodeId, Instant>,
     /// The nodes whose disks have errors, each with the name of the fault. They may end too.
     pub(crate) failing: Vec<(&'static str, NodeId)>,
     /// True if any disk was full or had errors.
@@ -28,9 +28,9 @@ pub(crate) struct Damages {
     /// The nodes whose disks were wiped, and that are not healthy again yet.
     pub(crate) recovering: BTreeSet<NodeId>,
     /// The clocks that are wrong.
-    pub(crate) clocks: SortedMap<NodeId, ClockState>,
+    pub(crate) clocks: BTreeMap<NodeId, ClockState>,
     /// For each kind of fault, how many had no effect on any process.
-    pub(crate) idle: SortedMap<&'static str, u64>,
+    pub(crate) idle: BTreeMap<&'static str, u64>,
 }
 
 impl Damages {

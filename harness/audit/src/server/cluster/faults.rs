@@ -1,6 +1,6 @@
 //! Injects faults into a running subject: kills and pauses nodes, damages disks, and sets clocks wrong.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use tribunal_engine::evidence::Effect;
 use tribunal_engine::nemesis::{DiskLoss, Fault, Grudge, OwnFault};
 use tribunal_engine::system::{Cut, Damage, Kill, Pause, RunOwnFault, SetClock};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::Cluster;
@@ -330,7 +330,7 @@ impl Cluster {
         };
 
         let owner = Some(ProcessOwner::Node(node));
-        let start = self.program(owner, command.get_ref(), &SortedMap::new(), fault.name);
+        let start = self.program(owner, command.get_ref(), &BTreeMap::new(), fault.name);
         let Some(mut start) = self.needed(start) else {
             return;
         };

@@ -13,7 +13,7 @@ mod sabotage;
 mod supervision;
 mod triggers;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs;
 use std::io;
@@ -30,7 +30,7 @@ use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::seq;
 use tribunal_engine::system::{RunLog, SystemUnderTest};
 use tribunal_engine::workload::Workload;
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::hosts;
 
@@ -272,7 +272,7 @@ impl Cluster {
         arguments: Vec<String>,
         log: &str,
     ) -> Result<ProgramStart, String> {
-        let mut start = self.program(owner, &[], &SortedMap::new(), log)?;
+        let mut start = self.program(owner, &[], &BTreeMap::new(), log)?;
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         start.command = [
             vec![program.display().to_string(), CLIENT.to_owned()],
@@ -306,7 +306,7 @@ impl Cluster {
         &self,
         owner: Option<ProcessOwner>,
         command: impl IntoIterator<Item = &'t Text>,
-        environment: &'t SortedMap<String, Text>,
+        environment: &'t BTreeMap<String, Text>,
         log: &str,
     ) -> Result<ProgramStart, String> {
         let fill = |text: &Text| self.vars(owner).fill(text.get_ref());
@@ -413,7 +413,7 @@ impl Cluster {
         let (entry, options) = (self.plan.workload, &self.plan.options_of(self.seed));
         let (of_clients, listing) = match self.plan.settings.own_workload(entry) {
             Some(table) => plugins::workload::build(entry.name, table, options, |command| {
-                self.program(None, command.get_ref(), &SortedMap::new(), "operations")
+                self.program(None, command.get_ref(), &BTreeMap::new(), "operations")
             })?,
             None if self.plan.has_clients() => (entry.workload(options), Listing::default()),
             None => (
@@ -436,7 +436,7 @@ impl Cluster {
             return;
         };
         let timeout = Duration::from_millis(*setup.timeout_ms.get_ref());
-        let start = self.program(None, setup.command.get_ref(), &SortedMap::new(), "setup");
+        let start = self.program(None, setup.command.get_ref(), &BTreeMap::new(), "setup");
         if let Err(why) = start.and_then(|start| start.run(timeout)) {
             let mut sentences = vec![format!("[setup] failed: {why}")];
             let mut words = setup.command.get_ref().iter();
@@ -451,7 +451,7 @@ impl Cluster {
             return;
         };
         let start = match &leader.get_ref().command {
-            Some(command) => self.program(None, command.get_ref(), &SortedMap::new(), "leader"),
+            Some(command) => self.program(None, command.get_ref(), &BTreeMap::new(), "leader"),
             None => self.built_in_leader(),
         };
         let watch = start.and_then(|start| LeaderWatch::new(start, self.nodes.len()));

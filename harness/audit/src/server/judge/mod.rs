@@ -6,6 +6,7 @@ mod cleanup;
 mod output;
 mod success;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use tribunal_engine::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
 use tribunal_engine::subject::Observed;
-use tribunal_histories::{EventRecord, History, Process, SortedMap};
+use tribunal_histories::{EventRecord, History, Process};
 use tribunal_report::directory::kept;
 use tribunal_report::exit::Failure;
 use tribunal_report::summary;
@@ -93,7 +94,7 @@ pub(super) fn judge(
     let folder = judge.folder;
     let outcomes = Outcomes {
         violated,
-        exercised,
+        exercised: exercised.into_iter().collect(),
         tally: run.traffic,
         faults: run.faults,
         simulated_us: run.took_us,
@@ -146,7 +147,7 @@ struct Judge<'a> {
 }
 
 /// How often each property was tested.
-type Exercised = SortedMap<&'static str, u64>;
+type Exercised = BTreeMap<&'static str, u64>;
 
 impl Judge<'_> {
     /// Returns the verdict on the whole run, the property that it violates, and how often each property was tested.
@@ -324,7 +325,7 @@ impl Judge<'_> {
             unread.map(|why| Verdict::unknown("logs", why, vec!["the nodes' logs".into()]));
         judged.parts.extend(unread);
         let Some(logs) = logs else {
-            return (judged, SortedMap::new(), Vec::new());
+            return (judged, BTreeMap::new(), Vec::new());
         };
         judged.parts.extend(logs.open);
         if judged.violated.is_empty() {
@@ -373,7 +374,7 @@ impl Judge<'_> {
         let command = command.get_ref().iter().map(|text| self.filled(None, text));
         Ok(ProgramStart {
             command: command.collect::<Result<_, _>>()?,
-            environment: SortedMap::new(),
+            environment: BTreeMap::new(),
             owner: None,
             processes: Processes::new(false),
             folder: self.folder.clone(),

@@ -1,7 +1,9 @@
 //! Judges what the nodes printed during a run, by the properties in `[output]` and for reports of defects.
 
+use std::collections::BTreeMap;
+
 use tribunal_checkers::Verdict;
-use tribunal_histories::{Digest, NodeId, SortedMap};
+use tribunal_histories::{Digest, NodeId};
 
 use crate::config::tables::output::OutputProperties;
 use crate::ending::invalid;
@@ -20,15 +22,15 @@ pub(super) struct JudgedOutput {
     /// The first property that is violated, and the verdict.
     pub(super) violation: Option<(String, Verdict)>,
     /// The number of matching lines for each property that must sometimes hold.
-    pub(super) probes: SortedMap<&'static str, u64>,
+    pub(super) probes: BTreeMap<&'static str, u64>,
     /// The number of lines that each of the other properties has checked.
-    pub(super) exercised: SortedMap<&'static str, u64>,
+    pub(super) exercised: BTreeMap<&'static str, u64>,
     /// The first report of a defect that a fault excuses.
     pub(super) excused: Option<String>,
     /// Digests of the templates of lines, each with a time by which it had appeared, so that a branch can keep it.
-    pub(super) features: SortedMap<u64, u64>,
+    pub(super) features: BTreeMap<u64, u64>,
     /// The same for those properties.
-    pub(super) goals: SortedMap<u64, u64>,
+    pub(super) goals: BTreeMap<u64, u64>,
 }
 
 fn quoted(line: &Line) -> String {
@@ -38,7 +40,7 @@ fn quoted(line: &Line) -> String {
 /// Judges lines that are in order of time. Reports of defects count unless a fault `excuses` them.
 pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool) -> JudgedOutput {
     let mut judged = JudgedOutput::default();
-    let mut agreed = vec![SortedMap::new(); properties.agree.len()];
+    let mut agreed = vec![BTreeMap::new(); properties.agree.len()];
     judged
         .exercised
         .extend(properties.never.iter().map(|it| (it.0, lines.len() as u64)));
@@ -80,7 +82,7 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
     judged
 }
 
-fn note(reached: &mut SortedMap<u64, u64>, feature: &str, line: &Line) {
+fn note(reached: &mut BTreeMap<u64, u64>, feature: &str, line: &Line) {
     reached
         .entry(Digest::default().then(feature).0)
         .or_insert(line.until_us);
@@ -101,7 +103,7 @@ fn forbidden(properties: &OutputProperties, line: &Line) -> Option<(String, Verd
 /// `agreed` has, for each property and key, the first value and its line.
 fn disagreement<'a>(
     properties: &OutputProperties,
-    agreed: &mut [SortedMap<&'a str, (&'a str, &'a Line)>],
+    agreed: &mut [BTreeMap<&'a str, (&'a str, &'a Line)>],
     line: &'a Line,
 ) -> Option<(String, Verdict)> {
     properties

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use tribunal_checkers::Verdict;
 use tribunal_engine::judge::holds;
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_histories::{EventRecord, History, Kind, Outcome, SortedMap};
+use tribunal_histories::{EventRecord, History, Kind, Outcome};
 
 use crate::output::shown;
 use crate::server::codec::CRASH;
@@ -29,7 +29,7 @@ fn reason(event: &EventRecord) -> String {
 pub(crate) fn succeeded(history: &History) -> (Verdict, Vec<String>) {
     let (mut all, mut ok) = (0, 0);
     // The operations that did not succeed, by their errors.
-    let mut others: SortedMap<String, u64> = SortedMap::new();
+    let mut others: BTreeMap<String, u64> = BTreeMap::new();
     // The longest period in which operations ended but none succeeded, and the length of the whole run.
     let (mut without_success_ns, mut whole_ns) = (0, 0);
     let mut failing_since = None;
@@ -116,7 +116,7 @@ pub(super) fn unanswered_final(history: &History, since: usize) -> Option<String
 
 /// Returns how many operations did not succeed, and the most frequent error: `259 of 259 failed with 'connection
 /// refused'`.
-fn failures(all: u64, failed: u64, reasons: &SortedMap<String, u64>) -> String {
+fn failures(all: u64, failed: u64, reasons: &BTreeMap<String, u64>) -> String {
     let most = reasons.iter().max_by_key(|(_, count)| **count);
     let reason = match most.filter(|(reason, _)| !reason.is_empty()) {
         None => String::new(),

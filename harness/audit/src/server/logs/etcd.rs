@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use tribunal_checkers::properties::raft::{
     log_matching, monotonic, state_machine_safety, vote_once,
 };
-use tribunal_histories::{Cause, Digest, LogRecord, NodeId, SortedMap, View};
+use tribunal_histories::{Cause, Digest, LogRecord, NodeId, View};
 
 use super::{JudgedLogs, WrittenLog, files};
 use crate::protobuf::field;
@@ -33,7 +33,7 @@ pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
     let mut reader = EtcdLogReader {
         judged: JudgedLogs::new(&properties, folders.len()),
         state: None,
-        voters: SortedMap::new(),
+        voters: BTreeMap::new(),
         entries: BTreeMap::new(),
     };
     for (node, folder) in NodeId::all(folders.len()).zip(folders) {
@@ -60,7 +60,7 @@ struct EtcdLogReader {
     /// entries that no log read so far has, because what follows cannot be compared.
     state: Option<View<'static>>,
     /// For each number that a member has in its cluster, its node.
-    voters: SortedMap<u64, NodeId>,
+    voters: BTreeMap<u64, NodeId>,
     /// For each index and term of an entry: the first node that has it, a digest of it and all before it, and whether
     /// another log has it too. If a log begins with a snapshot, another log may have the entries that the snapshot
     /// covers.

@@ -1,11 +1,12 @@
 //! Finds out when nodes wrote the lines of their logs. The lines may have any format, because the lengths of the logs are
 //! recorded during the run.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{NodeId, SortedMap};
+use tribunal_histories::NodeId;
 
 use tribunal_virtual_time::journal::{Entry, Kind};
 
@@ -16,7 +17,7 @@ use crate::platform::hosts::host_of_node;
 pub(crate) struct LogLengths {
     logs: Vec<PathBuf>,
     /// The lengths, by the time in microseconds since the start.
-    lengths: SortedMap<u64, Vec<usize>>,
+    lengths: BTreeMap<u64, Vec<usize>>,
 }
 
 /// A line that a node has printed, between two moments at which the lengths were recorded.
@@ -32,7 +33,7 @@ impl LogLengths {
     pub(crate) fn new(logs: impl Iterator<Item = PathBuf>) -> Self {
         let mut lengths = Self {
             logs: logs.collect(),
-            lengths: SortedMap::new(),
+            lengths: BTreeMap::new(),
         };
         lengths.note(0);
         lengths

@@ -5,7 +5,7 @@
 //! quorum (Redis: `cluster.c`, `clusterProcessGossipSection` and `markNodeAsFailingIfNeeded`; the reports with
 //! `loglevel verbose`).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use tribunal_checkers::properties::membership::{accuracy, epoch_unique};
 use tribunal_engine::quantity::counted;
 use tribunal_histories::{
     Cause, Claim, Facet, MemberStatus, MemberView, MembersView, MessageView, NodeId, Ownership,
-    Report, Retraction, SortedMap, SortedSet, View,
+    Report, Retraction, View,
 };
 
 use super::JudgedLogs;
@@ -27,21 +27,21 @@ const SLOTS: usize = 16_384;
 #[derive(Debug, Default, PartialEq, Eq)]
 struct RedisView {
     /// For each member's name, whether the member is believed to have failed.
-    members: SortedMap<String, bool>,
+    members: BTreeMap<String, bool>,
     /// For each slot, its owner and the epoch of the claim.
-    slots: SortedMap<usize, (u64, String)>,
+    slots: BTreeMap<usize, (u64, String)>,
 }
 
 /// Reads the table and the log of each node, and judges them.
 pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
-    let (mut names, mut tables) = (SortedMap::new(), Vec::new());
+    let (mut names, mut tables) = (BTreeMap::new(), Vec::new());
     for (node, folder) in NodeId::all(folders.len()).zip(folders) {
         let (own, table) = table(&fs::read_to_string(folder.join("nodes.conf"))?);
         names.insert(own, node);
         tables.push(table);
     }
     let owners = tables.iter().flat_map(|table| table.slots.values());
-    let owners: SortedSet<&String> = owners.map(|(_, owner)| owner).collect();
+    let owners: BTreeSet<&String> = owners.map(|(_, owner)| owner).collect();
     let properties = [&accuracy::INFO, &epoch_unique::INFO];
     let mut judge = RedisJudge {
         judged: JudgedLogs::new(&properties, folders.len()),
@@ -101,7 +101,7 @@ fn table(text: &str) -> (String, RedisView) {
 
 struct RedisJudge {
     judged: JudgedLogs,
-    names: SortedMap<String, NodeId>,
+    names: BTreeMap<String, NodeId>,
     /// The number of nodes that have slots, and therefore votes.
     primaries: usize,
     /// The number of times that a node has marked another. This is the clock by which they count.
@@ -110,7 +110,7 @@ struct RedisJudge {
 
 impl RedisJudge {
     fn take_log(&mut self, node: NodeId, text: &str) {
-        let mut reports: SortedMap<NodeId, BTreeSet<NodeId>> = SortedMap::new();
+        let mut reports: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
         let mut is_primary = true;
         for line in text.lines() {
             // From Redis 7.2 on, the name is followed by brackets with a name that people gave the node, or with

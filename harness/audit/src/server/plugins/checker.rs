@@ -9,6 +9,7 @@
 //! The run gets the worst verdict of its model and all checkers. A program that fails or writes anything else makes
 //! the verdict unknown.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
@@ -18,7 +19,7 @@ use serde::Deserialize;
 use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_engine::judge::holds;
-use tribunal_histories::{Format, History, SortedSet, Value};
+use tribunal_histories::{Format, History, Value};
 
 use crate::output::shown;
 use crate::platform::process::program::ProgramStart;
@@ -184,7 +185,7 @@ fn refuted(
         let mut both = [Some(event), history.pair(event)].into_iter().flatten();
         both.find(|event| history.operation(*event).is_some())
     });
-    let operations: SortedSet<usize> = begun.collect();
+    let operations: BTreeSet<usize> = begun.collect();
     let counterexample = Counterexample::Contradiction {
         key: Value::Nil,
         operations: operations.into_iter().collect(),

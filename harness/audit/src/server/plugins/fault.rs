@@ -112,7 +112,8 @@ impl Order {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_histories::SortedMap;
+
+    use std::collections::BTreeMap;
 
     use super::*;
     use crate::platform::process::owner::Processes;
@@ -133,7 +134,7 @@ mod tests {
             command: ["sh", "-c", "sleep 0.5; test -e serves"]
                 .map(str::to_owned)
                 .to_vec(),
-            environment: SortedMap::new(),
+            environment: BTreeMap::new(),
             owner: None,
             processes: Processes::new(true),
             folder: folder.path().to_owned(),
