@@ -8,7 +8,7 @@
 //! use tribunal_virtual_time::{Ending, World};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let world = World::new("bash").args(["-c", "sleep 3600; date -u +%T; echo $RANDOM"]).seed(7);
+//! let world = World::new("bash").args(["-c", "sleep 3600; date -u +%T; echo -> CallResultANDOM"]).seed(7);
 //! let outcome = world.run()?;
 //!
 //! // An hour after the beginning, at once; the second line is the same in each run.
@@ -37,8 +37,6 @@ mod calls;
 mod draw;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod map;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervisor;
 

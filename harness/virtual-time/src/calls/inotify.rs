@@ -3,7 +3,7 @@
 //! Linux reports an event during the call that causes it, so events arrive at the same point in every run. Watches on
 //! the machine's read-only files report nothing, because their events could come from outside the world.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
 
@@ -14,7 +14,6 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 use super::files::seen_by;
 use super::{Call, Reply, field};
 use crate::kernel::Kind;
-use crate::map::Map;
 use crate::supervisor::{Supervisor, memory, system};
 
 /// The length of an `inotify_event` without its name.
@@ -28,14 +27,14 @@ pub(crate) struct Inotify {
     /// The watches on read-only files.
     muted: BTreeSet<i32>,
     /// Our numbers for the cookies of renames. Linux counts the renames of the whole machine.
-    cookies: Map<[u8; 4], u32>,
+    cookies: BTreeMap<[u8; 4], u32>,
 }
 
 pub(super) fn init(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let inotify = Inotify {
         file: system::inotify()?.into(),
         muted: BTreeSet::new(),
-        cookies: Map::new(),
+        cookies: BTreeMap::new(),
     };
     let id = world.kernel.create(Kind::FileEvents([].into()));
     world.inotify.insert(id, inotify);

@@ -5,11 +5,11 @@
 //! per nanosecond. `cpuid` hides `rdrand` and `rdseed`, which cannot be forbidden, and the number of the processor.
 
 use std::arch::x86_64::__cpuid_count;
+use std::collections::BTreeMap;
 
 use nix::libc::user_regs_struct;
 
 use crate::kernel::{Time, UPTIME};
-use crate::map::Map;
 use crate::supervisor::system;
 
 const CPUID: &[u8] = &[0x0f, 0xa2];
@@ -40,7 +40,7 @@ pub(crate) fn read_counter(code: &[u8], registers: &mut user_regs_struct, now: &
 
 /// The answers of `cpuid` so far, by leaf and subleaf. The instruction is slow in a virtual machine.
 #[derive(Debug, Default)]
-pub(crate) struct Processor(Map<(u32, u32), [u32; 4]>);
+pub(crate) struct Processor(BTreeMap<(u32, u32), [u32; 4]>);
 
 impl Processor {
     /// If the code begins with `cpuid`, executes it.

@@ -4,7 +4,7 @@
 //! would not repeat. So the program gets the [virtual time](super::modified) of its write. Files that are older than the run keep
 //! their times, and so do files whose times a program has set.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -12,7 +12,6 @@ use nix::libc;
 
 use super::{Call, Reply, field};
 use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, SECOND, Time};
-use crate::map::Map;
 use crate::supervisor::{After, Supervisor, memory};
 
 /// The offsets of fields in a `stat` or `statx`.
@@ -52,10 +51,10 @@ pub(crate) struct FileStatus {
     /// The times that programs have given to files, in seconds and nanoseconds.
     chosen: BTreeSet<(i64, u32)>,
     /// The virtual dates at which programs have last modified files.
-    pub(super) modified: Map<FileId, Time>,
+    pub(super) modified: BTreeMap<FileId, Time>,
     /// Our numbers for devices and mounts, in the order in which programs first saw them.
-    devices: Map<u64, u32>,
-    mounts: Map<u64, u32>,
+    devices: BTreeMap<u64, u32>,
+    mounts: BTreeMap<u64, u32>,
 }
 
 impl FileStatus {
@@ -68,9 +67,9 @@ impl FileStatus {
 
     /// Records that a file system has been replaced by a copy, which has another device.
     pub(crate) fn move_device(&mut self, old: u64, new: u64) {
-        let moved: Vec<_> = self.modified.take_if(|file, _| file.0 == old);
-        self.modified
-            .extend(moved.into_iter().map(|(file, date)| ((new, file.1), date)));
+        let moved = self.modified.extract_if(.., |file, _| file.0 == old);
+        let moved: Vec<_> = moved.map(|(file, date)| ((new, file.1), date)).collect();
+        self.modified.extend(moved);
         if libc::major(old) == 0
             && let Some(number) = self.devices.remove(&libc::minor(old).into())
         {
@@ -89,7 +88,7 @@ impl FileStatus {
     }
 }
 
-fn renumber(numbers: &mut Map<u64, u32>, real: u64) -> u32 {
+fn renumber(numbers: &mut BTreeMap<u64, u32>, real: u64) -> u32 {
     let next = numbers.len() as u32 + 1;
     *numbers.entry(real).or_insert(next)
 }

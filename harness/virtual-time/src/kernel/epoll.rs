@@ -3,12 +3,11 @@
 //! For example, a socket is watched edge-triggered. 5 bytes arrive, which is reported once. Nobody reads them, and 3
 //! more arrive. That is reported again, because the socket's count of changes went from 2 to 3.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use nix::errno::Errno;
 
 use super::{Kernel, Kind, ObjectId, ready};
-use crate::map::Map;
 
 const EDGE_TRIGGERED: u32 = 1 << 31;
 const ONE_SHOT: u32 = 1 << 30;
@@ -40,12 +39,12 @@ impl Interest {
 
 #[derive(Debug, Default)]
 pub(crate) struct Epoll {
-    interests: Map<Key, Interest>,
+    interests: BTreeMap<Key, Interest>,
     /// The interests that may have events. An interest leaves when it is found to have none, and returns when its
     /// object changes.
     candidates: BTreeSet<Key>,
     /// The descriptors under which each object is watched.
-    descriptors: Map<ObjectId, Vec<i32>>,
+    descriptors: BTreeMap<ObjectId, Vec<i32>>,
     /// The interest that was reported last. The next report begins after it, so that every object gets its turn.
     last: Option<Key>,
 }

@@ -52,7 +52,6 @@ pub(crate) use timeouts::KEEPALIVE;
 use crate::draw::{self, Draws};
 use crate::hosts::Host;
 pub(crate) use crate::hosts::NOWHERE;
-use crate::map::Map;
 
 /// The largest value of an `eventfd`.
 const COUNTER_MAX: u64 = u64::MAX - 1;
@@ -149,14 +148,14 @@ pub(crate) struct Kernel {
     last_event: u64,
     changed: Vec<ObjectId>,
     ports: ports::Ports,
-    pipes: Map<PipeId, pipe::Pipe>,
+    pipes: BTreeMap<PipeId, pipe::Pipe>,
     latencies: Draws,
     pub(crate) network: Network,
     pub(crate) journal: Journal,
     /// The clocks of hosts whose clocks were set.
-    pub(crate) clocks: Map<Host, HostClock>,
+    pub(crate) clocks: BTreeMap<Host, HostClock>,
     /// For each host, how much longer each sync of a file takes.
-    pub(crate) sync_delays: Map<Host, Time>,
+    pub(crate) sync_delays: BTreeMap<Host, Time>,
 }
 
 impl Kernel {
@@ -169,12 +168,12 @@ impl Kernel {
             last_event: 0,
             changed: Vec::new(),
             ports: ports::Ports::default(),
-            pipes: Map::new(),
+            pipes: BTreeMap::new(),
             latencies: Draws::new(seed, draw::Domain::Latency),
             network: Network::default(),
             journal: Journal::default(),
-            clocks: Map::new(),
-            sync_delays: Map::new(),
+            clocks: BTreeMap::new(),
+            sync_delays: BTreeMap::new(),
         }
     }
 

@@ -7,12 +7,12 @@
 //! All hosts share the ports of one machine, unless they have addresses. Then 10.0.0.1 and 10.0.0.2 can both listen at
 //! port 7001.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::{Address, Kernel, ObjectId, Packet, Time};
 use crate::draw::Draws;
 use crate::hosts::{Host, Lateness, LinkTraffic, NOWHERE};
-use crate::map::Map;
 
 /// The host that sends, and the host that receives.
 type LinkEnds = (Host, Host);
@@ -29,15 +29,15 @@ const SHARED: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
 #[derive(Debug, Default)]
 pub(crate) struct Network {
     /// The links that are cut, and since when.
-    cuts: Map<LinkEnds, Time>,
+    cuts: BTreeMap<LinkEnds, Time>,
     /// The addresses of the hosts that have one.
-    addresses: Map<Host, Ipv4Addr>,
+    addresses: BTreeMap<Host, Ipv4Addr>,
     lateness: Lateness,
     /// How many of a million datagrams arrive twice.
     pub(crate) duplicated_ppm: u32,
     /// What has arrived over links that are cut, in order, with the object that it is for.
     held: Vec<(LinkEnds, ObjectId, Packet)>,
-    traffic: Map<LinkEnds, LinkTraffic>,
+    traffic: BTreeMap<LinkEnds, LinkTraffic>,
 }
 
 impl Network {

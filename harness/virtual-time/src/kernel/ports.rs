@@ -3,6 +3,7 @@
 //! For example, a server binds 0.0.0.0:2379. No other socket of its host can then bind 127.0.0.1:2379, and a connection
 //! to that address finds the server.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
@@ -11,7 +12,6 @@ use nix::libc;
 
 use super::{Address, FileId, Kernel, Kind, ObjectId, Socket};
 use crate::hosts::Host;
-use crate::map::Map;
 
 const EPHEMERAL: RangeInclusive<u16> = 32_768..=60_999;
 
@@ -37,8 +37,8 @@ impl Place {
 
 #[derive(Debug, Default)]
 pub(super) struct Ports {
-    sockets: Map<Place, Vec<ObjectId>>,
-    places: Map<ObjectId, Place>,
+    sockets: BTreeMap<Place, Vec<ObjectId>>,
+    places: BTreeMap<ObjectId, Place>,
     /// How many ephemeral ports were tried.
     tried: usize,
 }

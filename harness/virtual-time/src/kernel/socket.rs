@@ -1,5 +1,6 @@
 //! What every socket has, whether or not it is connected: a type, an address, options and a pending error.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use nix::errno::Errno;
@@ -7,7 +8,6 @@ use nix::libc;
 
 use super::{Address, Datagrams, Kernel, Kind, ObjectId, Time};
 use crate::hosts::Host;
-use crate::map::Map;
 
 /// Linux's default size for the buffers of Unix and UDP sockets, and the most that a program may ask for.
 pub(crate) const BUFFER: usize = 212_992;
@@ -23,7 +23,7 @@ pub(crate) struct Socket {
     pub(crate) style: i32,
     pub(crate) bound: Option<Address>,
     /// The integer options that were set, by level and name.
-    pub(crate) options: Map<(i32, i32), i32>,
+    pub(crate) options: BTreeMap<(i32, i32), i32>,
     pub(crate) receive_timeout: Option<Time>,
     pub(crate) send_timeout: Option<Time>,
     /// The seconds of `SO_LINGER`, if it is on.
@@ -41,7 +41,7 @@ impl Socket {
             domain,
             style,
             bound: None,
-            options: Map::new(),
+            options: BTreeMap::new(),
             receive_timeout: None,
             send_timeout: None,
             linger: None,

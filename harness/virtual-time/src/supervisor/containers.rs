@@ -3,6 +3,7 @@
 //! For example, a node writes `/var/lib/db/log`. The supervisor sees `/tmp/world-roots/n1/var/lib/db/log`, and the bytes
 //! go to the upper layer `n1/root/var/lib/db/log`. The node's disk receives the last of these paths.
 
+use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::fs::{self, File};
 use std::io;
@@ -20,7 +21,6 @@ use super::{Supervisor, system};
 use crate::calls::{Call, errno, users};
 use crate::containers::{ContainerOrder, Identity, Mount};
 use crate::draw::{Digest, Domain, Draws};
-use crate::map::Map;
 
 const NOTHING: Option<&str> = None;
 
@@ -33,7 +33,7 @@ pub(crate) struct Containers {
     mounts: Vec<(PathBuf, Mount)>,
     pub(super) taps: Taps,
     /// For each seed of an [`Identity`], the number of requests for random bytes so far.
-    requests: Map<u64, u64>,
+    requests: BTreeMap<u64, u64>,
     /// A digest of the branches that were taken. Each changes the bytes of all seeds.
     pub(super) branches: Digest,
 }

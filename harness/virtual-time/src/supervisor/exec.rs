@@ -44,7 +44,10 @@ impl Supervisor {
             return Ok(false);
         }
 
-        let threads: Vec<_> = self.threads.take_if(|_, it| it.process == process);
+        let threads: Vec<_> = self
+            .threads
+            .extract_if(.., |_, it| it.process == process)
+            .collect();
         for (id, thread) in threads {
             self.forget_thread(id, &thread);
         }

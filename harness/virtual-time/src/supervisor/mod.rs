@@ -33,7 +33,7 @@ mod taps;
 mod waits;
 mod watchdog;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -54,7 +54,6 @@ use crate::calls::instructions::Processor;
 use crate::calls::status::FileStatus;
 use crate::draw::{Digest, Domain, Draws};
 use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
-use crate::map::Map;
 use crate::{Ending, World};
 
 /// How long each call takes. Computing takes no time.
@@ -73,12 +72,12 @@ const CALLS_FOR_A_SWITCH: u64 = 20;
 pub(crate) struct Supervisor {
     pub(crate) kernel: Kernel,
     pub(crate) futexes: Futexes,
-    pub(crate) threads: Map<i32, Thread>,
-    pub(crate) processes: Map<i32, Process>,
+    pub(crate) threads: BTreeMap<i32, Thread>,
+    pub(crate) processes: BTreeMap<i32, Process>,
     pub(crate) digest: Digest,
     pub(crate) randomness: Draws,
     pub(crate) file_status: FileStatus,
-    pub(crate) inotify: Map<ObjectId, Inotify>,
+    pub(crate) inotify: BTreeMap<ObjectId, Inotify>,
     /// A line for each kind of call that was refused.
     pub(crate) refused: BTreeSet<String>,
     processor: Processor,
@@ -135,12 +134,12 @@ impl Supervisor {
         Self {
             kernel,
             futexes: Futexes::default(),
-            threads: Map::new(),
-            processes: Map::new(),
+            threads: BTreeMap::new(),
+            processes: BTreeMap::new(),
             digest: Digest::default(),
             randomness: Draws::new(world.seed, Domain::Random),
             file_status: FileStatus::new(started),
-            inotify: Map::new(),
+            inotify: BTreeMap::new(),
             refused: BTreeSet::new(),
             processor: Processor::default(),
             files: BTreeSet::new(),

@@ -1,12 +1,13 @@
 //! What the supervisor knows of processes and their threads.
 
+use std::collections::BTreeMap;
+
 use nix::libc::user_regs_struct;
 
 use super::nodes::LateSync;
 use crate::calls::{Arrival, Call, Refusal, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
-use crate::map::Map;
 
 #[derive(Debug)]
 pub(crate) struct Thread {
@@ -161,14 +162,14 @@ pub(crate) struct Process {
     pub(crate) parent: i32,
     /// The host on which its sockets are opened.
     pub(crate) host: Host,
-    pub(crate) descriptors: Map<i32, Descriptor>,
+    pub(crate) descriptors: BTreeMap<i32, Descriptor>,
     /// True after SIGSTOP, until SIGCONT.
     pub(crate) is_paused: bool,
     /// True if a signal was sent to it that it may not have taken yet.
     pub(crate) has_signals: bool,
-    pub(crate) alarms: Map<i32, Alarm>,
+    pub(crate) alarms: BTreeMap<i32, Alarm>,
     /// Its contexts for asynchronous I/O.
-    pub(crate) contexts: Map<u64, aio::Context>,
+    pub(crate) contexts: BTreeMap<u64, aio::Context>,
     /// The signal that it gets when its parent ends, or 0.
     pub(crate) parent_death_signal: i32,
     /// The number of calls of all its threads.

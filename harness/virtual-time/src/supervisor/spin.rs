@@ -8,6 +8,7 @@
 //! When the supervisor looks at the thread depends on how fast the machine is, and so does the thread's place in its
 //! loop at that moment. So the thread is left at the smallest state of the loop, which is the same in each run.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use iced_x86::{
@@ -21,7 +22,6 @@ use super::process::Spin;
 use super::system::{self, Status};
 use super::{Awaited, Supervisor, Wait, memory};
 use crate::kernel::Time;
-use crate::map::Map;
 
 /// The most steps of a loop that waits.
 const MOST_STEPS: usize = 10_000;
@@ -154,7 +154,7 @@ fn follow_loop(id: i32, most: usize) -> io::Result<Found> {
     let pid = Pid::from_raw(id);
     let mut registers = ptrace::getregs(pid)?;
     let (start, vectors_then) = (state(&registers), vectors(id)?);
-    let (mut smallest, mut overwritten) = (start, Map::new());
+    let (mut smallest, mut overwritten) = (start, BTreeMap::new());
     for step in 1..=most {
         let places = next_instruction(id, &registers)
             .and_then(|instruction| written(&instruction, &registers));

@@ -207,9 +207,9 @@ impl Supervisor {
         let known = self.processes.entry(process).or_default();
         (known.shortcuts, known.monitor) = Default::default();
         known.stack = stack;
-        let closed: Vec<_> = known
+        let closed = known
             .descriptors
-            .take_if(|_, descriptor| descriptor.closes_on_exec);
+            .extract_if(.., |_, descriptor| descriptor.closes_on_exec);
         for (_, descriptor) in closed {
             self.kernel.release(descriptor.object);
         }
@@ -301,7 +301,10 @@ impl Supervisor {
 
     /// Ends a process with all its threads. Its descriptors are closed, and its parent is told.
     pub(super) fn end_process(&mut self, process: i32, code: i32, signal: i32) {
-        let threads = self.threads.take_if(|_, thread| thread.process == process);
+        let threads: Vec<_> = self
+            .threads
+            .extract_if(.., |_, thread| thread.process == process)
+            .collect();
         for (id, thread) in &threads {
             self.forget_thread(*id, thread);
         }

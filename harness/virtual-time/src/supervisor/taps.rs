@@ -3,6 +3,7 @@
 //! The bytes of a `write` are taken from the caller's memory. After any other change, such as `copy_file_range` or a
 //! rename, they are read from the file before the next call is made.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
@@ -14,7 +15,6 @@ use super::output::written;
 use crate::calls::{Buffers, Call};
 use crate::containers::Tap;
 use crate::kernel::FileId;
-use crate::map::Map;
 
 /// The longest line that is copied whole.
 const LINE_BYTES_MAX: usize = 16 << 20;
@@ -45,7 +45,7 @@ pub(super) struct Taps {
     /// The process whose last call may have changed a file unseen.
     suspect: Option<i32>,
     /// For each process, the line that it has begun.
-    unfinished: Map<i32, Vec<u8>>,
+    unfinished: BTreeMap<i32, Vec<u8>>,
 }
 
 impl Taps {

@@ -1,50 +1,39 @@
 //! Which threads wait for what. The scheduler looks only at the threads that something happens to, so idle ones cost
 //! nothing.
 
+use std::collections::BTreeSet;
+
 use super::{Awaited, Supervisor, Thread, Wait};
-use crate::kernel::{NEVER, Time};
-
-/// Threads by a number, in the order of the numbers.
-#[derive(Debug, Default)]
-struct Index(Vec<(u64, i32)>);
-
-impl Index {
-    fn set(&mut self, entry: (u64, i32), is_there: bool) {
-        match self.0.binary_search(&entry) {
-            Err(at) if is_there => self.0.insert(at, entry),
-            Ok(at) if !is_there => drop(self.0.remove(at)),
-            _ => {}
-        }
-    }
-
-    /// Returns the first entry whose number is at least `least`.
-    fn first_from(&self, least: u64) -> Option<(u64, i32)> {
-        self.0
-            .get(self.0.partition_point(|(number, _)| *number < least))
-            .copied()
-    }
-}
+use crate::kernel::{NEVER, ObjectId, Time};
 
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    /// The threads that do not wait, all under the number 0.
-    awake: Index,
-    by_deadline: Index,
-    by_object: Index,
+    /// The threads that do not wait.
+    awake: BTreeSet<i32>,
+    by_deadline: BTreeSet<(Time, i32)>,
+    by_object: BTreeSet<(ObjectId, i32)>,
+}
+
+fn set_member<T: Ord>(set: &mut BTreeSet<T>, entry: T, is_member: bool) {
+    if is_member {
+        set.insert(entry);
+    } else {
+        set.remove(&entry);
+    }
 }
 
 impl Waits {
     /// Adds or removes the entries for a thread's wait.
     fn set(&mut self, id: i32, wait: Option<&Wait>, is_there: bool) {
         let Some(wait) = wait else {
-            return self.awake.set((0, id), is_there);
+            return set_member(&mut self.awake, id, is_there);
         };
         if wait.until != NEVER {
-            self.by_deadline.set((wait.until, id), is_there);
+            set_member(&mut self.by_deadline, (wait.until, id), is_there);
         }
         if let Awaited::Objects(objects) = &wait.what {
             for object in objects {
-                self.by_object.set((u64::from(*object), id), is_there);
+                set_member(&mut self.by_object, (*object, id), is_there);
             }
         }
     }
@@ -54,13 +43,11 @@ impl Waits {
     }
 
     pub(super) fn awake(&self) -> impl Iterator<Item = i32> {
-        self.awake.0.iter().map(|(_, id)| *id)
+        self.awake.iter().copied()
     }
 
     pub(super) fn next_deadline(&self) -> Time {
-        self.by_deadline
-            .first_from(0)
-            .map_or(NEVER, |(until, _)| until)
+        self.by_deadline.first().map_or(NEVER, |(until, _)| *until)
     }
 }
 
@@ -125,14 +112,14 @@ impl Supervisor {
             }
             for object in changed {
                 self.notify_owner(object);
-                while let Some((found, id)) = self.waits.by_object.first_from(object.into())
-                    && found == u64::from(object)
+                while let Some(&(found, id)) = self.waits.by_object.range((object, 0)..).next()
+                    && found == object
                 {
                     self.end_wait(id);
                 }
             }
         }
-        while let Some((until, id)) = self.waits.by_deadline.first_from(0)
+        while let Some(&(until, id)) = self.waits.by_deadline.first()
             && until <= self.kernel.now
         {
             self.end_wait(id);

@@ -24,6 +24,7 @@ mod packets;
 mod registers;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 use std::os::unix::net::UnixStream;
@@ -36,7 +37,6 @@ use super::Supervisor;
 use super::launch::launch;
 use super::link::lost;
 use crate::inspection::{Inspection, Notice};
-use crate::map::Map;
 use crate::{Error, Outcome, World};
 
 /// The state of an inspection in the supervisor.
@@ -47,7 +47,7 @@ pub(super) struct Debugger {
     caller: UnixStream,
     is_reached: bool,
     /// For each process, the beginning of a line whose end it has not written yet.
-    unfinished: Map<i32, Vec<u8>>,
+    unfinished: BTreeMap<i32, Vec<u8>>,
     command: Option<RunningCommand>,
     session: Option<Session>,
 }
@@ -64,7 +64,7 @@ pub(crate) fn inspect(
         inspection,
         caller,
         is_reached: false,
-        unfinished: Map::new(),
+        unfinished: BTreeMap::new(),
         command: None,
         session: None,
     };

@@ -23,8 +23,8 @@ const ACTIVE: Time = 4 * SECOND;
 #[derive(Debug, Default)]
 pub(super) struct Traps {
     armed: Vec<Armed>,
-    /// The points of each host, sorted by point and host.
-    seen: Vec<Seen>,
+    /// The points that each host has reached.
+    seen: BTreeMap<(u64, Host), Seen>,
     /// For each host, its last point, and that of the last message to it.
     last: Vec<(u64, u64)>,
     /// For each situation, when it first appeared.
@@ -102,14 +102,14 @@ impl Traps {
         let competing = match trap.rule {
             Rule::Any { sites, .. } => {
                 let competes = |seen: &&Seen| seen.site & sites != 0 && seen.last + ACTIVE > now;
-                self.seen.iter().filter(competes).count() as u64
+                self.seen.values().filter(competes).count() as u64
             }
             _ => 0,
         };
         let mut role = Vec::new();
         if let Rule::Successor { silence_us } = trap.rule {
             let is_recent = |seen: &&Seen| seen.last + silence_us * MICROSECOND > now;
-            let sent = self.seen.iter().filter(is_recent);
+            let sent = self.seen.values().filter(is_recent);
             let sent = sent.filter(|seen| (seen.host, seen.site) == (trap.spares, PEER));
             role.extend(sent.map(|seen| seen.kind));
         }
@@ -142,24 +142,18 @@ impl Traps {
         (now, now_us): (Time, u64),
         draws: Draws,
     ) -> Option<Hit> {
-        let found = self
-            .seen
-            .binary_search_by_key(&(point.id, host), |it| (it.point, it.host));
-        let index = found.unwrap_or_else(|index| {
-            let seen = Seen {
-                point: point.id,
-                kind: point.kind,
-                host,
-                site: point.site,
-                count: 0,
-                last: 0,
-                hits: 0,
-            };
-            self.seen.insert(index, seen);
-            index
+        let key = (point.id, host);
+        let seen = self.seen.entry(key).or_insert(Seen {
+            point: point.id,
+            kind: point.kind,
+            host,
+            site: point.site,
+            count: 0,
+            last: 0,
+            hits: 0,
         });
-        let before = self.seen[index];
-        (self.seen[index].count, self.seen[index].last) = (before.count + 1, now);
+        let before = *seen;
+        (seen.count, seen.last) = (before.count + 1, now);
         let gap_us = if before.count == 0 {
             u64::MAX
         } else {
@@ -173,7 +167,7 @@ impl Traps {
         let springs = |armed: &mut Armed| armed.springs(&before, (gap_us, now_us), draws);
         let sprung = self.armed.iter_mut().position(springs)?;
         let trap = self.armed.remove(sprung).trap;
-        self.seen[index].hits += 1;
+        self.seen.entry(key).and_modify(|seen| seen.hits += 1);
         Some(Hit {
             trap,
             host,
