@@ -281,8 +281,7 @@ pub fn files_outside(host: Host) -> io::Result<Vec<(String, OutsideUse)>> {
     Ok(serde_json::from_slice(&fs::read(REPLY)?)?)
 }
 
-/// Writes what the nodes have [`Reached`] to a file. The watching program must not read it, because the basic blocks in
-/// it are not part of the run.
+/// Writes what the nodes have [`Reached`] to a file.
 pub fn report(file: &Path) -> io::Result<()> {
     order(NodeOrder::Report(file.to_owned()))
 }
@@ -292,14 +291,10 @@ pub fn report(file: &Path) -> io::Result<()> {
 pub struct Reached {
     /// Digests of points and of their orders, each with the time at which it first appeared.
     pub situations: Vec<(u64, u64)>,
-    /// The same for the basic blocks that were [watched](crate::World::blocks).
-    pub blocks: Vec<(u64, u64)>,
-    /// All blocks of the programs that were not known before.
-    pub decoded: Vec<u64>,
 }
 
-/// Returns numbers as bytes. A server has too many basic blocks for JSON.
-pub fn encode(numbers: &[u64]) -> Vec<u8> {
+/// Returns numbers as little-endian bytes.
+pub(crate) fn encode(numbers: &[u64]) -> Vec<u8> {
     numbers
         .iter()
         .flat_map(|number| number.to_le_bytes())
@@ -307,7 +302,7 @@ pub fn encode(numbers: &[u64]) -> Vec<u8> {
 }
 
 /// Returns the numbers that [`encode`] was given.
-pub fn decode(bytes: &[u8]) -> Vec<u64> {
+pub(crate) fn decode(bytes: &[u8]) -> Vec<u64> {
     bytes
         .as_chunks()
         .0
@@ -319,26 +314,17 @@ pub fn decode(bytes: &[u8]) -> Vec<u64> {
 
 impl Reached {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let mut numbers = vec![self.situations.len() as u64, self.blocks.len() as u64];
-        for (id, at_us) in self.situations.iter().chain(&self.blocks) {
-            numbers.extend([id, at_us]);
-        }
-        numbers.extend(&self.decoded);
-        encode(&numbers)
+        let pairs = self.situations.iter();
+        pairs
+            .flat_map(|&(id, at_us)| encode(&[id, at_us]))
+            .collect()
     }
 
     /// Reads a [`report`].
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let numbers = decode(bytes);
-        let (counts, mut rest) = numbers.split_first_chunk::<2>()?;
-        let mut pairs = |count: u64| {
-            let pairs = rest.split_off(..2 * count as usize)?;
-            Some(pairs.chunks(2).map(|pair| (pair[0], pair[1])).collect())
-        };
-        Some(Self {
-            situations: pairs(counts[0])?,
-            blocks: pairs(counts[1])?,
-            decoded: rest.to_vec(),
-        })
+        let (pairs, rest) = numbers.as_chunks();
+        let situations = pairs.iter().map(|&[id, at_us]| (id, at_us)).collect();
+        rest.is_empty().then_some(Self { situations })
     }
 }

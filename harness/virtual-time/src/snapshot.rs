@@ -63,7 +63,7 @@ impl World {
                 == (&other.files, &other.shown, &other.expected)
             && (self.first_watches, self.listens) == (other.first_watches, other.listens)
             && self.journal == other.journal
-            && (&self.checksums, &self.blocks) == (&other.checksums, &other.blocks)
+            && self.checksums == other.checksums
             && (&self.trace, &other.trace) == (&None, &None)
             && earlier(self) == earlier(other)
     }

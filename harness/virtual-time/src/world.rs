@@ -69,7 +69,6 @@ pub struct World {
     pub(crate) expected: Option<Vec<u8>>,
     pub(crate) disks: Option<ServeDisk>,
     pub(crate) open_disk: Option<OpenDisk>,
-    pub(crate) blocks: Option<Vec<u64>>,
 }
 
 impl World {
@@ -99,7 +98,6 @@ impl World {
             expected: None,
             disks: None,
             open_disk: None,
-            blocks: None,
         }
     }
 
@@ -253,14 +251,6 @@ impl World {
     #[must_use]
     pub fn node_disks(mut self, open: OpenDisk) -> Self {
         self.open_disk = Some(open);
-        self
-    }
-
-    /// Notes which of these basic blocks the nodes execute. The ids are sorted. All blocks of other programs are watched.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn blocks(mut self, ids: Vec<u64>) -> Self {
-        self.blocks = Some(ids);
         self
     }
 

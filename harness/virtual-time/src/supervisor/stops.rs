@@ -213,7 +213,6 @@ impl Supervisor {
         for (_, descriptor) in closed {
             self.kernel.release(descriptor.object);
         }
-        self.cover(process);
         self.give_back_memory(process);
     }
 

@@ -96,15 +96,13 @@ impl Supervisor {
     }
 
     /// Handles a stop that must not end a thread's turn, and returns whether it was one. How often a program asks for
-    /// the processor depends on the machine, and its breakpoints depend on earlier runs and on the user.
+    /// the processor depends on the machine, and its breakpoints depend on the user.
     fn is_unnoticed(&mut self, id: i32, status: Status) -> bool {
         match status {
             Status::Signal(libc::SIGSEGV) => {
                 self.identifies_processor(id) || self.debug_trap(id, libc::SIGSEGV)
             }
-            Status::Signal(libc::SIGTRAP) => {
-                self.enters_block(id) || self.debug_trap(id, libc::SIGTRAP)
-            }
+            Status::Signal(libc::SIGTRAP) => self.debug_trap(id, libc::SIGTRAP),
             _ => false,
         }
     }

@@ -11,10 +11,8 @@
 //! | `points` | names the context of a call |
 //! | `traps` | decides at which calls threads are held, and remembers what was reached |
 //! | `preemption` | holds threads between two instructions |
-//! | `coverage` | notes which basic blocks are executed |
 
 mod access;
-mod coverage;
 mod files;
 mod outside;
 mod points;
@@ -29,7 +27,6 @@ use nix::libc;
 
 use self::access::Access;
 pub(crate) use self::access::{Action, DURABLE};
-use self::coverage::Coverage;
 pub(crate) use self::files::LateSync;
 use self::files::{Covers, Place};
 use self::outside::OutsideFiles;
@@ -73,7 +70,6 @@ pub(crate) struct Nodes {
     shapes: Shapes,
     traps: Traps,
     preemption: Preemption,
-    coverage: Coverage,
 }
 
 #[derive(Debug)]
@@ -122,7 +118,6 @@ impl Nodes {
             shapes: Shapes::default(),
             traps: Traps::default(),
             preemption: Preemption::default(),
-            coverage: Coverage::new(world.blocks.clone()),
         }
     }
 
@@ -167,7 +162,6 @@ impl Supervisor {
                 let pipe = watcher.descriptors.get(&hits).ok_or(Errno::EBADF)?.object;
                 self.kernel.hold(pipe);
                 (self.nodes.begun, self.nodes.timing) = (Some((self.kernel.now, pipe)), timing);
-                self.begin_coverage();
             }
             NodeOrder::Arm(trap) => self.nodes.traps.arm(trap, self.kernel.now),
             NodeOrder::Calm => {
@@ -207,11 +201,8 @@ impl Supervisor {
                 fs::write(REPLY, reply).map_err(errno)?;
             }
             NodeOrder::Report(file) => {
-                let (blocks, decoded) = self.nodes.coverage.take();
                 let reached = Reached {
                     situations: self.nodes.traps.reached(),
-                    blocks,
-                    decoded,
                 };
                 fs::write(file, reached.to_bytes()).map_err(errno)?;
             }

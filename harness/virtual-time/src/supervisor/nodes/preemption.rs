@@ -161,7 +161,7 @@ impl Supervisor {
     /// Returns whether the bytes before an address look like a `call`.
     fn follows_call(&mut self, id: i32, address: u64) -> bool {
         let is_plausible = (1 << 20..ADDRESS_MAX).contains(&address);
-        let code = is_plausible.then(|| self.original_code(id, address - 6, 6));
+        let code = is_plausible.then(|| memory::read_some(id, address - 6, 6).unwrap_or_default());
         let is_indirect = |byte: u8| byte >> 3 & 7 == 2;
         match code.as_deref() {
             Some([_, 0xe8, _, _, _, _]) => true,
@@ -175,7 +175,7 @@ impl Supervisor {
     /// Returns the address of the instruction so many steps after another, through jumps and into calls.
     fn walk(&mut self, id: i32, mut address: u64, steps: u64) -> Option<u64> {
         for _ in 0..steps {
-            let code = self.original_code(id, address, 15);
+            let code = memory::read_some(id, address, 15).unwrap_or_default();
             let instruction = Decoder::with_ip(64, &code, address, DecoderOptions::NONE).decode();
             address = match instruction.flow_control() {
                 FlowControl::UnconditionalBranch => instruction.near_branch_target(),

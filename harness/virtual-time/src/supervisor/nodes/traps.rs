@@ -159,7 +159,7 @@ impl Traps {
         } else {
             (now - before.last) / MICROSECOND
         };
-        // Basic blocks say more about other calls.
+        // Only the order of disk calls and messages is recorded.
         if point.site != OTHER {
             self.note_order(host, point, gap_us, now_us);
         }
