@@ -29,6 +29,8 @@
 //! ([`Ending::UnknownCall`]).
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod arch;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod calls;
 #[cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64")),
@@ -37,6 +39,8 @@ mod calls;
 mod draw;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod kernel;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod memory;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervisor;
 

@@ -11,7 +11,7 @@ use nix::sys::stat::{Mode, SFlag, mknod};
 use super::files::seen_by;
 use super::{Call, errno, field};
 use crate::kernel::{Address, Socket};
-use crate::supervisor::memory;
+use crate::memory;
 
 /// Reads the address to which a socket connects or sends. Returns `None` for `AF_UNSPEC`.
 pub(super) fn destination(

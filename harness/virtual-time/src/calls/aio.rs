@@ -10,7 +10,8 @@ use nix::errno::Errno;
 use super::data::Buffers;
 use super::{Call, Reply, errno};
 use crate::kernel::{Kind, ObjectId};
-use crate::supervisor::{Action, Awaited, DURABLE, SPARE, Supervisor, memory, system};
+use crate::memory;
+use crate::supervisor::{Action, Awaited, DURABLE, SPARE, Supervisor, system};
 
 /// The operations of an `iocb`.
 const READ: u16 = 0;

@@ -8,7 +8,8 @@ use nix::libc;
 use super::time::{split, timeval};
 use super::{Call, Reply};
 use crate::kernel::{Alarm, SECOND, Time};
-use crate::supervisor::{Supervisor, memory};
+use crate::memory;
+use crate::supervisor::Supervisor;
 
 /// The number of the one timer that every process has from the start.
 const OWN: i32 = -1;

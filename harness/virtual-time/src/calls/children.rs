@@ -8,7 +8,8 @@ use nix::libc;
 use nix::unistd::{Pid, getpgid};
 
 use super::{Call, Reply};
-use crate::supervisor::{After, Awaited, Supervisor, Wait, memory};
+use crate::memory;
+use crate::supervisor::{After, Awaited, Supervisor, Wait};
 
 /// The number of words in an `rusage`.
 pub(super) const RUSAGE: usize = 18;

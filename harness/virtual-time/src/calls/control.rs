@@ -14,7 +14,8 @@ use super::addresses::{octets, tell};
 use super::data::{CONTROL, CONTROL_LENGTH, FLAGS};
 use super::{Call, Reply, field};
 use crate::kernel::{Address, Message, ObjectId, Passed, Socket};
-use crate::supervisor::{After, Descriptor, Supervisor, memory, system};
+use crate::memory;
+use crate::supervisor::{After, Descriptor, Supervisor, system};
 
 /// The length of a `cmsghdr`.
 const HEADER: usize = 16;

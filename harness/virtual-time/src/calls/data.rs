@@ -12,7 +12,8 @@ use super::control::{Arrival, tell_header};
 use super::sockets::own;
 use super::{Call, Reply};
 use crate::kernel::{Kind, Message, NEVER, ObjectId, Socket, Time};
-use crate::supervisor::{After, Awaited, Supervisor, memory};
+use crate::memory;
+use crate::supervisor::{After, Awaited, Supervisor};
 
 /// The offsets of fields in a `msghdr`.
 const NAME_LENGTH: u64 = 8;

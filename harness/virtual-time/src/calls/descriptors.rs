@@ -9,7 +9,8 @@ use nix::libc;
 
 use super::{Call, Reply, is_open};
 use crate::kernel::{Kind, ObjectId};
-use crate::supervisor::{After, Descriptor, Supervisor, memory};
+use crate::memory;
+use crate::supervisor::{After, Descriptor, Supervisor};
 
 const UNIX: u64 = libc::AF_UNIX as u64;
 const DATAGRAMS: u64 = libc::SOCK_DGRAM as u64;

@@ -8,7 +8,8 @@ use nix::libc;
 use super::addresses::encode;
 use super::{Call, Reply, field};
 use crate::kernel::{Address, Message, ObjectId};
-use crate::supervisor::{Supervisor, memory};
+use crate::memory;
+use crate::supervisor::Supervisor;
 
 /// The lengths of a `nlmsghdr` and of an `ifreq`.
 const HEADER: usize = 16;

@@ -12,7 +12,8 @@ use nix::libc;
 
 use super::{Call, Reply};
 use crate::kernel::{Kind, ObjectId, PipeId};
-use crate::supervisor::{After, Awaited, Supervisor, TEXT_FILE, TEXT_FILE_NAME, memory};
+use crate::memory;
+use crate::supervisor::{After, Awaited, Supervisor, TEXT_FILE, TEXT_FILE_NAME};
 use crate::{containers, hosts};
 
 /// How long a thread waits before it asks again for a lock that is taken.

@@ -7,7 +7,8 @@ use nix::libc;
 
 use super::{Call, Reply};
 use crate::kernel::{Waiter, Word};
-use crate::supervisor::{Awaited, Supervisor, memory};
+use crate::memory;
+use crate::supervisor::{Awaited, Supervisor};
 
 const ANY: u32 = u32::MAX;
 

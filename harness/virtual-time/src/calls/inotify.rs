@@ -14,7 +14,8 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 use super::files::seen_by;
 use super::{Call, Reply, field};
 use crate::kernel::Kind;
-use crate::supervisor::{Supervisor, memory, system};
+use crate::memory;
+use crate::supervisor::{Supervisor, system};
 
 /// The length of an `inotify_event` without its name.
 const EVENT: usize = 16;

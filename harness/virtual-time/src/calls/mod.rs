@@ -17,7 +17,6 @@ mod files;
 mod futex;
 mod hosts;
 mod inotify;
-pub(crate) mod instructions;
 mod modified;
 mod notify;
 mod options;

@@ -12,7 +12,8 @@ use nix::libc;
 use super::Call;
 use super::files::seen_by;
 use crate::kernel::FileId;
-use crate::supervisor::{Supervisor, memory};
+use crate::memory;
+use crate::supervisor::Supervisor;
 
 impl Supervisor {
     /// Notes that a call is about to modify an open file, if it is such a call.

@@ -7,7 +7,8 @@ use super::sockets::own;
 use super::time::{split, timeval};
 use super::{Call, Reply, field};
 use crate::kernel::{BUFFER, KEEPALIVE, Link, Socket};
-use crate::supervisor::{Supervisor, memory};
+use crate::memory;
+use crate::supervisor::Supervisor;
 
 /// What values an integer option takes.
 #[derive(Clone, Copy)]

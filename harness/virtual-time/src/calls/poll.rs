@@ -6,7 +6,8 @@ use nix::libc;
 use super::time::{split, timeval};
 use super::{Call, Reply, is_open};
 use crate::kernel::{Epoll, Interest, Kind, NEVER, ObjectId, Time, ready};
-use crate::supervisor::{Awaited, Supervisor, Wait, memory};
+use crate::memory;
+use crate::supervisor::{Awaited, Supervisor, Wait};
 
 /// If a program polls this many times without waiting and finds nothing, the next poll waits for half a millisecond.
 ///

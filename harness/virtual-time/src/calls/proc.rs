@@ -9,9 +9,11 @@ use nix::libc;
 use super::addresses::octets;
 use super::options::{TCP_CLOSED, tcp_state};
 use super::{Call, Reply};
+use crate::arch::{MACHINE, instructions};
 use crate::kernel::{Address, BEGINNING, SECOND, Time, UPTIME};
+use crate::memory;
+use crate::supervisor::Supervisor;
 use crate::supervisor::mounts::{LISTED, NAME};
-use crate::supervisor::{Supervisor, memory};
 
 impl Supervisor {
     /// Returns the text of a file, if it is one of these.
@@ -33,7 +35,7 @@ impl Supervisor {
         Some(match name {
             "net/tcp" | "self/net/tcp" => self.connections(call, libc::AF_INET),
             "net/tcp6" | "self/net/tcp6" => self.connections(call, libc::AF_INET6),
-            "cpuinfo" => processor()?,
+            "cpuinfo" => instructions::cpuinfo()?,
             "vmstat" => "nr_free_pages 1572864\npgpgin 0\npgpgout 0\npswpin 0\npswpout 0\npgfault 0\npgmajfault 0\n".to_owned(),
             "diskstats" | "interrupts" | "softirqs" | "schedstat" => String::new(),
             "sys/net/core/somaxconn" => "4096\n".to_owned(),
@@ -177,23 +179,6 @@ fn process_status(name: &str, process: i32) -> Option<String> {
     Some(lines.collect())
 }
 
-/// Describes the machine's first processor as its only one, at the speed of the simulated time stamp counter.
-fn processor() -> Option<String> {
-    let text = fs::read_to_string("/proc/cpuinfo").ok()?;
-    let lines = text.lines().map_while(|line| {
-        let (name, real) = line.split_once(':')?;
-        let value = match name.trim_end() {
-            "cpu MHz" => " 2000.000".to_owned(),
-            "bogomips" => " 4000.00".to_owned(),
-            "siblings" | "cpu cores" => " 1".to_owned(),
-            "flags" => real.replace(" rdrand", "").replace(" rdseed", ""),
-            _ => real.to_owned(),
-        };
-        Some(format!("{name}:{value}\n"))
-    });
-    Some(lines.collect::<String>() + "\n")
-}
-
 /// Lists the mounted file systems, in the format of `mountinfo` or of `mounts`.
 fn mounts(is_detailed: bool) -> String {
     let lines = LISTED
@@ -211,7 +196,7 @@ fn mounts(is_detailed: bool) -> String {
 
 pub(super) fn uname(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
     let name = world.host_name_of(call.process);
-    let fields = ["Linux", name, RELEASE, "#1 SMP", "x86_64", "(none)"]
+    let fields = ["Linux", name, RELEASE, "#1 SMP", MACHINE, "(none)"]
         .map(|field| format!("{field:\0<65.64}"));
     memory::write(call.thread, call.arguments[0], fields.concat().as_bytes())?;
     Ok(Reply::Result(0))

@@ -8,7 +8,8 @@ use nix::unistd::{Pid, getpgid};
 
 use super::{Call, Reply};
 use crate::kernel::{Kind, NEVER, ObjectId};
-use crate::supervisor::{After, Awaited, Supervisor, Wait, memory};
+use crate::memory;
+use crate::supervisor::{After, Awaited, Supervisor, Wait};
 
 /// Returns the processes to which a `kill` is addressed.
 fn targets(world: &Supervisor, call: &Call) -> Vec<i32> {

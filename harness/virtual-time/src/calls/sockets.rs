@@ -6,7 +6,8 @@ use nix::libc;
 use super::addresses::{destination, encode, new_name, tell};
 use super::{Call, Reply};
 use crate::kernel::{Link, ObjectId, Socket};
-use crate::supervisor::{Supervisor, memory};
+use crate::memory;
+use crate::supervisor::Supervisor;
 
 const TYPE_OF_SOCKET: i32 = 0xf;
 

@@ -9,7 +9,8 @@ use nix::libc;
 
 use super::{Call, Reply, errno};
 use crate::kernel::{Kind, ObjectId};
-use crate::supervisor::{Supervisor, memory, system};
+use crate::memory;
+use crate::supervisor::{Supervisor, system};
 
 /// The most bytes that one call moves.
 const CHUNK: usize = 1 << 20;

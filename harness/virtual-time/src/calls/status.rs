@@ -12,7 +12,8 @@ use nix::libc;
 
 use super::{Call, Reply, field};
 use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, SECOND, Time};
-use crate::supervisor::{After, Supervisor, memory};
+use crate::memory;
+use crate::supervisor::{After, Supervisor};
 
 /// The offsets of fields in a `stat` or `statx`.
 struct Layout {

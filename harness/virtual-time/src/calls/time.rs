@@ -8,8 +8,9 @@ use nix::libc;
 
 use super::children::RUSAGE;
 use super::{Call, Reply};
-use crate::kernel::{Kind, NEVER, ObjectId, SECOND, Time, UPTIME};
-use crate::supervisor::{Awaited, CALL, Supervisor, memory};
+use crate::kernel::{CALL, Kind, NEVER, ObjectId, SECOND, Time, UPTIME};
+use crate::memory;
+use crate::supervisor::{Awaited, Supervisor};
 
 const ABSOLUTE: u64 = 1;
 

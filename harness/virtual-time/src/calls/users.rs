@@ -7,7 +7,8 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::{Call, Reply};
-use crate::supervisor::{After, Supervisor, USER, memory};
+use crate::memory;
+use crate::supervisor::{After, Supervisor, USER};
 
 /// The calls at which only the threads of containers stop.
 pub(crate) const CALLS: [i64; 19] = [

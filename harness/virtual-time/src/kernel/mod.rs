@@ -46,7 +46,7 @@ pub(crate) use packet::Packet;
 pub(crate) use pipe::{PipeEnd, PipeId};
 pub(crate) use socket::{BUFFER, Socket};
 pub(crate) use stream::{Link, Stream};
-pub(crate) use time::{NEVER, SECOND, Time};
+pub(crate) use time::{CALL, NEVER, SECOND, Time};
 pub(crate) use timeouts::KEEPALIVE;
 
 use crate::draw::{self, Draws};

@@ -3,18 +3,17 @@
 use std::io::Write;
 
 use nix::errno::Errno;
-use nix::libc::{self, user_regs_struct};
-use nix::sys::ptrace;
-use nix::unistd::Pid;
+use nix::libc;
 
-use super::clock_page::READING;
 use super::nodes::Intercept;
-use super::registers::{NO_CALL, make_anew, set_call};
 use super::signals::SignalSets;
 use super::system::Until;
-use super::{After, Awaited, CALL, Stopped, Supervisor, Turn, Wait};
+use super::{After, Awaited, Stopped, Supervisor, Turn, Wait};
+use crate::arch::injected::READING;
+use crate::arch::{NO_CALL, Registers};
 use crate::calls::table::{self, Row};
 use crate::calls::{Call, Reply, status, users};
+use crate::kernel::CALL;
 
 /// A result that tells the kernel "a signal arrived". The kernel then restarts the call or lets it fail with `EINTR`,
 /// as the program's handler demands. After [`RESTARTS_WITHOUT_HANDLER`], it never restarts a call for which a handler
@@ -42,7 +41,7 @@ impl Supervisor {
         Turn::Ran
     }
 
-    fn answer(&mut self, call: Call, mut registers: Box<user_regs_struct>) -> Turn {
+    fn answer(&mut self, call: Call, mut registers: Box<Registers>) -> Turn {
         // A call that has waited is looked at again. It was already counted when it was made.
         let (mut failure, mut late_sync) = (None, None);
         if call.again.is_none() {
@@ -97,7 +96,7 @@ impl Supervisor {
                 then,
             } => {
                 let mut other = *registers;
-                set_call(&mut other, number, arguments);
+                other.set_call(number, arguments);
                 self.set_registers(call.thread, &other);
                 self.let_kernel(then, call, registers);
             }
@@ -153,7 +152,7 @@ impl Supervisor {
         }
     }
 
-    fn wait(&mut self, mut call: Call, registers: Box<user_regs_struct>, mut wait: Wait) {
+    fn wait(&mut self, mut call: Call, registers: Box<Registers>, mut wait: Wait) {
         // If a replay differs, the call that begins to wait is the cause, and not the next that ends.
         if call.again.is_none() {
             self.digest.add(call.number << 32 | call.thread as u64);
@@ -182,10 +181,10 @@ impl Supervisor {
     }
 
     /// Sets the result of a call. The thread does not continue yet.
-    fn finish(&mut self, call: &Call, registers: &mut user_regs_struct, result: i64) {
+    fn finish(&mut self, call: &Call, registers: &mut Registers, result: i64) {
         self.record(call, result);
         self.forget_call(call.thread);
-        (registers.orig_rax, registers.rax) = (NO_CALL, result as u64);
+        registers.set_result(result);
         self.set_registers(call.thread, registers);
     }
 
@@ -196,7 +195,7 @@ impl Supervisor {
         }
     }
 
-    fn let_kernel(&mut self, after: After, call: Call, registers: Box<user_regs_struct>) {
+    fn let_kernel(&mut self, after: After, call: Call, registers: Box<Registers>) {
         if let Some(thread) = self.threads.get_mut(&call.thread) {
             thread.stopped = Stopped::InKernel(after, call, registers);
         }
@@ -220,28 +219,26 @@ impl Supervisor {
         else {
             return;
         };
-        let Ok(current) = ptrace::getregs(Pid::from_raw(id)) else {
+        let Ok(current) = Registers::read(id) else {
             return;
         };
-        let mut result = current.rax as i64;
-        // The kernel changes these two registers in every call.
-        (registers.rcx, registers.r11) = (current.rcx, current.r11);
-        (registers.orig_rax, registers.rax) = (NO_CALL, current.rax);
+        let mut result = current.result();
+        registers.copy_result(&current);
 
         match after {
             After::Interrupted if takes_signal => {
                 thread.resumes = call.again.map(|until| (call.number, call.at, until));
-                (registers.orig_rax, registers.rax) = (call.number, interrupted(&call) as u64);
+                registers.set_interrupted(call.number, interrupted(&call));
             }
             // Another thread has taken the signal, so the call is made again.
-            After::Interrupted => make_anew(&mut registers, call.number),
+            After::Interrupted => registers.restart_call(call.number),
             After::Retry if result == -(Errno::EAGAIN as i64) && takes_signal => {
-                (registers.orig_rax, registers.rax) = (call.number, RESTARTS as u64);
+                registers.set_interrupted(call.number, RESTARTS);
             }
             // The thread goes straight back to its call and pauses there, where a signal can interrupt it.
             After::Retry if result == -(Errno::EAGAIN as i64) => {
                 thread.found_locked = true;
-                make_anew(&mut registers, call.number);
+                registers.restart_call(call.number);
                 self.set_registers(id, &registers);
                 return self.go(id, Until::NextStop);
             }
@@ -249,12 +246,12 @@ impl Supervisor {
                 result = self
                     .take_over(&call, *arrival)
                     .unwrap_or_else(|error| -(error as i64));
-                registers.rax = result as u64;
+                registers.set_result(result);
             }
             After::Sync(sync) if result > 0 => {
                 if let Err(error) = self.sync_late(&sync) {
                     result = -(error as i64);
-                    registers.rax = result as u64;
+                    registers.set_result(result);
                 }
             }
             // A name that remains is overwritten by the next text.
@@ -295,7 +292,7 @@ impl Supervisor {
             } => {
                 for (index, object) in ends.into_iter().enumerate() {
                     let at = address + 4 * index as u64;
-                    let number = super::memory::read_u32(call.thread, at).unwrap_or(0);
+                    let number = crate::memory::read_u32(call.thread, at).unwrap_or(0);
                     let descriptor = super::Descriptor {
                         object,
                         closes_on_exec,
@@ -319,9 +316,9 @@ impl Supervisor {
         }
     }
 
-    pub(super) fn set_registers(&mut self, thread: i32, registers: &user_regs_struct) {
+    pub(super) fn set_registers(&mut self, thread: i32, registers: &Registers) {
         // This fails if the thread was killed in the meantime, and then does not matter.
-        let _ = ptrace::setregs(Pid::from_raw(thread), *registers);
+        let _ = registers.write(thread);
     }
 
     /// Adds a call to the run's digest and to its trace.

@@ -8,12 +8,9 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use nix::sys::ptrace;
-use nix::unistd::Pid;
-
-use super::registers::NO_CALL;
 use super::{Awaited, Stopped, Supervisor, Thread, Wait};
 use crate::FOLDER;
+use crate::arch::{NO_CALL, Registers};
 use crate::draw::{Domain, Draws};
 use crate::folder::NOTE_FILE;
 use crate::kernel::{NEVER, Time};
@@ -101,7 +98,7 @@ impl Supervisor {
             Stopped::AtCall(..) => true,
             Stopped::InCode => {
                 thread.signal == 0
-                    && ptrace::getregs(Pid::from_raw(*id)).is_ok_and(|it| it.orig_rax == NO_CALL)
+                    && Registers::read(*id).is_ok_and(|it| it.call_number() == NO_CALL)
             }
             Stopped::InKernel(..) => false,
         };

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use nix::libc;
 
-use super::{Supervisor, memory, start};
+use super::{Supervisor, start};
 use crate::calls::Call;
+use crate::memory;
 use crate::{Difference, FIRST_DIFFERENCE, FOLDER, World};
 
 #[derive(Debug)]

@@ -13,11 +13,12 @@ use std::process::Command;
 
 use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
-use seccompiler::{SeccompAction, SeccompFilter, TargetArch};
+use seccompiler::{SeccompAction, SeccompFilter};
 
 use super::mounts::{self, NAME, path_of};
 use super::taps::Taps;
 use super::{Supervisor, system};
+use crate::arch::SECCOMP_ARCH;
 use crate::calls::{Call, errno, users};
 use crate::containers::{ContainerOrder, Identity, Mount};
 use crate::draw::{Digest, Domain, Draws};
@@ -41,7 +42,7 @@ pub(crate) struct Containers {
 pub(crate) fn confine(command: &mut Command, root: &Path, directory: &Path) -> io::Result<()> {
     let rules = users::CALLS.iter().map(|call| (*call, Vec::new()));
     let (others, meant) = (SeccompAction::Allow, SeccompAction::Trace(0));
-    let filter = SeccompFilter::new(rules.collect(), others, meant, TargetArch::x86_64);
+    let filter = SeccompFilter::new(rules.collect(), others, meant, SECCOMP_ARCH);
     let filter = filter.and_then(TryInto::try_into);
 
     let [root, directory] = [root, directory].map(|path| CString::new(path.as_os_str().as_bytes()));

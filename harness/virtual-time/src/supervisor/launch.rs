@@ -27,6 +27,7 @@ use super::disks::DiskServer;
 use super::link::{CLOCK, Link, MOUNT, NAMESPACE, Report, STDERR, STDOUT, TRACE, lost};
 use super::mounts::{self, NAME};
 use super::{Process, Supervisor, Thread, start, system, watchdog};
+use crate::arch::instructions;
 use crate::{Error, FOLDER, Outcome, REFUSED_CALLS, World};
 
 /// The user of the programs. It is an ordinary user, because some servers refuse to run as root.
@@ -273,8 +274,8 @@ impl Supervisor {
         let _ = system::interrupt_every(watchdog::TICK);
         // Programs may not use `rdtsc` and `cpuid`. If the supervisor might, Linux would write a control register at each
         // switch between them, which triples the cost of a stop in a virtual machine. So it has no real clock from here on.
-        let _ = system::forbid_time_stamps();
-        let ending = system::with_cpuid(false, || self.run())?;
+        let _ = instructions::forbid_time_stamps();
+        let ending = instructions::with_cpuid(false, || self.run())?;
 
         // These files are only diagnostics, and the world's folder may be full.
         if !self.refused.is_empty() {

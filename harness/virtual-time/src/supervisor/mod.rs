@@ -15,13 +15,11 @@ mod exec;
 mod journal;
 mod launch;
 mod link;
-pub(crate) mod memory;
 mod monitor;
 pub(crate) mod mounts;
 mod nodes;
 mod output;
 mod process;
-mod registers;
 mod shortcuts;
 mod signals;
 mod snapshot;
@@ -49,15 +47,12 @@ pub(crate) use start::program as program_name;
 use clock_page::ClockPage;
 use disks::DiskServer;
 
+use crate::arch::instructions::Processor;
 use crate::calls::Inotify;
-use crate::calls::instructions::Processor;
 use crate::calls::status::FileStatus;
 use crate::draw::{Digest, Domain, Draws};
 use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
 use crate::{Ending, World};
-
-/// How long each call takes. Computing takes no time.
-pub(crate) const CALL: Time = 1000;
 
 /// How much time passes if a thread yields and no other thread can run.
 const VAIN_YIELD: Time = 20_000;

@@ -8,10 +8,12 @@ use std::fs;
 
 use nix::libc;
 
+use super::Supervisor;
 use super::system::{self, Status, Until};
-use super::{CALL, Supervisor, memory};
 use crate::calls::{Buffers, Call};
 use crate::journal::Kind;
+use crate::kernel::CALL;
+use crate::memory;
 
 /// After this many lines in one turn, a line counts as a call, so that a loop which only logs lets others run.
 const FREE_LINES: u32 = 1000;

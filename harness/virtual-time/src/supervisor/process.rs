@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use nix::libc::user_regs_struct;
-
 use super::nodes::LateSync;
+use crate::arch::Registers;
 use crate::calls::{Arrival, Call, Refusal, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
@@ -53,9 +52,9 @@ pub(crate) enum Stopped {
     /// Between two instructions.
     InCode,
     /// Before a system call, which has to be answered.
-    AtCall(Call, Box<user_regs_struct>),
+    AtCall(Call, Box<Registers>),
     /// In a call that the kernel makes. The first field says what to do afterwards.
-    InKernel(After, Call, Box<user_regs_struct>),
+    InKernel(After, Call, Box<Registers>),
 }
 
 /// What the supervisor does after the kernel has made a call.

@@ -5,29 +5,13 @@
 //! the [clock page](super::clock_page) as an [`Offer`]. The instructions before Go's `syscall` are replaced by a call of
 //! code that takes each answer at most once. These are almost half of etcd's calls.
 
-use std::fs::File;
-use std::os::unix::fs::FileExt;
-
 use nix::libc;
 
-use super::clock_page::{Entry, OFFERED_MAX};
-use super::{Supervisor, memory};
+use super::Supervisor;
+use super::clock_page::{OFFERED_MAX, Offer};
+use crate::arch::injected;
 use crate::calls::Call;
 use crate::kernel::Kind;
-
-/// The instructions before `syscall` that are replaced, and the code that takes their place.
-const SITES: [(&[u8], Entry); 2] = [
-    // `Syscall6`: mov rdx, rdi; mov rsi, rcx; mov rdi, rbx
-    (
-        &[0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf],
-        Entry::GoCall,
-    ),
-    // `epollwait` up to Go 1.19: mov r8, 0; mov eax, 281
-    (
-        &[0x49, 0xc7, 0xc0, 0, 0, 0, 0, 0xb8, 0x19, 0x01, 0, 0],
-        Entry::GoPoll,
-    ),
-];
 
 /// The state of the shortcuts in one program.
 #[derive(Debug, Default)]
@@ -46,40 +30,6 @@ impl Shortcuts {
     }
 }
 
-/// The answers that a thread may take during its turn.
-#[derive(Debug, Default)]
-pub(super) struct Offer {
-    /// An epoll set that has no events.
-    pub(super) idle: Option<i32>,
-    /// A non-blocking socket, and all the bytes that it has.
-    pub(super) socket: Option<(i32, Vec<u8>)>,
-}
-
-/// Replaces the instructions before the `syscall` of a call, if they are Go's.
-fn patch(call: &Call) -> Option<()> {
-    let end = call.at - 2;
-    let before = memory::read(call.thread, end - 12, 12).ok()?;
-    let (site, entry) = SITES.into_iter().find(|(site, _)| before.ends_with(site))?;
-    // A program may lack the clock page.
-    memory::read(call.thread, entry.address(), 1).ok()?;
-
-    // nop; mov r11d, ADDRESS; call r11
-    let address = (entry.address() as u32).to_le_bytes();
-    let code = [
-        &[0x0f, 0x1f, 0x00, 0x41, 0xbb][..],
-        &address,
-        &[0x41, 0xff, 0xd3],
-    ]
-    .concat();
-    let memory = File::options()
-        .write(true)
-        .open(format!("/proc/{}/mem", call.thread))
-        .ok()?;
-    memory
-        .write_all_at(&code[code.len() - site.len()..], end - site.len() as u64)
-        .ok()
-}
-
 impl Supervisor {
     pub(super) fn is_go(&self, process: i32) -> bool {
         self.processes
@@ -96,7 +46,7 @@ impl Supervisor {
         let shortcuts = &mut self.processes.entry(call.process).or_default().shortcuts;
         if !shortcuts.seen.contains(&call.at) {
             shortcuts.seen.push(call.at);
-            shortcuts.is_patched |= patch(call).is_some();
+            shortcuts.is_patched |= injected::patch_go(call.thread, call.at).is_some();
         }
         if is_poll {
             shortcuts.polled = Some(call.int(0));

@@ -10,12 +10,14 @@ use nix::sys::ptrace::{self, Options};
 use nix::unistd::Pid;
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
-    SeccompRule, TargetArch,
+    SeccompRule,
 };
 
-use super::{clock_page, memory, system};
+use super::{clock_page, system};
 use crate::World;
+use crate::arch::{Registers, SECCOMP_ARCH};
 use crate::calls::table::{ROWS, Row};
+use crate::memory;
 use crate::nodes::sees_call_sites;
 
 /// Calls that need no answer. Threads stop at them only so that they can be held there.
@@ -56,12 +58,7 @@ fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
         let rows = ROWS.iter().filter(|(_, row)| is_meant(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
         let rules = rules.filter(|(number, _)| !stops.contains(number));
-        let filter = SeccompFilter::new(
-            rules.chain(more).collect(),
-            others,
-            meant,
-            TargetArch::x86_64,
-        );
+        let filter = SeccompFilter::new(rules.chain(more).collect(), others, meant, SECCOMP_ARCH);
         filter.and_then(TryInto::try_into).map_err(io::Error::other)
     };
 
@@ -98,9 +95,9 @@ const IGNORED: u64 = 1;
 /// Prepares what a new program finds on its stack: random bytes, and the functions by which it reads the clock. Returns
 /// its stack pointer.
 pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<u64> {
-    let registers = ptrace::getregs(Pid::from_raw(id))?;
+    let stack = Registers::read(id)?.stack_pointer();
     // The stack has the number of arguments, the arguments and the environment, and a zero after each list.
-    let mut at = registers.rsp + 8 * (memory::read_u64(id, registers.rsp)? + 2);
+    let mut at = stack + 8 * (memory::read_u64(id, stack)? + 2);
     while memory::read_u64(id, at)? != 0 {
         at += 8;
     }
@@ -123,7 +120,7 @@ pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<u64> {
         // Without these functions, programs read the clock by system calls.
         memory::write_words(id, entry, &[IGNORED])?;
     }
-    Ok(registers.rsp)
+    Ok(stack)
 }
 
 /// Returns the files that are mapped into a new program: the program itself, and the loader of its libraries.

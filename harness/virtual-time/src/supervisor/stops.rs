@@ -6,12 +6,13 @@ use nix::libc;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
-use super::registers::arguments;
 use super::signals::SignalSets;
 use super::system::{self, Status, Until};
-use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, memory, start};
-use crate::calls::{Call, bit, instructions};
+use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, start};
+use crate::arch::{Registers, instructions};
+use crate::calls::{Call, bit};
 use crate::kernel::{Waiter, Word};
+use crate::memory;
 
 impl Supervisor {
     /// Waits until the running thread stops for another reason than to log, and records why.
@@ -66,21 +67,21 @@ impl Supervisor {
     }
 
     /// Returns the call at which a thread has stopped.
-    fn call_of(&self, id: i32) -> Option<(Call, Box<libc::user_regs_struct>)> {
-        let registers = ptrace::getregs(Pid::from_raw(id)).ok()?;
+    fn call_of(&self, id: i32) -> Option<(Call, Box<Registers>)> {
+        let registers = Registers::read(id).ok()?;
         let call = Call {
             thread: id,
             process: self.threads.get(&id)?.process,
-            number: registers.orig_rax,
-            arguments: arguments(&registers),
-            at: registers.rip,
-            stack: registers.rsp,
+            number: registers.call_number(),
+            arguments: registers.arguments(),
+            at: registers.program_counter(),
+            stack: registers.stack_pointer(),
             again: None,
         };
         Some((call, Box::new(registers)))
     }
 
-    fn called(&mut self, call: Call, registers: Box<libc::user_regs_struct>) {
+    fn called(&mut self, call: Call, registers: Box<Registers>) {
         self.end_turn();
         self.processes.entry(call.process).or_default().calls += 1;
         if let Some(thread) = self.threads.get_mut(&call.thread) {
@@ -94,7 +95,7 @@ impl Supervisor {
         self.debug_signal(id, signal);
         self.digest.add(signal as u64);
         if let Some(trace) = &mut self.trace {
-            let at = ptrace::getregs(Pid::from_raw(id)).map_or(0, |registers| registers.rip);
+            let at = Registers::read(id).map_or(0, |registers| registers.program_counter());
             let _ = writeln!(trace, "{} {id} signal {signal} at {at:x}", self.kernel.now);
         }
         if let Some(thread) = self.threads.get_mut(&id) {
@@ -108,11 +109,10 @@ impl Supervisor {
 
     /// Executes `cpuid` for a thread that has stopped at it. Returns whether it had.
     pub(super) fn identifies_processor(&mut self, id: i32) -> bool {
-        let Ok(mut registers) = ptrace::getregs(Pid::from_raw(id)) else {
+        let Ok(mut registers) = Registers::read(id) else {
             return false;
         };
-        let code = memory::read(id, registers.rip, 2).unwrap_or_default();
-        let is_executed = self.processor.identify(&code, &mut registers);
+        let is_executed = self.processor.identify(id, &mut registers);
         if is_executed {
             self.set_registers(id, &registers);
         }
@@ -122,12 +122,11 @@ impl Supervisor {
     /// Handles a thread that stopped because it read the processor's time stamp counter. Returns whether that was the
     /// reason.
     fn reads_time_stamp(&mut self, id: i32) -> bool {
-        let Ok(mut registers) = ptrace::getregs(Pid::from_raw(id)) else {
+        let Ok(mut registers) = Registers::read(id) else {
             return false;
         };
-        let code = memory::read(id, registers.rip, 3).unwrap_or_default();
         let mut now = self.kernel.now;
-        let is_read = instructions::read_counter(&code, &mut registers, &mut now);
+        let is_read = instructions::read_counter(id, &mut registers, &mut now);
         if !self.watches(id) {
             self.kernel.now = now;
         }
@@ -140,19 +139,18 @@ impl Supervisor {
     /// Records the new thread or process of a `clone` or `fork`.
     fn has_child(&mut self, id: i32, event: i32) {
         let pid = Pid::from_raw(id);
-        let (Ok(child), Ok(registers)) = (ptrace::getevent(pid), ptrace::getregs(pid)) else {
+        let (Ok(child), Ok(registers)) = (ptrace::getevent(pid), Registers::read(id)) else {
             return;
         };
         let child = child as i32;
         // The child stops before its first instruction.
         let _ = system::wait_for(child);
-        let (flags, clears) = match registers.orig_rax as i64 {
-            libc::SYS_clone => (registers.rdi, registers.r10),
-            libc::SYS_clone3 => {
-                let words = memory::read_words(id, registers.rdi, 3).unwrap_or_else(|_| vec![0; 3]);
+        let (flags, clears) = match (registers.call_number() as i64, registers.arguments()) {
+            (libc::SYS_clone3, [arguments, ..]) => {
+                let words = memory::read_words(id, arguments, 3).unwrap_or_else(|_| vec![0; 3]);
                 (words[0], words[2])
             }
-            _ => (0, 0),
+            _ => registers.clone_arguments().unwrap_or_default(),
         };
         let has = |flag: i32| flags & flag as u64 != 0;
         let clears = if has(libc::CLONE_CHILD_CLEARTID) {
@@ -225,7 +223,7 @@ impl Supervisor {
     fn exits(&mut self, id: i32) {
         let pid = Pid::from_raw(id);
         let status = ptrace::getevent(pid).unwrap_or(0) as i32;
-        let call = ptrace::getregs(pid).map_or(0, |registers| registers.orig_rax as i64);
+        let call = Registers::read(id).map_or(0, |registers| registers.call_number() as i64);
         let Some(process) = self.threads.get(&id).map(|thread| thread.process) else {
             return;
         };

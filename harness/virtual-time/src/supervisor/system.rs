@@ -1,8 +1,8 @@
 //! All calls of Linux that need `unsafe`: to fork, to prepare a child, to trace it, to make mounts read-only, to
 //! watch files, and to exchange files with another process.
 //!
-//! Each function explains why its call is sound. The only other `unsafe` code is in the clock page, and in the calls for
-//! snapshots.
+//! Each function explains why its call is sound. The only other `unsafe` code is in `arch`, in the clock page, and in the
+//! calls for snapshots.
 
 #![expect(
     unsafe_code,
@@ -32,6 +32,7 @@ use rustix::thread::{
 };
 use seccompiler::BpfProgram;
 
+use crate::arch::instructions::forbid_time_stamps;
 use crate::kernel::Alarm;
 
 /// Forks a process that has a single thread.
@@ -120,13 +121,6 @@ pub(super) fn reset_signals() {
         // SAFETY: neither action runs any code. The call fails for signals that cannot be handled.
         unsafe { libc::signal(signal, action) };
     }
-}
-
-/// Makes `rdtsc` raise SIGSEGV in this process and its children.
-pub(super) fn forbid_time_stamps() -> io::Result<()> {
-    // SAFETY: the call takes only a number and no memory.
-    let result = unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV, 0, 0, 0) };
-    checked(result.into()).map(drop)
 }
 
 /// How far a thread continues.
@@ -235,26 +229,6 @@ pub(super) fn wait_for(thread: i32) -> io::Result<Status> {
             stopped => return stopped,
         }
     }
-}
-
-/// The `arch_prctl` that allows `cpuid`, or makes it raise SIGSEGV.
-pub(super) const ARCH_SET_CPUID: u64 = 0x1012;
-const ARCH_GET_CPUID: u64 = 0x1011;
-
-/// Runs a function with `cpuid` allowed or forbidden in this thread. Does nothing more if the processor cannot forbid it.
-pub(crate) fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {
-    // std and the crates that use it ask once which instructions exist, and remember the answer.
-    let _ = std::hint::black_box(is_x86_feature_detected!("avx2"));
-    // SAFETY: both requests take a number and no address, and only change whether an instruction traps.
-    let control = |request: u64, value: bool| unsafe {
-        libc::syscall(libc::SYS_arch_prctl, request, u64::from(value))
-    };
-
-    let was_allowed = control(ARCH_GET_CPUID, false) != 0;
-    control(ARCH_SET_CPUID, is_allowed);
-    let result = work();
-    control(ARCH_SET_CPUID, was_allowed);
-    result
 }
 
 /// Waits until a thread stops, or until the watchdog's alarm interrupts the wait.

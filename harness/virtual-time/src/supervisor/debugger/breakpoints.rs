@@ -3,26 +3,13 @@
 //! They are in place only while one of its threads runs. So the supervisor, which reads code to decide about the run,
 //! never sees them, and neither does a child process.
 
-use std::ffi::{c_long, c_void};
 use std::fs::File;
 use std::io;
-use std::mem::offset_of;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
-use nix::libc;
-use nix::sys::ptrace;
-use nix::unistd::Pid;
-
-const INT3: u8 = 0xcc;
-
-/// The number of debug registers for addresses, the one that says which has fired, and the one that enables them.
-const SLOTS: usize = 4;
-const STATUS: usize = 6;
-const CONTROL: usize = 7;
-
-/// The bits of the control register for writes to eight bytes.
-const WRITES_TO_WORD: u64 = 0b1001;
+use crate::arch::BREAKPOINT;
+use crate::arch::debug_registers::{SLOTS, Watchpoints};
 
 #[derive(Debug)]
 pub(super) struct Breakpoints {
@@ -32,31 +19,13 @@ pub(super) struct Breakpoints {
     /// The addresses that are watched, with their last values.
     watched: Vec<(u64, Vec<u8>)>,
     /// The bytes that breakpoints have replaced.
-    replaced: Vec<(u64, u8)>,
-    /// The thread that watches, its control register without that, and a bit for each debug register that it uses.
-    watching: Option<(i32, u64, u64)>,
+    replaced: Vec<(u64, [u8; BREAKPOINT.len()])>,
+    watching: Option<Watchpoints>,
 }
 
 pub(super) fn open_memory(thread: i32) -> io::Result<File> {
     let path = format!("/proc/{thread}/mem");
     File::options().read(true).write(true).open(path)
-}
-
-fn debug_register(index: usize) -> *mut c_void {
-    (offset_of!(libc::user, u_debugreg) + 8 * index) as *mut c_void
-}
-
-fn read_register(thread: i32, index: usize) -> u64 {
-    ptrace::read_user(Pid::from_raw(thread), debug_register(index)).unwrap_or(0) as u64
-}
-
-/// Writes a debug register. Without one, a change is noticed at the end of the thread's turn.
-fn write_register(thread: i32, index: usize, value: u64) {
-    let _ = ptrace::write_user(
-        Pid::from_raw(thread),
-        debug_register(index),
-        value as c_long,
-    );
 }
 
 /// Returns the numbers of the words of memory that a watchpoint touches.
@@ -115,45 +84,35 @@ impl Breakpoints {
 
     /// Returns whether a thread's last debug exception came from a watchpoint.
     pub(super) fn has_fired(&self) -> bool {
-        let watching = self.watching;
-        watching.is_some_and(|(thread, _, slots)| read_register(thread, STATUS) & slots != 0)
+        self.watching.is_some_and(Watchpoints::has_fired)
     }
 
     /// Puts them in place for a thread that is about to run.
     pub(super) fn insert(&mut self, thread: i32) {
         self.lift();
         for address in &self.addresses {
-            let mut byte = [0];
-            if self.memory.read_exact_at(&mut byte, *address).is_ok()
-                && self.memory.write_all_at(&[INT3], *address).is_ok()
+            let mut code = [0; BREAKPOINT.len()];
+            if self.memory.read_exact_at(&mut code, *address).is_ok()
+                && self.memory.write_all_at(&BREAKPOINT, *address).is_ok()
             {
-                self.replaced.push((*address, byte[0]));
+                self.replaced.push((*address, code));
             }
         }
         if self.watched.is_empty() {
             return;
         }
 
-        // Pre-emption may be using some of the registers.
-        let before = read_register(thread, CONTROL);
-        let free = (0..SLOTS).filter(|slot| before >> (2 * slot) & 3 == 0);
-        let (mut control, mut slots) = (before, 0);
-        for (slot, word) in free.zip(self.watched.iter().flat_map(words)) {
-            write_register(thread, slot, 8 * word);
-            control |= 1 << (2 * slot) | WRITES_TO_WORD << (16 + 4 * slot);
-            slots |= 1 << slot;
-        }
-        write_register(thread, CONTROL, control);
-        self.watching = Some((thread, before, slots));
+        let addresses = self.watched.iter().flat_map(words).map(|word| 8 * word);
+        self.watching = Some(Watchpoints::insert(thread, addresses));
     }
 
     /// Restores the bytes that breakpoints have replaced, in the process or in a copy of it.
     pub(super) fn restore_code(&self, memory: &File) {
         for (address, original) in &self.replaced {
-            let mut byte = [0];
+            let mut code = [0; BREAKPOINT.len()];
             // The memory may have been unmapped or overwritten since.
-            if memory.read_exact_at(&mut byte, *address).is_ok() && byte == [INT3] {
-                let _ = memory.write_all_at(&[*original], *address);
+            if memory.read_exact_at(&mut code, *address).is_ok() && code == BREAKPOINT {
+                let _ = memory.write_all_at(original, *address);
             }
         }
     }
@@ -162,8 +121,8 @@ impl Breakpoints {
     pub(super) fn lift(&mut self) {
         self.restore_code(&self.memory);
         self.replaced.clear();
-        if let Some((thread, control, _)) = self.watching.take() {
-            write_register(thread, CONTROL, control);
+        if let Some(watchpoints) = self.watching.take() {
+            watchpoints.remove();
         }
     }
 }

@@ -14,6 +14,7 @@ use super::breakpoints::{Breakpoints, open_memory};
 use super::gdb::Session;
 use super::moment::root_and_program;
 use super::packets::hex;
+use crate::arch::{BREAKPOINT, Registers};
 use crate::calls::bit;
 use crate::inspection::Notice;
 use crate::supervisor::Supervisor;
@@ -104,15 +105,21 @@ impl Session {
     fn reason_for(&mut self, thread: i32, signal: i32) -> Option<Option<String>> {
         let pid = Pid::from_raw(thread);
         let code = ptrace::getsiginfo(pid).ok()?.si_code;
-        let mut registers = ptrace::getregs(pid).ok()?;
+        let mut registers = Registers::read(thread).ok()?;
 
         // A function that gdb calls returns to a breakpoint on the stack, which is not executable.
         if signal == libc::SIGSEGV || code == libc::SI_KERNEL {
-            registers.rip = registers.rip.wrapping_sub((signal == libc::SIGTRAP).into());
-            if !self.breakpoints.contains(registers.rip) {
+            let executed = if signal == libc::SIGTRAP {
+                BREAKPOINT.len()
+            } else {
+                0
+            };
+            let address = registers.program_counter().wrapping_sub(executed as u64);
+            if !self.breakpoints.contains(address) {
                 return None;
             }
-            ptrace::setregs(pid, registers).ok()?;
+            registers.set_program_counter(address);
+            registers.write(thread).ok()?;
             return Some(Some("swbreak:;".to_owned()));
         }
 

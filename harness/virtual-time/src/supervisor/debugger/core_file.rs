@@ -10,11 +10,12 @@ use std::path::Path;
 
 use super::breakpoints::open_memory;
 use super::moment::root_and_program;
-use super::registers::Registers;
+use crate::arch::register_file::RegisterFile;
+use crate::arch::{ELF_MACHINE, PAGE_SIZE};
 use crate::supervisor::program_name;
 use crate::supervisor::snapshot::MapsLine;
 
-const PAGE: u64 = 4096;
+const PAGE: u64 = PAGE_SIZE as u64;
 const CHUNK: usize = 1 << 16;
 
 /// The sizes of the file's header, and of a segment's.
@@ -75,7 +76,7 @@ fn notes(
 ) -> io::Result<Vec<u8>> {
     let mut notes = Vec::new();
     for thread in threads {
-        let mut registers = Registers::of(*thread).ok_or(io::ErrorKind::NotFound)?;
+        let mut registers = RegisterFile::read(*thread).ok_or(io::ErrorKind::NotFound)?;
         let mut status = [0; 336];
         status[12..14].copy_from_slice(&(signal as u16).to_le_bytes());
         status[32..36].copy_from_slice(&thread.to_le_bytes());
@@ -117,8 +118,9 @@ fn notes(
 }
 
 fn file_header(segments: u16) -> Vec<u8> {
-    // 64 bits, little-endian, version 1. Then: a core file, for x86-64, version 1.
-    let mut header = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x04\0\x3e\0\x01\0\0\0".to_vec();
+    // 64 bits, little-endian, version 1. Then: a core file, its machine, version 1.
+    let mut header = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x04\0".to_vec();
+    header.extend([ELF_MACHINE, 1, 0].map(u16::to_le_bytes).concat());
     header.extend([0, HEADER.into(), 0].map(u64::to_le_bytes).concat());
     let sizes = [0, 0, HEADER, SEGMENT_HEADER, segments, 0, 0, 0];
     header.extend(sizes.map(u16::to_le_bytes).concat());

@@ -21,7 +21,7 @@ use super::breakpoints::Breakpoints;
 use super::files::OpenFiles;
 use super::moment::{root_and_program, signal_name};
 use super::packets::{Connection, PACKET_MAX, from_hex, hex, numbers};
-use super::registers::{self, Registers};
+use crate::arch::register_file::{self, RegisterFile};
 use crate::supervisor::{Awaited, Stopped, Supervisor, program_name};
 
 const FEATURES: &str = "QStartNoAckMode+;multiprocess+;swbreak+;exec-events+;vContSupported+;qXfer:features:read+;\
@@ -180,10 +180,12 @@ impl Session {
                 ok(())
             }
             "T" => thread_in(rest).filter(is_own).map(drop).map(ok)?,
-            "g" => hex(&Registers::of(self.thread)?.gdb_bytes()),
+            "g" => hex(&RegisterFile::read(self.thread)?.gdb_bytes()),
             // The supervisor would overwrite the registers of a thread whose call it has yet to answer.
             "G" if matches!(world.threads.get(&self.thread)?.stopped, Stopped::InCode) => {
-                ok(Registers::of(self.thread)?.set(&from_hex(rest)?).ok()?)
+                ok(RegisterFile::read(self.thread)?
+                    .set(&from_hex(rest)?)
+                    .ok()?)
             }
             "G" => return None,
             "m" => {
@@ -236,7 +238,7 @@ impl Session {
     /// Answers a request for a part of a document, such as `auxv:read::0,1000`.
     fn transfer(&self, world: &Supervisor, request: &str) -> Option<Vec<u8>> {
         let document = match request.split(':').next()? {
-            "features" => registers::description().into_bytes(),
+            "features" => register_file::description().into_bytes(),
             "auxv" => fs::read(format!("/proc/{}/auxv", self.thread)).ok()?,
             "exec-file" => root_and_program(self.thread)
                 .1

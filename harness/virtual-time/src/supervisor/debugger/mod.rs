@@ -9,7 +9,7 @@
 //! | `moment` | notices that the moment has come, and chooses a process |
 //! | `gdb` | answers gdb's requests, which `packets` frames |
 //! | `control` | runs the world for gdb until there is a reason to stop |
-//! | `breakpoints`, `registers`, `files` | what gdb reads and changes |
+//! | `breakpoints`, `files` | what gdb reads and changes |
 //! | `core_file` | writes a core file |
 //! | `command` | runs a command in the world |
 
@@ -21,7 +21,6 @@ mod files;
 mod gdb;
 mod moment;
 mod packets;
-mod registers;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

@@ -13,8 +13,9 @@ use super::{Debugger, core_file};
 use crate::calls::{Call, bit};
 use crate::hosts::{Host, NOWHERE};
 use crate::inspection::{At, CODE, Notice, Target};
+use crate::kernel::CALL;
 use crate::supervisor::signals::SignalSets;
-use crate::supervisor::{CALL, Stopped, Supervisor, mounts, program_name};
+use crate::supervisor::{Stopped, Supervisor, mounts, program_name};
 
 /// The signals by which a program fails.
 const FAULTS: [i32; 5] = [

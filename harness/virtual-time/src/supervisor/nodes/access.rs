@@ -11,8 +11,9 @@ use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
 use crate::calls::{Buffers, Call, aio, seen_by};
+use crate::memory;
 use crate::nodes::SyncScope;
-use crate::supervisor::{Supervisor, memory, system};
+use crate::supervisor::{Supervisor, system};
 
 /// `RWF_DSYNC` and `RWF_SYNC`.
 pub(crate) const DURABLE: u64 = 0x6;

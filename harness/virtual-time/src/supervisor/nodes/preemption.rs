@@ -8,31 +8,21 @@
 //! The breakpoints are in the processor's debug registers. So the program's code does not change, and a number that only
 //! looks like a return address does no harm.
 
-use std::ffi::{c_long, c_void};
-use std::mem::offset_of;
-
-use iced_x86::{Decoder, DecoderOptions, FlowControl};
 use nix::libc;
-use nix::sys::ptrace;
-use nix::unistd::Pid;
 
 use super::MICROSECOND;
 use crate::World;
+use crate::arch::debug_registers::{self, SLOTS};
+use crate::arch::{Registers, decode};
 use crate::calls::{Call, bit};
 use crate::hosts::Host;
+use crate::memory;
 use crate::nodes::Timing;
-use crate::supervisor::{Supervisor, memory, system};
-
-/// The number of debug registers for addresses, and the register that enables them.
-const REGISTERS: usize = 4;
-const CONTROL: usize = 7;
+use crate::supervisor::{Supervisor, system};
 
 /// The number of words on each side of the stack pointer in which return addresses are looked for.
 const STACK_WORDS: usize = 128;
 const TRIES: u64 = 48;
-
-/// The highest address of a program.
-const ADDRESS_MAX: u64 = 1 << 47;
 
 /// Breakpoints are removed after this many calls, because they make each switch of threads slower.
 const CALLS_ARMED: u64 = 8;
@@ -47,7 +37,7 @@ struct Armed {
     /// The number of the call at which they were set.
     since: u64,
     /// For each register, its address, or 0.
-    addresses: [u64; REGISTERS],
+    addresses: [u64; SLOTS],
 }
 
 /// Returns the timing before any is ordered. If no program watches, every fourth seed pre-empts all threads.
@@ -60,32 +50,6 @@ pub(super) fn timing_without_nodes(world: &World) -> Timing {
     }
 }
 
-impl Armed {
-    /// Writes the breakpoints to the thread's registers. If the machine has none, the thread is not pre-empted.
-    fn set(&self) {
-        let write = |register: usize, value: u64| {
-            let offset = offset_of!(libc::user, u_debugreg) + 8 * register;
-            let _ = ptrace::write_user(
-                Pid::from_raw(self.thread),
-                offset as *mut c_void,
-                value as c_long,
-            );
-        };
-
-        let mut enabled = 0;
-        for (register, address) in self
-            .addresses
-            .into_iter()
-            .enumerate()
-            .filter(|it| it.1 != 0)
-        {
-            write(register, address);
-            enabled |= 1 << (2 * register);
-        }
-        write(CONTROL, enabled);
-    }
-}
-
 impl Supervisor {
     /// Removes a thread's old breakpoints, and sets new ones if the seed says so.
     pub(super) fn set_breakpoints(&mut self, call: &Call, number: u64, host: Host) {
@@ -94,9 +58,8 @@ impl Supervisor {
             if number < armed[index].since + CALLS_ARMED {
                 return;
             }
-            let mut old = armed.swap_remove(index);
-            old.addresses = [0; REGISTERS];
-            old.set();
+            armed.swap_remove(index);
+            debug_registers::set_breakpoints(id, [0; SLOTS]);
         }
 
         let (every, draws) = (self.nodes.timing.preemption_every, self.nodes.draws);
@@ -126,7 +89,7 @@ impl Supervisor {
             since: number,
             addresses,
         };
-        armed.set();
+        debug_registers::set_breakpoints(id, armed.addresses);
         self.nodes
             .preemption
             .0
@@ -135,59 +98,27 @@ impl Supervisor {
     }
 
     /// Returns addresses of instructions soon after return addresses on a thread's stack.
-    fn draw_addresses(&mut self, id: i32, key: u64) -> Option<[u64; REGISTERS]> {
-        let top = ptrace::getregs(Pid::from_raw(id)).ok()?.rsp;
+    fn draw_addresses(&mut self, id: i32, key: u64) -> Option<[u64; SLOTS]> {
+        let top = Registers::read(id).ok()?.stack_pointer();
         let start = top.checked_sub(8 * STACK_WORDS as u64)?;
         let stack = memory::read_some(id, start, 16 * STACK_WORDS).ok()?;
         let (words, draws) = (stack.as_chunks::<8>().0, self.nodes.draws);
 
-        let (mut addresses, mut count) = ([0; REGISTERS], 0);
+        let (mut addresses, mut count) = ([0; SLOTS], 0);
         for attempt in 0..TRIES {
             let word = words.get(draws.below(words.len() as u64, key, attempt) as usize)?;
             let address = u64::from_ne_bytes(*word);
             // Few steps are as likely as many.
             let most = 2 << draws.below(6, key, TRIES + attempt);
-            if count < REGISTERS
-                && self.follows_call(id, address)
-                && let Some(address) = self.walk(id, address, draws.below(most, !key, attempt))
+            if count < SLOTS
+                && decode::follows_call(id, address)
+                && let Some(address) = decode::walk(id, address, draws.below(most, !key, attempt))
             {
                 addresses[count] = address;
                 count += 1;
             }
         }
         Some(addresses)
-    }
-
-    /// Returns whether the bytes before an address look like a `call`.
-    fn follows_call(&mut self, id: i32, address: u64) -> bool {
-        let is_plausible = (1 << 20..ADDRESS_MAX).contains(&address);
-        let code = is_plausible.then(|| memory::read_some(id, address - 6, 6).unwrap_or_default());
-        let is_indirect = |byte: u8| byte >> 3 & 7 == 2;
-        match code.as_deref() {
-            Some([_, 0xe8, _, _, _, _]) => true,
-            Some(code @ [_, _, _, _, _, _]) => [0, 3, 4]
-                .iter()
-                .any(|at| code[*at] == 0xff && is_indirect(code[at + 1])),
-            _ => false,
-        }
-    }
-
-    /// Returns the address of the instruction so many steps after another, through jumps and into calls.
-    fn walk(&mut self, id: i32, mut address: u64, steps: u64) -> Option<u64> {
-        for _ in 0..steps {
-            let code = memory::read_some(id, address, 15).unwrap_or_default();
-            let instruction = Decoder::with_ip(64, &code, address, DecoderOptions::NONE).decode();
-            address = match instruction.flow_control() {
-                FlowControl::UnconditionalBranch => instruction.near_branch_target(),
-                FlowControl::Call if instruction.is_call_near() => instruction.near_branch_target(),
-                FlowControl::Next
-                | FlowControl::ConditionalBranch
-                | FlowControl::Call
-                | FlowControl::IndirectCall => instruction.next_ip(),
-                _ => break,
-            };
-        }
-        (1 << 20..ADDRESS_MAX).contains(&address).then_some(address)
     }
 
     /// Holds a thread that has stopped at one of its breakpoints. Returns whether that is why it stopped.
@@ -202,11 +133,11 @@ impl Supervisor {
             return false;
         };
 
-        let at = ptrace::getregs(Pid::from_raw(id)).map_or(0, |registers| registers.rip);
+        let at = Registers::read(id).map_or(0, |registers| registers.program_counter());
         armed.addresses = armed
             .addresses
             .map(|address| if address == at { 0 } else { address });
-        armed.set();
+        debug_registers::set_breakpoints(id, armed.addresses);
 
         // Short delays are as likely as long ones.
         let (draws, longest) = (

@@ -8,9 +8,9 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
-use crate::supervisor::clock_page::{Entry, SCRATCH};
-use crate::supervisor::memory;
-use crate::supervisor::registers::NO_CALL;
+use crate::arch::{Registers, injected};
+use crate::memory;
+use crate::supervisor::clock_page::SCRATCH;
 use crate::supervisor::system::{self, Status, Until};
 
 /// The words of a call in the table: its number, its arguments and its result.
@@ -87,15 +87,16 @@ impl Batch {
 /// Lets a thread go through the table. Returns false if it has started a program or ended instead.
 fn run_table(thread: i32) -> io::Result<bool> {
     let pid = Pid::from_raw(thread);
-    let mut registers = ptrace::getregs(pid)?;
-    (registers.rip, registers.r12, registers.orig_rax) =
-        (Entry::Batch.address(), SCRATCH.start, NO_CALL);
-    ptrace::setregs(pid, registers)?;
+    let mut registers = Registers::read(thread)?;
+    injected::enter_batch(&mut registers, SCRATCH.start);
+    registers.write(thread)?;
 
     loop {
         system::resume(thread, Until::NextStop, 0)?;
         match system::wait_for(thread)? {
-            Status::Event(libc::PTRACE_EVENT_SECCOMP) if ptrace::getregs(pid)?.orig_rax == END => {
+            Status::Event(libc::PTRACE_EVENT_SECCOMP)
+                if Registers::read(thread)?.call_number() == END =>
+            {
                 return Ok(true);
             }
             Status::Event(libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK) => {

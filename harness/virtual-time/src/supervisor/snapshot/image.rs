@@ -5,8 +5,7 @@ use std::io;
 use std::path::Path;
 use std::process::Command;
 
-use nix::libc::{self, user_regs_struct};
-use nix::sys::ptrace;
+use nix::libc;
 use nix::unistd::{Pid, getsid};
 use syscalls::Sysno;
 
@@ -15,8 +14,9 @@ use super::files::{Descriptor, Files, Opened, restore_descriptors};
 use super::linux::{self, SignalInformation};
 use super::mappings::Memory;
 use super::{LAST_ID, unsupported};
-use crate::supervisor::registers::NO_CALL;
-use crate::supervisor::{memory, start, system};
+use crate::arch::{NO_CALL, Registers, debug_registers};
+use crate::memory;
+use crate::supervisor::{start, system};
 
 /// The number of limits, such as `RLIMIT_NOFILE`.
 const RESOURCES: usize = 16;
@@ -63,22 +63,14 @@ struct Running {
 
 struct ThreadImage {
     id: i32,
-    registers: user_regs_struct,
+    registers: Registers,
     extended: Vec<u8>,
-    /// The values of the [`DEBUG_REGISTERS`].
-    breakpoints: Vec<i64>,
+    breakpoints: Vec<u64>,
     mask: u64,
     signals: Vec<SignalInformation>,
     /// Its stack for signals (3 words), its robust list (2), the address that is cleared at its end, the signal at its
     /// parent's end, and its name (2).
     words: Vec<u64>,
-}
-
-/// The addresses of hardware breakpoints, and the register that enables them.
-const DEBUG_REGISTERS: [usize; 5] = [0, 1, 2, 3, 7];
-
-fn debug_register(number: usize) -> ptrace::AddressType {
-    std::ptr::without_provenance_mut(std::mem::offset_of!(libc::user, u_debugreg) + 8 * number)
 }
 
 fn option(option: i32) -> u64 {
@@ -89,19 +81,13 @@ impl ThreadImage {
     fn save(id: i32) -> io::Result<Self> {
         let mut image = Self {
             id,
-            registers: ptrace::getregs(Pid::from_raw(id))?,
+            registers: Registers::read(id)?,
             extended: linux::extended_registers(id)?,
-            breakpoints: Vec::new(),
+            breakpoints: debug_registers::save(id)?,
             mask: system::signal_mask(id)?,
             signals: linux::queued_signals(id, false)?,
             words: Vec::new(),
         };
-        for number in DEBUG_REGISTERS {
-            image.breakpoints.push(ptrace::read_user(
-                Pid::from_raw(id),
-                debug_register(number),
-            )?);
-        }
         system::set_signal_mask(id, u64::MAX)?;
 
         let mut batch = Batch::default();
@@ -137,17 +123,11 @@ impl ThreadImage {
         batch.run(id)?;
 
         // The thread is stopped before a call, which these registers turn into its own.
-        ptrace::setregs(Pid::from_raw(id), self.registers)?;
-        if self.registers.orig_rax == NO_CALL {
+        self.registers.write(id)?;
+        if self.registers.call_number() == NO_CALL {
             finish_call(id)?;
         }
-        for (number, value) in DEBUG_REGISTERS
-            .into_iter()
-            .zip(&self.breakpoints)
-            .filter(|(_, value)| **value != 0)
-        {
-            ptrace::write_user(Pid::from_raw(id), debug_register(number), *value)?;
-        }
+        debug_registers::restore(id, &self.breakpoints)?;
         linux::set_extended_registers(id, &self.extended)?;
         system::set_signal_mask(id, self.mask)
     }
@@ -273,7 +253,7 @@ pub(super) fn create_children(
                 start::start(&mut Command::new(path), world)?
             }
             None if parent == 1 => continue,
-            _ => Batch::one(parent, Sysno::fork, &[])? as i32,
+            _ => Batch::one(parent, Sysno::clone, &[libc::SIGCHLD as u64])? as i32,
         };
         if created != id {
             return unsupported(format!("process {id} has become process {created}"));

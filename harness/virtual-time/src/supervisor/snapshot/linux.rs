@@ -9,10 +9,8 @@ use nix::libc;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use crate::arch::EXTENDED_REGISTERS;
 use crate::supervisor::system::{self, Until, checked};
-
-/// The set of registers that `xsave` stores: floating point, vectors and masks.
-const NT_X86_XSTATE: usize = 0x202;
 
 /// A `siginfo_t`, which begins with the signal's number.
 pub(super) type SignalInformation = [u8; 128];
@@ -24,7 +22,14 @@ pub(super) fn extended_registers(thread: i32) -> io::Result<Vec<u8>> {
         iov_len: bytes.len(),
     };
     // SAFETY: the call writes at most as many bytes as the vector has, and then their number.
-    checked(unsafe { libc::ptrace(libc::PTRACE_GETREGSET, thread, NT_X86_XSTATE, &raw mut room) })?;
+    checked(unsafe {
+        libc::ptrace(
+            libc::PTRACE_GETREGSET,
+            thread,
+            EXTENDED_REGISTERS,
+            &raw mut room,
+        )
+    })?;
     bytes.truncate(room.iov_len);
     Ok(bytes)
 }
@@ -35,8 +40,15 @@ pub(super) fn set_extended_registers(thread: i32, bytes: &[u8]) -> io::Result<()
         iov_len: bytes.len(),
     };
     // SAFETY: the call only reads the bytes.
-    checked(unsafe { libc::ptrace(libc::PTRACE_SETREGSET, thread, NT_X86_XSTATE, &raw mut room) })
-        .map(drop)
+    checked(unsafe {
+        libc::ptrace(
+            libc::PTRACE_SETREGSET,
+            thread,
+            EXTENDED_REGISTERS,
+            &raw mut room,
+        )
+    })
+    .map(drop)
 }
 
 /// Returns the signals that are queued for a thread or, if they are `shared`, for its process.

@@ -12,9 +12,10 @@ use super::batch::Batch;
 use super::files::{DELETED, Files, Opened, Source, Unnamed};
 use super::tree::Pieces;
 use super::{linux, unsupported};
-use crate::supervisor::{clock_page, memory};
+use crate::arch::{PAGE_SIZE, injected};
+use crate::memory;
 
-const PAGE: u64 = 4096;
+const PAGE: u64 = PAGE_SIZE as u64;
 /// The end of the addresses that programs use.
 const END: u64 = 0x7fff_ffff_f000;
 /// The most bytes that are read at once.
@@ -85,7 +86,7 @@ impl<'a> Line<'a> {
     }
 
     fn is_kept(&self) -> bool {
-        self.name.starts_with("[v") || self.range.start == clock_page::ADDRESS
+        self.name.starts_with("[v") || self.range.start == injected::ADDRESS
     }
 }
 

@@ -1,4 +1,4 @@
-//! The registers of a thread, in the layouts of gdb and of core files.
+//! All registers of a thread, in the layouts of gdb and of core files.
 
 use std::fmt::Write;
 
@@ -48,7 +48,7 @@ const STACK_AT: usize = 32;
 const VECTORS_AT: usize = 160;
 
 /// Returns the XML that tells gdb the order of the registers.
-pub(super) fn description() -> String {
+pub(crate) fn description() -> String {
     let mut xml =
         "<target><architecture>i386:x86-64</architecture><osabi>GNU/Linux</osabi>".to_owned();
     for rows in GDB.chunk_by(|one, next| one.0 == next.0) {
@@ -84,14 +84,14 @@ fn numbered(name: &str, prefix: &str) -> Option<usize> {
     name.strip_prefix(prefix)?.parse().ok()
 }
 
-pub(super) struct Registers {
+pub(crate) struct RegisterFile {
     thread: Pid,
     general: user_regs_struct,
     float: user_fpregs_struct,
 }
 
-impl Registers {
-    pub(super) fn of(thread: i32) -> Option<Self> {
+impl RegisterFile {
+    pub(crate) fn read(thread: i32) -> Option<Self> {
         let thread = Pid::from_raw(thread);
         // While a process exits, its other threads need a moment to reach their last stop.
         let general = (0..1000).find_map(|_| {
@@ -121,12 +121,12 @@ impl Registers {
     }
 
     /// Returns the general registers as a core file has them.
-    pub(super) fn general_bytes(&mut self) -> Vec<u8> {
+    pub(crate) fn general_bytes(&mut self) -> Vec<u8> {
         self.fields().map(|field| field.to_le_bytes()).concat()
     }
 
     /// Returns the other registers in the format of `fxsave`, which is that of a core file.
-    pub(super) fn float_bytes(&self) -> Vec<u8> {
+    pub(crate) fn float_bytes(&self) -> Vec<u8> {
         let it = &self.float;
         let mut bytes = [it.cwd, it.swd, it.ftw, it.fop]
             .map(u16::to_le_bytes)
@@ -140,7 +140,7 @@ impl Registers {
     }
 
     /// Returns all registers in the order of gdb.
-    pub(super) fn gdb_bytes(&mut self) -> Vec<u8> {
+    pub(crate) fn gdb_bytes(&mut self) -> Vec<u8> {
         let (general, saved, float) = (self.general_bytes(), self.float_bytes(), self.float);
         // `fxsave` has one bit for each x87 register, and gdb has two, which are set if it is empty.
         let empty = (0..8).filter(|index| float.ftw & 1 << index == 0);
@@ -175,7 +175,7 @@ impl Registers {
     }
 
     /// Gives the thread the general and the vector registers among these, which are in the order of gdb.
-    pub(super) fn set(mut self, mut bytes: &[u8]) -> Result<(), Errno> {
+    pub(crate) fn set(mut self, mut bytes: &[u8]) -> Result<(), Errno> {
         for (name, size) in in_gdb_order() {
             let value = bytes.split_off(..size).ok_or(Errno::EINVAL)?;
             if let Some(index) = general_index(name) {

@@ -1,0 +1,135 @@
+//! Instructions that tell a program about the machine without a system call: `rdtsc` and `cpuid`.
+//!
+//! For example, Go uses `rdtsc` as the seed of its random numbers, and MariaDB measures the counter's speed. The
+//! instruction is forbidden, so it raises SIGSEGV, and the supervisor executes it instead. The counter has two ticks
+//! per nanosecond. `cpuid` hides `rdrand` and `rdseed`, which cannot be forbidden, and the number of the processor.
+
+#![expect(unsafe_code, reason = "system calls without a safe interface")]
+
+use std::arch::x86_64::__cpuid_count;
+use std::collections::BTreeMap;
+use std::{fs, io};
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::Registers;
+use crate::kernel::{Time, UPTIME};
+use crate::memory;
+
+const CPUID: &[u8] = &[0x0f, 0xa2];
+const RDTSC: &[u8] = &[0x0f, 0x31];
+const RDTSCP: &[u8] = &[0x0f, 0x01, 0xf9];
+
+/// How long it takes to read the counter.
+const READING: Time = 50;
+
+/// If a thread has stopped at an instruction that reads the counter, executes it.
+pub(crate) fn read_counter(
+    thread: i32,
+    Registers(registers): &mut Registers,
+    now: &mut Time,
+) -> bool {
+    let code = memory::read(thread, registers.rip, RDTSCP.len()).unwrap_or_default();
+    let Some(instruction) = [RDTSC, RDTSCP]
+        .into_iter()
+        .find(|known| code.starts_with(known))
+    else {
+        return false;
+    };
+    *now += READING;
+    let ticks = (UPTIME + *now) * 2;
+    (registers.rax, registers.rdx) = (ticks & 0xffff_ffff, ticks >> 32);
+    if instruction == RDTSCP {
+        // The processor's number.
+        registers.rcx = 0;
+    }
+    registers.rip += instruction.len() as u64;
+    true
+}
+
+/// The answers of `cpuid` so far, by leaf and subleaf. The instruction is slow in a virtual machine.
+#[derive(Debug, Default)]
+pub(crate) struct Processor(BTreeMap<(u32, u32), [u32; 4]>);
+
+impl Processor {
+    /// If a thread has stopped at `cpuid`, executes it.
+    pub(crate) fn identify(&mut self, thread: i32, Registers(registers): &mut Registers) -> bool {
+        if memory::read(thread, registers.rip, CPUID.len()).as_deref() != Ok(CPUID) {
+            return false;
+        }
+        let (leaf, subleaf) = (registers.rax as u32, registers.rcx as u32);
+        let answer = self
+            .0
+            .entry((leaf, subleaf))
+            .or_insert_with(|| describe(leaf, subleaf));
+        [registers.rax, registers.rbx, registers.rcx, registers.rdx] = answer.map(u64::from);
+        registers.rip += CPUID.len() as u64;
+        true
+    }
+}
+
+fn describe(leaf: u32, subleaf: u32) -> [u32; 4] {
+    let real = with_cpuid(true, || __cpuid_count(leaf, subleaf));
+    let [a, b, c, d] = [real.eax, real.ebx, real.ecx, real.edx];
+    match (leaf, subleaf) {
+        // Without the processor's number, the count of processors and `rdrand`.
+        (1, _) => [a, b & 0xffff | 1 << 16, c & !(1 << 30), d],
+        // Without `rdseed`, transactional memory and `rdpid`.
+        (7, 0) => [a, b & !(1 << 18 | 1 << 11 | 1 << 4), c & !(1 << 22), d],
+        // Caches that no other processor shares, and the topology of a single processor.
+        (4 | 0x8000_001d, _) => [a & 0x3fff, b, c, d],
+        (0xb | 0x1f | 0x8000_0026, _) => [0, b.min(1), c, 0],
+        (0x8000_0008, _) => [a, b, c & !0xf0ff, d],
+        (0x8000_001e, _) => [0; 4],
+        _ => [a, b, c, d],
+    }
+}
+
+/// Describes the machine's first processor as its only one, at the speed of the simulated time stamp counter.
+pub(crate) fn cpuinfo() -> Option<String> {
+    let text = fs::read_to_string("/proc/cpuinfo").ok()?;
+    let lines = text.lines().map_while(|line| {
+        let (name, real) = line.split_once(':')?;
+        let value = match name.trim_end() {
+            "cpu MHz" => " 2000.000".to_owned(),
+            "bogomips" => " 4000.00".to_owned(),
+            "siblings" | "cpu cores" => " 1".to_owned(),
+            "flags" => real.replace(" rdrand", "").replace(" rdseed", ""),
+            _ => real.to_owned(),
+        };
+        Some(format!("{name}:{value}\n"))
+    });
+    Some(lines.collect::<String>() + "\n")
+}
+
+/// Makes `rdtsc` raise SIGSEGV in this process and its children.
+pub(crate) fn forbid_time_stamps() -> io::Result<()> {
+    // SAFETY: the call takes only a number and no memory.
+    let result = unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV, 0, 0, 0) };
+    Ok(Errno::result(result).map(drop)?)
+}
+
+/// The `arch_prctl` that allows `cpuid`, or makes it raise SIGSEGV.
+const ARCH_SET_CPUID: u64 = 0x1012;
+const ARCH_GET_CPUID: u64 = 0x1011;
+
+/// Runs a function with `cpuid` allowed or forbidden in this thread. Does nothing more if the processor cannot forbid it.
+pub(crate) fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {
+    // std and the crates that use it ask once which instructions exist, and remember the answer.
+    let _ = std::hint::black_box(is_x86_feature_detected!("avx2"));
+    // SAFETY: both requests take a number and no address, and only change whether an instruction traps.
+    let control = |request: u64, value: bool| unsafe {
+        libc::syscall(libc::SYS_arch_prctl, request, u64::from(value))
+    };
+
+    let was_allowed = control(ARCH_GET_CPUID, false) != 0;
+    control(ARCH_SET_CPUID, is_allowed);
+    let result = work();
+    control(ARCH_SET_CPUID, was_allowed);
+    result
+}
+
+/// The number and the arguments of the call with which a program forbids `cpuid` for itself.
+pub(crate) const FORBID_CPUID: (i64, [u64; 6]) =
+    (libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0, 0, 0, 0, 0]);
