@@ -29,6 +29,8 @@
 //! ([`Ending::UnknownCall`]).
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod abi;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod arch;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod calls;

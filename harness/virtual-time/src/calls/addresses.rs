@@ -1,6 +1,7 @@
 //! Socket addresses as programs write them: `sockaddr_in`, `sockaddr_in6`, `sockaddr_un` and `sockaddr_nl`.
 
 use std::fs;
+use std::mem::offset_of;
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 
@@ -9,18 +10,19 @@ use nix::libc;
 use nix::sys::stat::{Mode, SFlag, mknod};
 
 use super::files::seen_by;
-use super::{Call, errno, field};
+use super::{Call, errno};
+use crate::abi::{MsgHdr, SockaddrIn, SockaddrIn6, SockaddrNl, parse};
 use crate::kernel::{Address, Socket};
-use crate::memory;
+use crate::memory::Ptr;
 
 /// Reads the address to which a socket connects or sends. Returns `None` for `AF_UNSPEC`.
 pub(super) fn destination(
     call: &Call,
     socket: &Socket,
-    at: u64,
-    length: u64,
+    at: Ptr,
+    length: u32,
 ) -> Result<Option<Address>, Errno> {
-    let address = read(call, socket, at, length)?;
+    let address = read(socket, at, length)?;
     if let Some(Address::File { path, .. }) = address {
         return find_file(call, path).map(Some);
     }
@@ -28,8 +30,13 @@ pub(super) fn destination(
 }
 
 /// Reads the address to which a socket is to be bound. For a path, this creates the socket's file.
-pub(super) fn new_name(call: &Call, socket: &Socket) -> Result<Address, Errno> {
-    let address = read(call, socket, call.arguments[1], call.arguments[2])?;
+pub(super) fn new_name(
+    call: &Call,
+    socket: &Socket,
+    at: Ptr,
+    length: u32,
+) -> Result<Address, Errno> {
+    let address = read(socket, at, length)?;
     let Some(Address::File { path, .. }) = address else {
         return address.ok_or(Errno::EAFNOSUPPORT);
     };
@@ -59,29 +66,26 @@ fn find_file(call: &Call, path: Vec<u8>) -> Result<Address, Errno> {
     Ok(Address::File { path, file })
 }
 
-fn read(call: &Call, socket: &Socket, at: u64, length: u64) -> Result<Option<Address>, Errno> {
-    if !(2..=128).contains(&(length as u32)) {
+fn read(socket: &Socket, at: Ptr, length: u32) -> Result<Option<Address>, Errno> {
+    if !(2..=128).contains(&length) {
         return Err(Errno::EINVAL);
     }
-    let bytes = memory::read(call.thread, at, length as u32 as usize)?;
-    let family = i32::from(u16::from_ne_bytes(field(&bytes, 0)?));
-    let internet = |ip: IpAddr| {
-        let port = u16::from_be_bytes(field(&bytes, 2)?);
-        Ok(Some(Address::Internet { ip, port }))
-    };
+    let bytes = at.read_array(length as usize)?;
+    let family = i32::from(parse::<u16>(&bytes)?);
+    let internet = |ip: IpAddr, port| Some(Address::Internet { ip, port });
+    let version_4 = || parse(&bytes).map(|it: SockaddrIn| internet(it.ip.into(), it.port.get()));
 
     match (family, socket.domain) {
         (libc::AF_UNSPEC, _) => Ok(None),
-        (libc::AF_INET, libc::AF_INET) => internet(field::<4>(&bytes, 4)?.into()),
-        (libc::AF_INET, libc::AF_INET6) if !socket.is_tcp() => {
-            internet(field::<4>(&bytes, 4)?.into())
-        }
+        (libc::AF_INET, libc::AF_INET) => version_4(),
+        (libc::AF_INET, libc::AF_INET6) if !socket.is_tcp() => version_4(),
         (libc::AF_INET6, libc::AF_INET6) => {
-            internet(IpAddr::from(field::<16>(&bytes, 8)?).to_canonical())
+            let SockaddrIn6 { ip, port, .. } = parse(&bytes)?;
+            Ok(internet(IpAddr::from(ip).to_canonical(), port.get()))
         }
-        (libc::AF_NETLINK, libc::AF_NETLINK) => Ok(Some(Address::Netlink(u32::from_ne_bytes(
-            field(&bytes, 4)?,
-        )))),
+        (libc::AF_NETLINK, libc::AF_NETLINK) => {
+            Ok(Some(Address::Netlink(parse::<SockaddrNl>(&bytes)?.port)))
+        }
         (libc::AF_UNIX, libc::AF_UNIX) => Ok(Some(match &bytes[2..] {
             name @ ([] | [0, ..]) => Address::Name(name.to_vec()),
             path => Address::File {
@@ -122,12 +126,17 @@ pub(super) fn encode(address: &Address, domain: i32) -> Vec<u8> {
     [&(domain as u16).to_ne_bytes()[..], &rest].concat()
 }
 
-/// Writes an encoded address to `at`, and its whole length to `length_at`, even if only a part of it fits.
-pub(super) fn tell(call: &Call, bytes: &[u8], at: u64, length_at: u64) -> Result<(), Errno> {
-    if at == 0 {
+/// Writes as much of an encoded address as the program has room for, and then its whole length.
+pub(super) fn write_address(bytes: &[u8], at: Ptr, length: Ptr<u32>) -> Result<(), Errno> {
+    if at.is_null() {
         return Ok(());
     }
-    let room = memory::read_u32(call.thread, length_at)? as usize;
-    memory::write(call.thread, at, &bytes[..bytes.len().min(room)])?;
-    memory::write(call.thread, length_at, &(bytes.len() as u32).to_ne_bytes())
+    at.write_array(&bytes[..bytes.len().min(length.read()? as usize)])?;
+    length.write(bytes.len() as u32)
+}
+
+/// Writes the encoded address of a message's sender to where its header says.
+pub(super) fn write_sender(call: &Call, bytes: &[u8], header: Ptr<MsgHdr>) -> Result<(), Errno> {
+    let length = call.pointer(header.address + offset_of!(MsgHdr, name_length) as u64);
+    write_address(bytes, call.pointer(header.read()?.name), length)
 }

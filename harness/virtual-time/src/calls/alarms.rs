@@ -5,27 +5,28 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::time::{split, timeval};
-use super::{Call, Reply};
-use crate::kernel::{Alarm, SECOND, Time};
-use crate::memory;
+use super::time::absolute_on;
+use super::{Call, CallResult, Reply};
+use crate::abi::{Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
+use crate::kernel::{Alarm, Time};
+use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
 /// The number of the one timer that every process has from the start.
-const OWN: i32 = -1;
-
-const ABSOLUTE: u64 = 1;
+const REAL_TIMER: i32 = -1;
 
 impl Supervisor {
     fn alarm(&mut self, process: i32, number: i32) -> Result<&mut Alarm, Errno> {
         let alarms = &mut self.processes.entry(process).or_default().alarms;
-        if number == OWN {
-            return Ok(alarms.entry(OWN).or_insert(Alarm::new(libc::SIGALRM)));
+        if number == REAL_TIMER {
+            return Ok(alarms
+                .entry(REAL_TIMER)
+                .or_insert(Alarm::new(libc::SIGALRM)));
         }
         alarms.get_mut(&number).ok_or(Errno::EINVAL)
     }
 
-    /// Sets an alarm. Returns the time that was left of the old one, and its period.
+    /// Sets an alarm. Returns its previous [setting](Alarm::setting).
     fn set_alarm(
         &mut self,
         process: i32,
@@ -35,7 +36,7 @@ impl Supervisor {
     ) -> Result<[Time; 2], Errno> {
         let now = self.kernel.now;
         let alarm = self.alarm(process, number)?;
-        let old = alarm.left(now);
+        let old = alarm.setting(now);
         (alarm.next, alarm.period) = (next, period);
         if let Some(next) = next {
             self.kernel.plan_alarm(next, (process, number));
@@ -73,101 +74,106 @@ impl Supervisor {
     }
 }
 
-pub(super) fn alarm(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let delay = u64::from(call.arguments[0] as u32) * SECOND;
-    let next = (delay > 0).then_some(world.kernel.now.saturating_add(delay));
-    let [left, _] = world.set_alarm(call.process, OWN, next, 0)?;
-    Ok(Reply::Result(left.div_ceil(SECOND) as i64))
+/// Sets the timer of `alarm` and `ITIMER_REAL`, and returns its previous setting. A delay of 0 disarms it.
+pub(super) fn set_real_timer(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    delay: Time,
+    period: Time,
+) -> Result<[Time; 2], Errno> {
+    let next = (delay > 0).then_some(supervisor.kernel.now.saturating_add(delay));
+    supervisor.set_alarm(call.process, REAL_TIMER, next, period)
 }
 
-pub(super) fn setitimer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [which, new, old, ..] = call.arguments;
-    // The other timers measure processor time, which never passes here.
-    if which > 2 {
-        return Err(Errno::EINVAL);
-    }
-    if which != 0 {
-        if old != 0 {
-            memory::write_words(call.thread, old, &[0; 4])?;
+pub(super) fn setitimer(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    which: i32,
+    new: Ptr<Itimerval>,
+    old: Ptr<Itimerval>,
+) -> CallResult {
+    let setting = match which {
+        libc::ITIMER_REAL => {
+            let [period, delay] = new.read_optional()?.unwrap_or_default();
+            set_real_timer(supervisor, call, delay.to_time()?, period.to_time()?)?
         }
-        return Ok(Reply::Result(0));
-    }
-
-    let words = match new {
-        0 => vec![0; 4],
-        _ => memory::read_words(call.thread, new, 4)?,
-    };
-    let microseconds = |at: usize| timeval([words[at], words[at + 1]]);
-    let delay = microseconds(2)?;
-    let next = (delay > 0).then_some(world.kernel.now.saturating_add(delay));
-    let [left, period] = world.set_alarm(call.process, OWN, next, microseconds(0)?)?;
-    if old != 0 {
-        let words = [split(period, 1000), split(left, 1000)].concat();
-        memory::write_words(call.thread, old, &words)?;
-    }
-    Ok(Reply::Result(0))
-}
-
-pub(super) fn getitimer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let now = world.kernel.now;
-    let [left, period] = match call.int(0) {
-        libc::ITIMER_REAL => world.alarm(call.process, OWN)?.left(now),
+        // These measure processor time, which never passes here.
         libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => [0; 2],
         _ => return Err(Errno::EINVAL),
     };
-    let words = [split(period, 1000), split(left, 1000)].concat();
-    memory::write_words(call.thread, call.arguments[1], &words)?;
+    old.write_optional(setting.map(Timeval::new))?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn timer_create(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [_, event, number_at, ..] = call.arguments;
-    let mut alarm = Alarm::new(libc::SIGALRM);
-    alarm.clock = call.int(0);
-    if event != 0 {
-        let words = memory::read_words(call.thread, event, 3)?;
-        let (signal, how) = (words[1] as i32, (words[1] >> 32) as i32);
-        alarm.value = words[0];
-        alarm.signal = if how == libc::SIGEV_NONE { 0 } else { signal };
-        alarm.thread = (how == libc::SIGEV_THREAD_ID).then_some(words[2] as i32);
-    }
-    let alarms = &mut world.processes.entry(call.process).or_default().alarms;
-    let number = alarms.keys().next_back().map_or(0, |last| last + 1);
-    alarms.insert(number, alarm);
-    memory::write(call.thread, number_at, &number.to_ne_bytes())?;
-    Ok(Reply::Result(0))
-}
-
-pub(super) fn timer_settime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [_, flags, new, old, ..] = call.arguments;
-    let words = memory::read_words(call.thread, new, 4)?;
-    let clock = (flags & ABSOLUTE != 0).then_some(world.alarm(call.process, call.int(0))?.clock);
-    let next = match words[2..] {
-        [0, 0] => None,
-        _ => Some(world.time_at(call, new + 16, clock)?),
+pub(super) fn getitimer(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    which: i32,
+    result: Ptr<Itimerval>,
+) -> CallResult {
+    let now = supervisor.kernel.now;
+    let setting = match which {
+        libc::ITIMER_REAL => supervisor.alarm(call.process, REAL_TIMER)?.setting(now),
+        libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => [0; 2],
+        _ => return Err(Errno::EINVAL),
     };
-    let period = words[0] * SECOND + words[1];
-    let [left, period] = world.set_alarm(call.process, call.int(0), next, period)?;
-    if old != 0 {
-        memory::write_words(
-            call.thread,
-            old,
-            &[split(period, 1), split(left, 1)].concat(),
-        )?;
+    result.write(setting.map(Timeval::new))?;
+    Ok(Reply::Result(0))
+}
+
+pub(super) fn timer_create(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    clock: i32,
+    event: Ptr<Sigevent>,
+    result: Ptr<i32>,
+) -> CallResult {
+    let mut alarm = Alarm::new(libc::SIGALRM);
+    alarm.clock = clock;
+    if let Some(event) = event.read_optional()? {
+        let is_silent = event.notify == libc::SIGEV_NONE;
+        alarm.value = event.value;
+        alarm.signal = if is_silent { 0 } else { event.signal };
+        alarm.thread = (event.notify == libc::SIGEV_THREAD_ID).then_some(event.thread);
     }
+
+    let alarms = &mut supervisor.process_mut(call).alarms;
+    let timer = alarms.keys().next_back().map_or(0, |last| last + 1);
+    alarms.insert(timer, alarm);
+    result.write(timer)?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn timer_gettime(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let now = world.kernel.now;
-    let [left, period] = world.alarm(call.process, call.int(0))?.left(now);
-    let words = [split(period, 1), split(left, 1)].concat();
-    memory::write_words(call.thread, call.arguments[1], &words)?;
+pub(super) fn timer_settime(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    timer: i32,
+    flags: i32,
+    new: Ptr<Itimerspec>,
+    old: Ptr<Itimerspec>,
+) -> CallResult {
+    let [period, expiry] = new.read()?;
+    let clock = absolute_on(supervisor.alarm(call.process, timer)?.clock, flags);
+    let next = (!expiry.is_zero()).then_some(supervisor.deadline(call, Some(expiry), clock)?);
+    let setting = supervisor.set_alarm(call.process, timer, next, period.saturating_time())?;
+    old.write_optional(setting.map(Timespec::new))?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn timer_delete(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let alarms = &mut world.processes.entry(call.process).or_default().alarms;
-    alarms.remove(&call.int(0)).ok_or(Errno::EINVAL)?;
+pub(super) fn timer_gettime(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    timer: i32,
+    result: Ptr<Itimerspec>,
+) -> CallResult {
+    let now = supervisor.kernel.now;
+    let setting = supervisor.alarm(call.process, timer)?.setting(now);
+    result.write(setting.map(Timespec::new))?;
+    Ok(Reply::Result(0))
+}
+
+pub(super) fn timer_delete(supervisor: &mut Supervisor, call: &Call, timer: i32) -> CallResult {
+    let alarms = &mut supervisor.process_mut(call).alarms;
+    alarms.remove(&timer).ok_or(Errno::EINVAL)?;
     Ok(Reply::Result(0))
 }

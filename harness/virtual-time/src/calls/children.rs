@@ -7,12 +7,10 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::{Pid, getpgid};
 
-use super::{Call, Reply};
-use crate::memory;
+use super::{Call, CallResult, Reply};
+use crate::abi::Rusage;
+use crate::memory::Ptr;
 use crate::supervisor::{After, Awaited, Supervisor, Wait};
-
-/// The number of words in an `rusage`.
-pub(super) const RUSAGE: usize = 18;
 
 /// Which children a call waits for.
 enum Which {
@@ -21,65 +19,77 @@ enum Which {
     Group(i32),
 }
 
-pub(super) fn wait4(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let which = match call.int(0) {
+pub(super) fn wait4(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    id: i32,
+    status: Ptr,
+    options: i32,
+    usage: Ptr<Rusage>,
+) -> CallResult {
+    let which = match id {
         -1 => Which::Any,
         0 => Which::Group(group_of(call.process)),
         child if child > 0 => Which::One(child),
         group => Which::Group(-group),
     };
-    wait(world, call, &which, call.int(2), 3)
+    let arguments = [id as u64, status.address, options as u64];
+    wait(supervisor, call, &which, options, usage, &arguments)
 }
 
-pub(super) fn waitid(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let which = match (call.arguments[0] as u32, call.int(1)) {
+pub(super) fn waitid(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    kind: u32,
+    id: i32,
+    status: Ptr,
+    options: i32,
+    usage: Ptr<Rusage>,
+) -> CallResult {
+    let which = match (kind, id) {
         (libc::P_PID, child) => Which::One(child),
         (libc::P_PGID, 0) => Which::Group(group_of(call.process)),
         (libc::P_PGID, group) => Which::Group(group),
         (libc::P_ALL, _) => Which::Any,
         _ => return Err(Errno::EINVAL),
     };
-    wait(world, call, &which, call.int(3), 4)
+    let arguments = [kind.into(), id as u64, status.address, options as u64];
+    wait(supervisor, call, &which, options, usage, &arguments)
 }
 
 fn group_of(process: i32) -> i32 {
     getpgid(Some(Pid::from_raw(process))).map_or(0, Pid::as_raw)
 }
 
-/// Waits for a child. `usage` is the argument with the address at which the program wants to know what the child used.
+/// Waits for a child. `arguments` are those of the call without `usage`, which is its last.
 fn wait(
-    world: &mut Supervisor,
+    supervisor: &mut Supervisor,
     call: &Call,
     which: &Which,
     options: i32,
-    usage: usize,
-) -> Result<Reply, Errno> {
+    usage: Ptr<Rusage>,
+    arguments: &[u64],
+) -> CallResult {
     let is_meant = |child: i32| match which {
         Which::Any => true,
         Which::One(one) => child == *one,
         Which::Group(group) => group_of(child) == *group,
     };
     let must_wait = options & libc::WNOHANG == 0
-        && world.processes.iter().any(|(child, process)| {
+        && supervisor.processes.iter().any(|(child, process)| {
             process.parent == call.process && !process.has_ended && is_meant(*child)
         })
-        && !world.has_ended_child(call.process, &is_meant);
+        && !supervisor.has_ended_child(call.process, &is_meant);
     if must_wait {
         return Ok(Reply::Wait(Wait::for_ever(Awaited::Child)));
     }
-    if call.arguments[usage] == 0 {
+    if usage.is_null() {
         return Ok(Reply::Kernel);
     }
 
     // The kernel would report real time and memory.
-    memory::write_words(call.thread, call.arguments[usage], &[0; RUSAGE])?;
-    let mut arguments = call.arguments;
-    arguments[usage] = 0;
-    Ok(Reply::Instead {
-        number: call.number,
-        arguments,
-        then: After::Nothing,
-    })
+    usage.write(Rusage::default())?;
+    Ok(Reply::instead(call.canonical, arguments, After::Nothing))
 }
 
 impl Supervisor {

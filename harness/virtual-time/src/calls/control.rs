@@ -9,16 +9,16 @@ use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::libc;
+use zerocopy::IntoBytes;
 
-use super::addresses::{octets, tell};
-use super::data::{CONTROL, CONTROL_LENGTH, FLAGS};
-use super::{Call, Reply, field};
+use super::addresses::{octets, write_sender};
+use super::{Call, CallResult, Reply};
+use crate::abi::{CMsgHdr, MsgHdr, parse};
 use crate::kernel::{Address, Message, ObjectId, Passed, Socket};
-use crate::memory;
+use crate::memory::{self, Ptr};
 use crate::supervisor::{After, Descriptor, Supervisor, system};
 
-/// The length of a `cmsghdr`.
-const HEADER: usize = 16;
+const HEADER: usize = size_of::<CMsgHdr>();
 /// The most descriptors in one message.
 const PASSED_MAX: usize = 253;
 
@@ -28,6 +28,8 @@ type Control = (i32, i32, Vec<u8>);
 /// A received message whose descriptors Linux is putting into the receiver.
 #[derive(Clone, Debug)]
 pub(crate) struct Arrival {
+    pub(super) header: Ptr<MsgHdr>,
+    pub(super) closes_on_exec: bool,
     pub(super) length: usize,
     pub(super) flags: i32,
     /// The sender's address, and how much room the receiver has for it.
@@ -36,19 +38,17 @@ pub(crate) struct Arrival {
 }
 
 /// Reads the control messages of a `msghdr`.
-fn controls(call: &Call, header: u64) -> Result<Vec<Control>, Errno> {
-    let words = memory::read_words(call.thread, header + CONTROL, 2)?;
-    if words[1] > 1 << 17 {
+fn controls(call: &Call, header: &MsgHdr) -> Result<Vec<Control>, Errno> {
+    if header.control_length > 1 << 17 {
         return Err(Errno::ENOBUFS);
     }
-    let bytes = memory::read(call.thread, words[0], words[1] as usize)?;
+    let bytes = memory::read(call.thread, header.control, header.control_length as usize)?;
     let (mut rest, mut controls) = (bytes.as_slice(), Vec::new());
-    while rest.len() >= HEADER {
-        let length = usize::from_ne_bytes(field(rest, 0)?);
-        let data = rest.get(HEADER..length).ok_or(Errno::EINVAL)?;
-        let int = |at| field(rest, at).map(i32::from_ne_bytes);
-        controls.push((int(8)?, int(12)?, data.to_vec()));
-        rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
+    while let Ok(control) = parse::<CMsgHdr>(rest) {
+        let data = rest.get(HEADER..control.length).ok_or(Errno::EINVAL)?;
+        controls.push((control.level, control.kind, data.to_vec()));
+        let next = control.length.next_multiple_of(8);
+        rest = rest.get(next..).unwrap_or_default();
     }
     Ok(controls)
 }
@@ -122,31 +122,37 @@ fn about_header(socket: &Socket, message: &Message) -> Vec<Control> {
     controls
 }
 
-/// Writes the control messages that a socket has asked for, as far as they fit. Returns the flags for the `msghdr`.
-pub(super) fn tell_header(
+/// Writes the control messages that a socket has asked for, as far as they fit. Updates the header's length and flags.
+pub(super) fn write_controls(
     call: &Call,
-    header: u64,
+    header: &mut MsgHdr,
     socket: &Socket,
     message: &Message,
-) -> Result<i32, Errno> {
-    let words = memory::read_words(call.thread, header + CONTROL, 2)?;
-    let room = if words[0] == 0 { 0 } else { words[1] as usize };
-    let (mut bytes, mut flags) = (Vec::new(), 0);
+) -> Result<(), Errno> {
+    let room = if header.control == 0 {
+        0
+    } else {
+        header.control_length as usize
+    };
+    let mut bytes = Vec::new();
     for (level, kind, data) in about_header(socket, message) {
         let length = (HEADER + data.len()).min(room - bytes.len());
         if length < HEADER + data.len() {
-            flags = libc::MSG_CTRUNC;
+            header.flags |= libc::MSG_CTRUNC;
         }
         if length >= HEADER {
-            bytes.extend(length.to_ne_bytes());
-            bytes.extend([level, kind].map(i32::to_ne_bytes).concat());
+            let control = CMsgHdr {
+                length,
+                level,
+                kind,
+            };
+            bytes.extend(control.as_bytes());
             bytes.extend(&data[..length - HEADER]);
             bytes.resize(bytes.len().next_multiple_of(8).min(room), 0);
         }
     }
-    memory::write(call.thread, words[0], &bytes)?;
-    memory::write_words(call.thread, header + CONTROL_LENGTH, &[bytes.len() as u64])?;
-    Ok(flags)
+    header.control_length = bytes.len() as u64;
+    memory::write(call.thread, header.control, &bytes)
 }
 
 impl Supervisor {
@@ -155,7 +161,7 @@ impl Supervisor {
         &mut self,
         call: &Call,
         id: ObjectId,
-        header: u64,
+        header: &MsgHdr,
         message: &mut Message,
     ) -> Result<(), Errno> {
         let is_unix = self.kernel.socket(id)?.domain == libc::AF_UNIX;
@@ -168,7 +174,7 @@ impl Supervisor {
                         }
                         message.passed.push(Passed {
                             file: Rc::new(system::copy_descriptor(call.process, number)?),
-                            object: self.object_of(call, number as u64),
+                            object: self.object_of(call, number),
                         });
                     }
                     continue;
@@ -184,9 +190,12 @@ impl Supervisor {
                     message.class = header_field(&data)?;
                     continue;
                 }
-                (libc::IPPROTO_IP, libc::IP_PKTINFO) => IpAddr::from(field::<4>(&data, 4)?),
+                (libc::IPPROTO_IP, libc::IP_PKTINFO) => {
+                    let [_device, source]: [[u8; 4]; 2] = parse(&data)?;
+                    IpAddr::from(source)
+                }
                 (libc::IPPROTO_IPV6, libc::IPV6_PKTINFO) => {
-                    IpAddr::from(field::<16>(&data, 0)?).to_canonical()
+                    IpAddr::from(parse::<[u8; 16]>(&data)?).to_canonical()
                 }
                 _ => {
                     let detail = format!("control message of level {level}, type {kind}");
@@ -199,37 +208,36 @@ impl Supervisor {
     }
 
     /// Lets Linux put the descriptors of a message into the process that calls `recvmsg`.
-    pub(super) fn hand_over(
-        &mut self,
-        call: &Call,
-        id: ObjectId,
-        arrival: Arrival,
-    ) -> Result<Reply, Errno> {
+    pub(super) fn hand_over(&mut self, call: &Call, id: ObjectId, arrival: Arrival) -> CallResult {
         let files = arrival.passed.iter().map(|passed| &*passed.file);
-        let sent = system::copy_descriptor(call.process, call.int(0))
+        let sent = system::copy_descriptor(call.process, call.descriptor())
             .and_then(|stand_in| system::send_to_itself(&stand_in, id, files));
         if let Err(error) = sent {
             self.kernel.drop_passed(arrival.passed);
             return Err(error);
         }
 
-        let mut arguments = call.arguments;
-        arguments[2] = (call.int(2) & libc::MSG_CMSG_CLOEXEC | libc::MSG_DONTWAIT) as u64;
-        Ok(Reply::Instead {
-            number: call.number,
-            arguments,
-            then: After::Received(Box::new(arrival)),
-        })
+        let mut flags = libc::MSG_DONTWAIT;
+        if arrival.closes_on_exec {
+            flags |= libc::MSG_CMSG_CLOEXEC;
+        }
+        let arguments = [
+            call.descriptor() as u64,
+            arrival.header.address,
+            flags as u64,
+        ];
+        let then = After::Received(Box::new(arrival));
+        Ok(Reply::instead(libc::SYS_recvmsg, &arguments, then))
     }
 
     /// Records the descriptors that have arrived, and completes the `msghdr`. Returns the result of the call.
     pub(crate) fn take_over(&mut self, call: &Call, arrival: Arrival) -> Result<i64, Errno> {
-        let header = call.arguments[1];
-        let controls = controls(call, header).unwrap_or_default();
+        let controls = arrival.header.read().and_then(|it| controls(call, &it));
+        let controls = controls.unwrap_or_default();
         let numbers = controls.iter().flat_map(|(_, _, data)| descriptors(data));
         for (number, passed) in numbers.zip(&arrival.passed) {
             if let Some(object) = passed.object {
-                let closes_on_exec = call.int(2) & libc::MSG_CMSG_CLOEXEC != 0;
+                let closes_on_exec = arrival.closes_on_exec;
                 self.attach(
                     call.process,
                     number,
@@ -242,17 +250,13 @@ impl Supervisor {
         }
         self.kernel.drop_passed(arrival.passed);
 
-        let flags = memory::read_u32(call.thread, header + FLAGS)? as i32 | arrival.flags;
-        memory::write(call.thread, header + FLAGS, &flags.to_ne_bytes())?;
         // Linux has written the name of the stand-in.
         let (name, room) = arrival.name;
-        memory::write(call.thread, header + 8, &room.to_ne_bytes())?;
-        tell(
-            call,
-            &name,
-            memory::read_u64(call.thread, header)?,
-            header + 8,
-        )?;
+        arrival.header.update(|header| {
+            header.flags |= arrival.flags;
+            header.name_length = room;
+        })?;
+        write_sender(call, &name, arrival.header)?;
         Ok(arrival.length as i64)
     }
 }

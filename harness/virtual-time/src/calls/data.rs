@@ -4,108 +4,33 @@
 //! [`progress`](crate::supervisor::Thread::progress). It waits, and continues with the rest when the reader has made
 //! room. If the pipe is non-blocking or a signal arrives, the call returns 65,536.
 
+use std::os::fd::RawFd;
+
 use nix::errno::Errno;
 use nix::libc;
 
-use super::addresses::{destination, encode, tell};
-use super::control::{Arrival, tell_header};
-use super::sockets::own;
-use super::{Call, Reply};
+use super::addresses::{destination, encode, write_address, write_sender};
+use super::buffers::Buffers;
+use super::control::{Arrival, write_controls};
+use super::sockets::socket_of;
+use super::{Call, CallResult, Reply};
+use crate::abi::{IoVec, MMsgHdr, MsgHdr};
 use crate::kernel::{Kind, Message, NEVER, ObjectId, Socket, Time};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::{After, Awaited, Supervisor};
-
-/// The offsets of fields in a `msghdr`.
-const NAME_LENGTH: u64 = 8;
-const BUFFERS: u64 = 16;
-pub(super) const CONTROL: u64 = 32;
-pub(super) const CONTROL_LENGTH: u64 = 40;
-pub(super) const FLAGS: u64 = 48;
-/// The offset of the length in a `mmsghdr`, and the size of one.
-const LENGTH: u64 = 56;
-const MULTIPLE: u64 = 64;
 
 /// The most bytes that are copied at once. No buffer is larger.
 const CHUNK: usize = 4 << 20;
-
-/// Parts of a program's memory, each with its address and length.
-pub(crate) struct Buffers(Vec<(u64, usize)>);
-
-impl Buffers {
-    pub(crate) fn one(address: u64, length: u64) -> Self {
-        Self(vec![(address, (length as usize).min(i32::MAX as usize))])
-    }
-
-    /// Reads the buffers from an array of `iovec`.
-    pub(crate) fn listed(call: &Call, address: u64, count: u64) -> Result<Self, Errno> {
-        if count > libc::UIO_MAXIOV as u64 {
-            return Err(Errno::EINVAL);
-        }
-        let words = memory::read_words(call.thread, address, 2 * count as usize)?;
-        let pairs = words.chunks_exact(2);
-        Ok(Self(
-            pairs
-                .flat_map(|pair| Self::one(pair[0], pair[1]).0)
-                .collect(),
-        ))
-    }
-
-    /// Reads the buffers from a `msghdr`.
-    pub(crate) fn of_message(call: &Call, header: u64) -> Result<Self, Errno> {
-        let words = memory::read_words(call.thread, header + BUFFERS, 2)?;
-        Self::listed(call, words[0], words[1])
-    }
-
-    pub(crate) fn length(&self) -> usize {
-        self.0.iter().map(|(_, length)| length).sum()
-    }
-
-    /// Returns the parts that hold up to `most` bytes, after the first `skipped`.
-    fn parts(&self, mut skipped: usize, mut most: usize) -> impl Iterator<Item = (u64, usize)> {
-        self.0.iter().map(move |(address, length)| {
-            let start = skipped.min(*length);
-            let count = most.min(length - start);
-            (skipped, most) = (skipped - start, most - count);
-            (address.wrapping_add(start as u64), count)
-        })
-    }
-
-    pub(crate) fn gather(
-        &self,
-        thread: i32,
-        skipped: usize,
-        most: usize,
-    ) -> Result<Vec<u8>, Errno> {
-        let mut bytes = Vec::new();
-        for (address, length) in self.parts(skipped, most) {
-            bytes.extend(memory::read(thread, address, length)?);
-        }
-        Ok(bytes)
-    }
-
-    pub(super) fn scatter(
-        &self,
-        thread: i32,
-        skipped: usize,
-        mut bytes: &[u8],
-    ) -> Result<(), Errno> {
-        for (address, length) in self.parts(skipped, bytes.len()) {
-            let (part, rest) = bytes.split_at(length);
-            memory::write(thread, address, part)?;
-            bytes = rest;
-        }
-        Ok(())
-    }
-}
 
 /// Where a call has the address of the other side and control messages.
 #[derive(Clone, Copy)]
 enum Envelope {
     None,
-    /// The last two arguments of `sendto` or `recvfrom`.
-    Arguments,
-    /// A `msghdr`.
-    Header(u64),
+    /// The address of `sendto`, with its length.
+    To(Ptr, u32),
+    /// The room for the address of `recvfrom`, with its length.
+    From(Ptr, Ptr<u32>),
+    Header(Ptr<MsgHdr>),
 }
 
 impl Supervisor {
@@ -116,12 +41,7 @@ impl Supervisor {
     }
 
     /// Ends a call that cannot continue, or lets it wait. If it has moved bytes, it returns their number, not an error.
-    fn pause(
-        &mut self,
-        call: &Call,
-        done: usize,
-        reply: Result<Reply, Errno>,
-    ) -> Result<Reply, Errno> {
+    fn pause(&mut self, call: &Call, done: usize, reply: Result<Reply, Errno>) -> CallResult {
         if let (Ok(_), Some(thread)) = (&reply, self.threads.get_mut(&call.thread)) {
             thread.progress = done;
         }
@@ -141,8 +61,9 @@ impl Supervisor {
         into: &Buffers,
         flags: i32,
         envelope: Envelope,
-    ) -> Result<Reply, Errno> {
-        let block = |world: &Self| world.block(call, id, flags, |socket| socket.receive_timeout);
+    ) -> CallResult {
+        let block =
+            |supervisor: &Self| supervisor.block(call, id, flags, |socket| socket.receive_timeout);
         match self.kernel.object(id).kind {
             Kind::Signals { is_there: true, .. } => {
                 return Ok(Reply::KernelThen(After::SignalsRead));
@@ -150,7 +71,7 @@ impl Supervisor {
             Kind::Signals { .. } => return block(self),
             Kind::Random => {
                 let bytes = self.random(call, into.length().min(32 << 20));
-                into.scatter(call.thread, 0, &bytes)?;
+                into.scatter(0, &bytes)?;
                 return Ok(Reply::Result(bytes.len() as i64));
             }
             _ => {}
@@ -178,7 +99,7 @@ impl Supervisor {
                 Err(error) => return self.pause(call, done, Err(error)),
             };
             if !(is_stream && flags & libc::MSG_TRUNC != 0) {
-                into.scatter(call.thread, done, &message.bytes)?;
+                into.scatter(done, &message.bytes)?;
             }
             done += message.bytes.len();
             if !wants_all
@@ -192,7 +113,7 @@ impl Supervisor {
         if flags & libc::MSG_TRUNC != 0 {
             done += message.cut_off;
         }
-        self.fill_envelope(call, id, envelope, message, done)
+        self.fill_envelope(call, id, envelope, message, done, flags)
     }
 
     /// Tells a program what came with the `length` bytes that it has received.
@@ -203,7 +124,8 @@ impl Supervisor {
         envelope: Envelope,
         message: Message,
         length: usize,
-    ) -> Result<Reply, Errno> {
+        flags: i32,
+    ) -> CallResult {
         let name = |socket: &Socket| {
             message
                 .from
@@ -211,50 +133,32 @@ impl Supervisor {
                 .map_or(Vec::new(), |from| encode(from, socket.domain))
         };
         match envelope {
-            Envelope::None => {}
-            Envelope::Arguments => {
-                tell(
-                    call,
-                    &name(self.kernel.socket(id)?),
-                    call.arguments[4],
-                    call.arguments[5],
-                )?;
-            }
-            Envelope::Header(header) => {
-                let socket = self.kernel.socket(id)?;
-                let mut flags = if message.cut_off > 0 {
+            Envelope::None | Envelope::To(..) => {}
+            Envelope::From(at, room) => write_address(&name(self.kernel.socket(id)?), at, room)?,
+            Envelope::Header(at) => {
+                let (socket, mut header) = (self.kernel.socket(id)?, at.read()?);
+                header.flags = if message.cut_off > 0 {
                     libc::MSG_TRUNC
                 } else {
                     0
                 };
                 if !message.passed.is_empty() {
-                    if call.number == libc::SYS_recvmsg as u64 {
-                        let name = (
-                            name(socket),
-                            memory::read_u32(call.thread, header + NAME_LENGTH)?,
-                        );
-                        let passed = message.passed;
-                        return self.hand_over(
-                            call,
-                            id,
-                            Arrival {
-                                length,
-                                flags,
-                                name,
-                                passed,
-                            },
-                        );
+                    if call.canonical == libc::SYS_recvmsg {
+                        let arrival = Arrival {
+                            header: at,
+                            closes_on_exec: flags & libc::MSG_CMSG_CLOEXEC != 0,
+                            length,
+                            flags: header.flags,
+                            name: (name(socket), header.name_length),
+                            passed: message.passed,
+                        };
+                        return self.hand_over(call, id, arrival);
                     }
-                    flags |= libc::MSG_CTRUNC;
+                    header.flags |= libc::MSG_CTRUNC;
                 }
-                flags |= tell_header(call, header, socket, &message)?;
-                memory::write(call.thread, header + FLAGS, &flags.to_ne_bytes())?;
-                tell(
-                    call,
-                    &name(socket),
-                    memory::read_u64(call.thread, header)?,
-                    header + NAME_LENGTH,
-                )?;
+                write_controls(call, &mut header, socket, &message)?;
+                at.write(header)?;
+                write_sender(call, &name(socket), at)?;
             }
         }
         self.kernel.drop_passed(message.passed);
@@ -270,15 +174,15 @@ impl Supervisor {
     ) -> Result<Message, Errno> {
         let mut message = Message::default();
         let (at, length) = match envelope {
-            Envelope::None => return Ok(message),
-            Envelope::Arguments => (call.arguments[4], call.arguments[5]),
+            Envelope::None | Envelope::From(..) => return Ok(message),
+            Envelope::To(at, length) => (at, length),
             Envelope::Header(header) => {
-                self.add_controls(call, id, header, &mut message)?;
-                let words = memory::read_words(call.thread, header, 2)?;
-                (words[0], words[1])
+                let header = header.read()?;
+                self.add_controls(call, id, &header, &mut message)?;
+                (call.pointer(header.name), header.name_length)
             }
         };
-        if at != 0 && length as u32 != 0 && self.kernel.datagrams(id).is_some() {
+        if !at.is_null() && length != 0 && self.kernel.datagrams(id).is_some() {
             message.to = destination(call, self.kernel.socket(id)?, at, length)?;
         }
         Ok(message)
@@ -291,7 +195,7 @@ impl Supervisor {
         from: &Buffers,
         flags: i32,
         envelope: Envelope,
-    ) -> Result<Reply, Errno> {
+    ) -> CallResult {
         let is_datagram = self.kernel.datagrams(id).is_some();
         let unsupported =
             libc::MSG_OOB | libc::MSG_FASTOPEN | if is_datagram { libc::MSG_MORE } else { 0 };
@@ -307,7 +211,7 @@ impl Supervisor {
             .socket(id)
             .is_ok_and(|it| it.domain == libc::AF_NETLINK);
         if is_hosts || is_netlink {
-            let bytes = from.gather(call.thread, 0, usize::MAX)?;
+            let bytes = from.gather(0, usize::MAX)?;
             if is_hosts {
                 return self.obey(call, &bytes);
             }
@@ -320,7 +224,7 @@ impl Supervisor {
             .pipe_end(id)
             .map_or(CHUNK, |end| self.kernel.pipe(end.pipe).capacity);
         loop {
-            message.bytes = from.gather(call.thread, done, most)?;
+            message.bytes = from.gather(done, most)?;
             match self.send_part(call, id, &message, flags) {
                 Ok(count) => done += count,
                 Err(Errno::EAGAIN) => {
@@ -365,7 +269,7 @@ impl Supervisor {
         id: ObjectId,
         flags: i32,
         timeout: fn(&Socket) -> Option<Time>,
-    ) -> Result<Reply, Errno> {
+    ) -> CallResult {
         let object = self.kernel.find(id).ok_or(Errno::EBADF)?;
         if object.nonblocking || flags & libc::MSG_DONTWAIT != 0 {
             return Err(Errno::EAGAIN);
@@ -379,7 +283,7 @@ impl Supervisor {
         call: &Call,
         id: ObjectId,
         timeout: Option<Time>,
-    ) -> Result<Reply, Errno> {
+    ) -> CallResult {
         let now = self.kernel.now;
         if call.again.is_some_and(|until| until <= now) {
             return Err(Errno::EAGAIN);
@@ -401,86 +305,150 @@ impl Supervisor {
     }
 }
 
-/// Handles `read`, `readv`, `write` and `writev`. If the kernel handles the descriptor, the kernel makes the call.
-pub(super) fn read_or_write(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [descriptor, address, length, ..] = call.arguments;
-    let Some(id) = world.object_of(call, descriptor) else {
+pub(super) fn read(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    buffer: Ptr,
+    length: u64,
+) -> CallResult {
+    let Some(id) = supervisor.object_of(call, descriptor) else {
         return Ok(Reply::Kernel);
     };
-    let buffers = match call.number as i64 {
-        libc::SYS_read | libc::SYS_write => Buffers::one(address, length),
-        _ => Buffers::listed(call, address, length)?,
-    };
-    match call.number as i64 {
-        libc::SYS_read | libc::SYS_readv => world.receive(call, id, &buffers, 0, Envelope::None),
-        _ => world.transmit(call, id, &buffers, 0, Envelope::None),
-    }
+    supervisor.receive(call, id, &Buffers::one(buffer, length), 0, Envelope::None)
 }
 
-pub(super) fn recvfrom(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let buffers = Buffers::one(call.arguments[1], call.arguments[2]);
-    world.receive(
-        call,
-        own(world, call)?,
-        &buffers,
-        call.int(3),
-        Envelope::Arguments,
-    )
-}
-
-pub(super) fn sendto(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let buffers = Buffers::one(call.arguments[1], call.arguments[2]);
-    world.transmit(
-        call,
-        own(world, call)?,
-        &buffers,
-        call.int(3),
-        Envelope::Arguments,
-    )
-}
-
-/// Sends or receives the message of a `msghdr`.
-fn move_message(
-    world: &mut Supervisor,
+pub(super) fn readv(
+    supervisor: &mut Supervisor,
     call: &Call,
-    header: u64,
-    flags: i32,
-) -> Result<Reply, Errno> {
-    let (id, envelope) = (own(world, call)?, Envelope::Header(header));
-    let buffers = Buffers::of_message(call, header)?;
-    match call.number as i64 {
-        libc::SYS_recvmsg | libc::SYS_recvmmsg => {
-            world.receive(call, id, &buffers, flags, envelope)
-        }
-        _ => world.transmit(call, id, &buffers, flags, envelope),
-    }
-}
-
-/// Handles `sendmsg` and `recvmsg`.
-pub(super) fn message(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    move_message(world, call, call.arguments[1], call.int(2))
-}
-
-/// Handles `sendmmsg` and `recvmmsg`. Only the first message is waited for.
-pub(super) fn messages(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let (id, mut moved) = (own(world, call)?, 0);
-    let waits = !world.kernel.object(id).nonblocking
-        && call.int(3) & (libc::MSG_DONTWAIT | libc::MSG_WAITFORONE) == 0;
-    if call.number == libc::SYS_recvmmsg as u64 && waits && call.int(2) > 1 {
-        return Err(world.refuse(call, "blocking, without MSG_WAITFORONE", Errno::ENOSYS));
-    }
-    let most = if world.kernel.datagrams(id).is_some() {
-        libc::UIO_MAXIOV
-    } else {
-        1
+    descriptor: RawFd,
+    list: Ptr<IoVec>,
+    count: u64,
+) -> CallResult {
+    let Some(id) = supervisor.object_of(call, descriptor) else {
+        return Ok(Reply::Kernel);
     };
-    while moved < (call.int(2) as u32).min(most as u32) {
-        let header = call.arguments[1] + u64::from(moved) * MULTIPLE;
-        let flags = call.int(3) | if moved > 0 { libc::MSG_DONTWAIT } else { 0 };
-        match move_message(world, call, header, flags) {
-            Ok(Reply::Result(length)) => {
-                memory::write(call.thread, header + LENGTH, &(length as u32).to_ne_bytes())?
-            }
+    supervisor.receive(
+        call,
+        id,
+        &Buffers::vectored(list, count)?,
+        0,
+        Envelope::None,
+    )
+}
+
+pub(super) fn write(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    buffer: Ptr,
+    length: u64,
+) -> CallResult {
+    let Some(id) = supervisor.object_of(call, descriptor) else {
+        return Ok(Reply::Kernel);
+    };
+    supervisor.transmit(call, id, &Buffers::one(buffer, length), 0, Envelope::None)
+}
+
+pub(super) fn writev(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    list: Ptr<IoVec>,
+    count: u64,
+) -> CallResult {
+    let Some(id) = supervisor.object_of(call, descriptor) else {
+        return Ok(Reply::Kernel);
+    };
+    supervisor.transmit(
+        call,
+        id,
+        &Buffers::vectored(list, count)?,
+        0,
+        Envelope::None,
+    )
+}
+
+pub(super) fn recvfrom(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    buffer: Ptr,
+    length: u64,
+    flags: i32,
+    address: Ptr,
+    address_length: Ptr<u32>,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let envelope = Envelope::From(address, address_length);
+    supervisor.receive(call, id, &Buffers::one(buffer, length), flags, envelope)
+}
+
+pub(super) fn recvmsg(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    header: Ptr<MsgHdr>,
+    flags: i32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let buffers = Buffers::from_message(call, header)?;
+    supervisor.receive(call, id, &buffers, flags, Envelope::Header(header))
+}
+
+pub(super) fn sendto(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    buffer: Ptr,
+    length: u64,
+    flags: i32,
+    address: Ptr,
+    address_length: u32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let envelope = Envelope::To(address, address_length);
+    supervisor.transmit(call, id, &Buffers::one(buffer, length), flags, envelope)
+}
+
+pub(super) fn sendmsg(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    header: Ptr<MsgHdr>,
+    flags: i32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let buffers = Buffers::from_message(call, header)?;
+    supervisor.transmit(call, id, &buffers, flags, Envelope::Header(header))
+}
+
+/// Handles `sendmmsg` and `recvmmsg`. Unlike in Linux, only the first message is waited for.
+pub(super) fn mmsg(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    list: Ptr<MMsgHdr>,
+    count: u32,
+    flags: i32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let receives = call.canonical == libc::SYS_recvmmsg;
+    let waits = !supervisor.kernel.object(id).nonblocking
+        && flags & (libc::MSG_DONTWAIT | libc::MSG_WAITFORONE) == 0;
+    if receives && waits && count > 1 {
+        return Err(supervisor.refuse(call, "blocking, without MSG_WAITFORONE", Errno::ENOSYS));
+    }
+
+    let is_datagram = supervisor.kernel.datagrams(id).is_some();
+    let most = if is_datagram { libc::UIO_MAXIOV } else { 1 };
+    let transfer = if receives { recvmsg } else { sendmsg };
+    let mut moved = 0;
+    while moved < count.min(most as u32) {
+        let entry = list.at(moved.into());
+        let flags = flags | if moved > 0 { libc::MSG_DONTWAIT } else { 0 };
+        match transfer(supervisor, call, descriptor, entry.cast(), flags) {
+            Ok(Reply::Result(length)) => entry.update(|it| it.length = length as u32)?,
             other if moved == 0 => return other,
             _ => break,
         }
@@ -489,9 +457,13 @@ pub(super) fn messages(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
     Ok(Reply::Result(moved.into()))
 }
 
-pub(super) fn getrandom(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [address, length, ..] = call.arguments;
-    let bytes = world.random(call, (length as usize).min(1 << 20));
-    memory::write(call.thread, address, &bytes)?;
+pub(super) fn getrandom(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    buffer: Ptr,
+    length: usize,
+) -> CallResult {
+    let bytes = supervisor.random(call, length.min(1 << 20));
+    buffer.write_array(&bytes)?;
     Ok(Reply::Result(bytes.len() as i64))
 }

@@ -4,16 +4,14 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use nix::errno::Errno;
 use nix::libc;
+use zerocopy::IntoBytes;
 
 use super::addresses::encode;
-use super::{Call, Reply, field};
+use super::{Call, CallResult, Reply};
+use crate::abi::{IfConf, IfReq, NlMsgHdr, parse};
 use crate::kernel::{Address, Message, ObjectId};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
-
-/// The lengths of a `nlmsghdr` and of an `ifreq`.
-const HEADER: usize = 16;
-const REQUEST: usize = 40;
 
 struct Device {
     index: u32,
@@ -99,12 +97,11 @@ impl Device {
     }
 
     /// Returns an `ifreq` with the device's name and a value.
-    fn request(&self, value: &[u8]) -> Vec<u8> {
-        let mut bytes = self.name.to_vec();
-        bytes.resize(libc::IFNAMSIZ, 0);
-        bytes.extend(value);
-        bytes.resize(REQUEST, 0);
-        bytes
+    fn request(&self, value: &[u8]) -> IfReq {
+        let mut request = IfReq::default();
+        request.name[..self.name.len()].copy_from_slice(self.name);
+        request.value[..value.len()].copy_from_slice(value);
+        request
     }
 }
 
@@ -157,27 +154,20 @@ impl Supervisor {
         let Address::Netlink(port) = self.kernel.own_address(id)? else {
             return Err(Errno::EINVAL);
         };
-        let header: [u8; HEADER] = field(request, 0)?;
-        let kind = u16::from_ne_bytes(field(request, 4)?);
-        let is_dump = i32::from(u16::from_ne_bytes(field(request, 6)?)) & libc::NLM_F_DUMP != 0;
-        let family = request.get(HEADER).copied().unwrap_or(0);
+        let header: NlMsgHdr = parse(request)?;
+        let kind = header.kind;
+        let is_dump = i32::from(header.flags) & libc::NLM_F_DUMP != 0;
+        let family = request.get(size_of::<NlMsgHdr>()).copied().unwrap_or(0);
         let message = |kind: u16, body: &[u8]| {
-            let length = (HEADER + body.len()) as u32;
-            let flags = if kind == libc::NLMSG_ERROR as u16 {
-                0
-            } else {
-                libc::NLM_F_MULTI as u16
+            let is_error = kind == libc::NLMSG_ERROR as u16;
+            let reply = NlMsgHdr {
+                length: (size_of::<NlMsgHdr>() + body.len()) as u32,
+                kind,
+                flags: if is_error { 0 } else { libc::NLM_F_MULTI } as u16,
+                sequence: header.sequence,
+                port,
             };
-            let (kind, flags) = (kind.to_ne_bytes(), flags.to_ne_bytes());
-            [
-                &length.to_ne_bytes()[..],
-                &kind,
-                &flags,
-                &header[8..12],
-                &port.to_ne_bytes(),
-                body,
-            ]
-            .concat()
+            [reply.as_bytes(), body].concat()
         };
 
         let devices = self.devices(id);
@@ -208,7 +198,7 @@ impl Supervisor {
             _ => {
                 let error =
                     self.refuse(call, &format!("netlink request {kind}"), Errno::EOPNOTSUPP);
-                let body = [&(-(error as i32)).to_ne_bytes()[..], &header].concat();
+                let body = [(-(error as i32)).as_bytes(), header.as_bytes()].concat();
                 vec![message(libc::NLMSG_ERROR as u16, &body)]
             }
         };
@@ -230,26 +220,26 @@ impl Supervisor {
         &mut self,
         call: &Call,
         socket: ObjectId,
-    ) -> Result<Reply, Errno> {
-        let (command, at) = (u64::from(call.int(1) as u32), call.arguments[2]);
+        command: u64,
+        argument: Ptr,
+    ) -> CallResult {
         let devices = self.devices(socket);
         if command == libc::SIOCGIFCONF {
-            let mut list = devices
-                .map(|device| device.request(&socket_address(device.ip)))
-                .concat();
-            let buffer = memory::read_u64(call.thread, at + 8)?;
-            if buffer != 0 {
-                list.truncate(memory::read_u32(call.thread, at)? as usize / REQUEST * REQUEST);
-                memory::write(call.thread, buffer, &list)?;
+            let mut list = Vec::from(devices.map(|it| it.request(&socket_address(it.ip))));
+            let mut room: IfConf = argument.cast().read()?;
+            if room.buffer != 0 {
+                list.truncate(room.length as usize / size_of::<IfReq>());
+                call.pointer(room.buffer).write_array(&list)?;
             }
-            memory::write(call.thread, at, &(list.len() as u32).to_ne_bytes())?;
+            room.length = list.as_bytes().len() as u32;
+            argument.cast().write(room)?;
             return Ok(Reply::Result(0));
         }
 
-        let request = memory::read(call.thread, at, REQUEST)?;
+        let request: IfReq = argument.cast().read()?;
         let is_meant = |device: &&Device| match command {
-            libc::SIOCGIFNAME => request[libc::IFNAMSIZ..].starts_with(&device.index.to_ne_bytes()),
-            _ => request.starts_with(device.name),
+            libc::SIOCGIFNAME => request.value.starts_with(&device.index.to_ne_bytes()),
+            _ => request.name.starts_with(device.name),
         };
         let device = devices.iter().find(is_meant).ok_or(Errno::ENODEV)?;
         let value = match command {
@@ -264,7 +254,7 @@ impl Supervisor {
                 return Err(self.refuse(call, &format!("request {command:#x}"), Errno::EOPNOTSUPP));
             }
         };
-        memory::write(call.thread, at, &device.request(&value))?;
+        argument.cast().write(device.request(&value))?;
         Ok(Reply::Result(0))
     }
 }

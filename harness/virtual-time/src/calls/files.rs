@@ -3,6 +3,7 @@
 
 use std::ffi::OsStr;
 use std::fs;
+use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -10,9 +11,9 @@ use std::path::{Path, PathBuf};
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, Reply};
+use super::{Call, CallResult, Reply};
 use crate::kernel::{Kind, ObjectId, PipeId};
-use crate::memory;
+use crate::memory::{self, Ptr};
 use crate::supervisor::{After, Awaited, Supervisor, TEXT_FILE, TEXT_FILE_NAME};
 use crate::{containers, hosts};
 
@@ -70,8 +71,8 @@ fn in_other_root(call: &Call, root: &Path, folder: i32, path: &Path) -> Option<P
 }
 
 /// Returns the absolute path of an argument.
-fn path(call: &Call, folder: i32, argument: usize) -> Result<PathBuf, Errno> {
-    let text = memory::read_text(call.thread, call.arguments[argument])?;
+fn absolute_path(call: &Call, folder: RawFd, path: Ptr) -> Result<PathBuf, Errno> {
+    let text = path.read_string()?;
     let path = PathBuf::from(OsStr::from_bytes(&text));
     if path.is_absolute() {
         return Ok(path);
@@ -80,48 +81,47 @@ fn path(call: &Call, folder: i32, argument: usize) -> Result<PathBuf, Errno> {
     Ok(folder.map_or(path.clone(), |folder| folder.join(path)))
 }
 
-pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let (path, flags) = match call.number as i64 {
-        libc::SYS_openat => (path(call, call.int(0), 1)?, call.int(2)),
-        libc::SYS_creat => (
-            path(call, libc::AT_FDCWD, 0)?,
-            libc::O_CREAT | libc::O_WRONLY,
-        ),
-        _ => (path(call, libc::AT_FDCWD, 0)?, call.int(1)),
-    };
-    if let Some(end) = world
+pub(super) fn openat(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    folder: RawFd,
+    pathname: Ptr,
+    flags: i32,
+    mode: u64,
+) -> CallResult {
+    let path = absolute_path(call, folder, pathname)?;
+    if let Some(end) = supervisor
         .threads
         .get(&call.thread)
         .and_then(|thread| thread.opening)
     {
-        return world.await_partner(call, end, flags);
+        return supervisor.await_partner(call, end, flags);
     }
     if flags & (libc::O_PATH | libc::O_DIRECTORY) != 0 {
         return Ok(Reply::Kernel);
     }
 
     let name = path.to_str().unwrap_or_default();
-    if let Some(id) = world.object_at(name, call.process) {
-        return match world.kernel.object(id).kind {
-            Kind::Pipe(end) => world.open_fifo(call, end.pipe, flags, false),
-            Kind::Random => world.open_object(Kind::Random, flags as u64),
+    if let Some(id) = supervisor.object_at(name, call.process) {
+        return match supervisor.kernel.object(id).kind {
+            Kind::Pipe(end) => supervisor.open_fifo(call, end.pipe, flags, false),
+            Kind::Random => supervisor.open_object(Kind::Random, flags),
             _ => Err(Errno::ENXIO),
         };
     }
     match name {
-        "/dev/urandom" | "/dev/random" => return world.open_object(Kind::Random, flags as u64),
-        hosts::FILE => return world.open_object(world.hosts_file(), flags as u64),
+        "/dev/urandom" | "/dev/random" => return supervisor.open_object(Kind::Random, flags),
+        hosts::FILE => return supervisor.open_object(supervisor.hosts_file(), flags),
         _ => {}
     }
-    if let Some(text) = world.text_of(name, call) {
-        return world.open_text(call, text, flags);
+    if let Some(text) = supervisor.text_of(name, call) {
+        return supervisor.open_text(call, text, flags);
     }
     // The output of a container is a pipe elsewhere, so its programs do not expect to empty a log by `> /dev/stderr`.
-    if world.root_of(call).is_some()
-        && OUTPUTS.contains(&name)
-        && call.number != libc::SYS_creat as u64
-    {
-        return Ok(appending(call, flags));
+    if supervisor.root_of(call).is_some() && OUTPUTS.contains(&name) {
+        let appending = flags & !libc::O_TRUNC | libc::O_APPEND;
+        let arguments = [folder as u64, pathname.address, appending as u64, mode];
+        return Ok(Reply::instead(libc::SYS_openat, &arguments, After::Nothing));
     }
     // Paths below these folders are not real files.
     if ["/proc", "/sys", "/dev"]
@@ -132,7 +132,7 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         return Ok(Reply::Kernel);
     }
 
-    let path = match (world.root_of(call), path.strip_prefix("/")) {
+    let path = match (supervisor.root_of(call), path.strip_prefix("/")) {
         (Some(root), Ok(inside)) => {
             let inside = path.strip_prefix(root).unwrap_or(inside);
             containers::resolve(root, inside).unwrap_or_else(|_| root.join(inside))
@@ -144,12 +144,12 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
         && let Ok(file) = &found
         && file.file_type().is_fifo()
     {
-        let pipe = world.kernel.pipe_of(Some((file.dev(), file.ino())));
-        return world.open_fifo(call, pipe, flags, true);
+        let pipe = supervisor.kernel.pipe_of(Some((file.dev(), file.ino())));
+        return supervisor.open_fifo(call, pipe, flags, true);
     }
     // The outcome lists the files that a run used, so that a replay can tell which of them has changed.
     if !path.starts_with("/dev") {
-        world.files.insert(path);
+        supervisor.files.insert(path);
     }
     let is_new = flags & libc::O_CREAT != 0 && found.is_err();
     if is_new || flags & libc::O_TRUNC != 0 {
@@ -158,27 +158,14 @@ pub(super) fn open(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> 
     Ok(Reply::Kernel)
 }
 
-/// Makes a call open its file for appending, and not empty it.
-fn appending(call: &Call, flags: i32) -> Reply {
-    let mut arguments = call.arguments;
-    let place = 1 + usize::from(call.number == libc::SYS_openat as u64);
-    arguments[place] = (flags & !libc::O_TRUNC | libc::O_APPEND) as u64;
-    Reply::Instead {
-        number: call.number,
-        arguments,
-        then: After::Nothing,
-    }
-}
-
-pub(super) fn chroot(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+pub(super) fn chroot(_: &mut Supervisor, _: &Call) -> CallResult {
     Ok(Reply::KernelThen(After::RootChanged))
 }
 
 impl Supervisor {
     pub(crate) fn follow_root(&mut self, call: &Call) {
         let root = fs::read_link(format!("/proc/{}/root", call.thread)).ok();
-        self.processes.entry(call.process).or_default().root =
-            root.filter(|root| root.parent().is_some());
+        self.process_mut(call).root = root.filter(|root| root.parent().is_some());
     }
 
     fn root_of(&self, call: &Call) -> Option<&Path> {
@@ -186,8 +173,8 @@ impl Supervisor {
     }
 
     /// Opens a text as a real file, so that the program can also seek in it.
-    fn open_text(&mut self, call: &Call, text: String, flags: i32) -> Result<Reply, Errno> {
-        let flags = (flags & libc::O_CLOEXEC) as u64;
+    fn open_text(&mut self, call: &Call, text: String, flags: i32) -> CallResult {
+        let flags = flags & libc::O_CLOEXEC;
         // The name is in the clock page, which a program may lack.
         if self.root_of(call).is_some()
             || memory::read(call.thread, TEXT_FILE_NAME, 1).is_err()
@@ -196,21 +183,16 @@ impl Supervisor {
             let text = text.into_bytes();
             return self.open_object(Kind::Text { text, read: 0 }, flags);
         }
-        Ok(Reply::Instead {
-            number: libc::SYS_open as u64,
-            arguments: [TEXT_FILE_NAME, flags, 0, 0, 0, 0],
-            then: After::TextOpened,
-        })
+        let arguments = [libc::AT_FDCWD as u64, TEXT_FILE_NAME, flags as u64];
+        Ok(Reply::instead(
+            libc::SYS_openat,
+            &arguments,
+            After::TextOpened,
+        ))
     }
 
     /// Opens another end of a pipe. If the pipe `is_named`, a blocking call waits until the other side is open too.
-    fn open_fifo(
-        &mut self,
-        call: &Call,
-        pipe: PipeId,
-        flags: i32,
-        is_named: bool,
-    ) -> Result<Reply, Errno> {
+    fn open_fifo(&mut self, call: &Call, pipe: PipeId, flags: i32, is_named: bool) -> CallResult {
         let access = flags & libc::O_ACCMODE;
         let id = self
             .kernel
@@ -218,11 +200,11 @@ impl Supervisor {
         if is_named {
             self.await_partner(call, id, flags)
         } else {
-            Ok(self.open_as(id, flags as u64))
+            Ok(self.open_as(id, flags))
         }
     }
 
-    fn await_partner(&mut self, call: &Call, id: ObjectId, flags: i32) -> Result<Reply, Errno> {
+    fn await_partner(&mut self, call: &Call, id: ObjectId, flags: i32) -> CallResult {
         let end = self.kernel.pipe_end(id).ok_or(Errno::EBADF)?;
         let is_alone = !self.kernel.has_met_partner(end);
         let waits = is_alone && flags & libc::O_NONBLOCK == 0;
@@ -237,7 +219,7 @@ impl Supervisor {
             self.kernel.release(id);
             return Err(Errno::ENXIO);
         }
-        Ok(self.open_as(id, flags as u64))
+        Ok(self.open_as(id, flags))
     }
 
     /// Returns the object that a path such as `/dev/fd/5`, `/dev/stdin` or `/proc/7/fd/5` names.
@@ -282,52 +264,56 @@ impl Supervisor {
 
     /// Asks for a lock by a call that does not wait, because no other thread could run while one waits in the kernel.
     /// If the lock is taken, the thread pauses and asks again.
-    pub(super) fn try_lock(&mut self, call: &Call, arguments: [u64; 6]) -> Result<Reply, Errno> {
+    pub(super) fn try_lock(&mut self, call: &Call, arguments: &[u64]) -> CallResult {
         let now = self.kernel.now;
         if let Some(thread) = self.threads.get_mut(&call.thread)
             && std::mem::take(&mut thread.found_locked)
         {
             return self.wait_until(call, Awaited::Time, |_| Ok(now + LOCK_PAUSE));
         }
-        Ok(Reply::Instead {
-            number: call.number,
-            arguments,
-            then: After::Retry,
-        })
+        Ok(Reply::instead(call.canonical, arguments, After::Retry))
     }
 }
 
 /// Names what a descriptor stands for. The kernel would name its stand-in.
-pub(super) fn readlink(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let (path, out) = match call.number as i64 {
-        libc::SYS_readlinkat => (path(call, call.int(0), 1)?, 2),
-        _ => (path(call, libc::AT_FDCWD, 0)?, 1),
-    };
+pub(super) fn readlinkat(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    folder: RawFd,
+    path: Ptr,
+    buffer: Ptr,
+    room: usize,
+) -> CallResult {
+    let path = absolute_path(call, folder, path)?;
     let named = path
         .to_str()
-        .and_then(|path| world.name_of_descriptor(path, call.process));
+        .and_then(|path| supervisor.name_of_descriptor(path, call.process));
     let Some(name) = named else {
         return Ok(Reply::Kernel);
     };
-    let length = name.len().min(call.arguments[out + 1] as usize);
-    memory::write(call.thread, call.arguments[out], &name.as_bytes()[..length])?;
+    let length = name.len().min(room);
+    buffer.write_array(&name.as_bytes()[..length])?;
     Ok(Reply::Result(length as i64))
 }
 
 /// Lets the kernel change a disk. The thread stops only so that the disks of [nodes](crate::nodes) learn of it.
-pub(super) fn change(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+pub(super) fn change(_: &mut Supervisor, _: &Call) -> CallResult {
     Ok(Reply::Kernel)
 }
 
-pub(super) fn sync_all(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+pub(super) fn sync(_: &mut Supervisor, _: &Call) -> CallResult {
     Ok(Reply::Result(0))
 }
 
-pub(super) fn flock(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    if call.int(1) & libc::LOCK_NB != 0 {
+pub(super) fn flock(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    operation: i32,
+) -> CallResult {
+    if operation & libc::LOCK_NB != 0 {
         return Ok(Reply::Kernel);
     }
-    let mut arguments = call.arguments;
-    arguments[1] |= libc::LOCK_NB as u64;
-    world.try_lock(call, arguments)
+    let nonblocking = operation | libc::LOCK_NB;
+    supervisor.try_lock(call, &[descriptor as u64, nonblocking as u64])
 }

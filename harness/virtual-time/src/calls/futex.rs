@@ -5,9 +5,10 @@ use std::fs;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, Reply};
+use super::{Call, CallResult, Reply};
+use crate::abi::Timespec;
 use crate::kernel::{Waiter, Word};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::{Awaited, Supervisor};
 
 const ANY: u32 = u32::MAX;
@@ -39,11 +40,20 @@ fn shared_word(thread: i32, address: u64) -> Option<Word> {
         })
 }
 
-pub(super) fn futex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [address, operation, value, fourth, second, last] = call.arguments;
-    let operation = operation as i32;
+/// Depending on the operation, `operand` is a bit set, an expected value, or an encoded operation on `second`.
+pub(super) fn futex(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    futex: Ptr<u32>,
+    operation: i32,
+    value: u64,
+    timeout_or_count: u64,
+    second: Ptr<u32>,
+    operand: u32,
+) -> CallResult {
+    let (timeout, count) = (call.pointer(timeout_or_count), timeout_or_count);
     let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
-    let word = |address| {
+    let word = |Ptr { address, .. }: Ptr<u32>| {
         // A call that is looked at again has found its word before.
         let shared = (is_shared && call.again.is_none()).then(|| shared_word(call.thread, address));
         shared.flatten().unwrap_or(Word::Private {
@@ -51,17 +61,17 @@ pub(super) fn futex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
             address,
         })
     };
-    let first = word(address);
+    let first = word(futex);
     let waiter = |word, bits| Waiter {
         thread: call.thread,
         word,
-        public_address: is_shared.then_some(address),
+        public_address: is_shared.then_some(futex.address),
         bits,
     };
     let all = waiter(first, ANY);
 
     let woken = match operation & libc::FUTEX_CMD_MASK {
-        libc::FUTEX_WAIT => return wait(world, call, all, None),
+        libc::FUTEX_WAIT => return wait(supervisor, call, all, futex, value, timeout, None),
         // This timeout is a point in time, of the date or of another clock. The timeout of `FUTEX_WAIT` is a duration.
         libc::FUTEX_WAIT_BITSET => {
             let is_date = operation & libc::FUTEX_CLOCK_REALTIME != 0;
@@ -70,68 +80,77 @@ pub(super) fn futex(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno>
             } else {
                 libc::CLOCK_MONOTONIC
             };
-            return wait(world, call, waiter(first, last as u32), Some(clock));
+            let waiter = waiter(first, operand);
+            return wait(supervisor, call, waiter, futex, value, timeout, Some(clock));
         }
-        libc::FUTEX_WAKE => world.wake(&all, value),
-        libc::FUTEX_WAKE_BITSET => world.wake(&waiter(first, last as u32), value),
+        libc::FUTEX_WAKE => supervisor.wake(&all, value),
+        libc::FUTEX_WAKE_BITSET => supervisor.wake(&waiter(first, operand), value),
         libc::FUTEX_REQUEUE => {
-            let woken = world.wake(&all, value);
-            world.futexes.requeue(&all, fourth as usize, word(second));
+            let woken = supervisor.wake(&all, value);
+            supervisor
+                .futexes
+                .requeue(&all, count as usize, word(second));
             woken
         }
         // If all threads that wait for a condition variable were woken, they would only wait for its mutex. So one is
         // woken, and the others now wait for the mutex.
         libc::FUTEX_CMP_REQUEUE => {
-            if memory::read_u32(call.thread, address)? != last as u32 {
+            if futex.read()? != operand {
                 return Err(Errno::EAGAIN);
             }
-            world.wake(&all, value) + world.futexes.requeue(&all, fourth as usize, word(second))
+            supervisor.wake(&all, value)
+                + supervisor
+                    .futexes
+                    .requeue(&all, count as usize, word(second))
         }
         libc::FUTEX_WAKE_OP => {
-            let is_met = operate(call.thread, second, last as u32)?;
+            let is_met = operate(second, operand)?;
             let others = if is_met {
-                world.wake(&waiter(word(second), ANY), fourth)
+                supervisor.wake(&waiter(word(second), ANY), count)
             } else {
                 0
             };
-            world.wake(&all, value) + others
+            supervisor.wake(&all, value) + others
         }
-        other => return Err(world.refuse(call, &format!("operation {other}"), Errno::ENOSYS)),
+        other => return Err(supervisor.refuse(call, &format!("operation {other}"), Errno::ENOSYS)),
     };
     Ok(Reply::Result(woken as i64))
 }
 
 fn wait(
-    world: &mut Supervisor,
+    supervisor: &mut Supervisor,
     call: &Call,
     waiter: Waiter,
+    futex: Ptr<u32>,
+    expected: u64,
+    timeout: Ptr<Timespec>,
     clock: Option<i32>,
-) -> Result<Reply, Errno> {
+) -> CallResult {
     match call.again {
         None => {
             // The word has changed since the program read it, so the thread that changed it has already woken the
             // others.
-            if memory::read_u32(call.thread, call.arguments[0])? != call.arguments[2] as u32 {
+            if futex.read()? != expected as u32 {
                 return Err(Errno::EAGAIN);
             }
-            world.futexes.wait(waiter);
+            supervisor.futexes.wait(waiter);
         }
         // The call is looked at again because another thread has woken this one, or because its time is up.
-        Some(_) if !world.futexes.has(call.thread) => return Ok(Reply::Result(0)),
-        Some(until) if world.kernel.now >= until => {
-            world.futexes.forget(call.thread);
+        Some(_) if !supervisor.futexes.has(call.thread) => return Ok(Reply::Result(0)),
+        Some(until) if supervisor.kernel.now >= until => {
+            supervisor.futexes.forget(call.thread);
             return Err(Errno::ETIMEDOUT);
         }
         Some(_) => {}
     }
-    world.wait_until(call, Awaited::Futex, |world| {
-        world.time_at(call, call.arguments[3], clock)
+    supervisor.wait_until(call, Awaited::Futex, |supervisor| {
+        supervisor.deadline(call, timeout.read_optional()?, clock)
     })
 }
 
 /// Changes a word by an encoded operation. Returns whether the old value meets the encoded condition.
-fn operate(thread: i32, address: u64, encoded: u32) -> Result<bool, Errno> {
-    let old = memory::read_u32(thread, address)?;
+fn operate(word: Ptr<u32>, encoded: u32) -> Result<bool, Errno> {
+    let old = word.read()?;
 
     // From the highest bit: 1 bit that says whether to shift, 3 bits of operation, 4 of comparison, 12 of operand, and
     // 12 of limit.
@@ -149,7 +168,7 @@ fn operate(thread: i32, address: u64, encoded: u32) -> Result<bool, Errno> {
         4 => old ^ operand,
         _ => return Err(Errno::ENOSYS),
     };
-    memory::write(thread, address, &new.to_ne_bytes())?;
+    word.write(new)?;
 
     let (old, limit) = (old as i32, (encoded & 0xfff) as i32);
     Ok(match encoded >> 24 & 15 {
@@ -178,7 +197,7 @@ impl Supervisor {
     pub(crate) fn wake_heirs(&mut self) {
         let is_heir = |waiter: &&Waiter| {
             let address = waiter.public_address;
-            address.is_some_and(|address| memory::read_u32(waiter.thread, address) == Ok(ABANDONED))
+            address.is_some_and(|address| Ptr::new(waiter.thread, address).read() == Ok(ABANDONED))
         };
         let heirs: Vec<Waiter> = self.futexes.waiters().filter(is_heir).copied().collect();
         for heir in heirs {

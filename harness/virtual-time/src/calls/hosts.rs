@@ -3,7 +3,7 @@
 use nix::errno::Errno;
 use nix::mount::{MntFlags, umount2};
 
-use super::{Call, Reply};
+use super::{Call, CallResult, Reply};
 use crate::hosts::Order;
 use crate::kernel::{BEGINNING, HostClock, Kind, NEVER, Time};
 use crate::supervisor::{Supervisor, mounts};
@@ -19,7 +19,7 @@ impl Supervisor {
     }
 
     /// Carries out an order that a program has written to the file.
-    pub(super) fn obey(&mut self, call: &Call, order: &[u8]) -> Result<Reply, Errno> {
+    pub(super) fn obey(&mut self, call: &Call, order: &[u8]) -> CallResult {
         match serde_json::from_slice(order).map_err(|_| Errno::EINVAL)? {
             Order::Place { process, host } => {
                 let process = self.processes.get_mut(&process).ok_or(Errno::ESRCH)?;

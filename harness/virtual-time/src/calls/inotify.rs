@@ -6,19 +6,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
+use std::os::fd::RawFd;
 
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::statvfs::{FsFlags, statvfs};
+use zerocopy::{FromBytes, IntoBytes};
 
 use super::files::seen_by;
-use super::{Call, Reply, field};
+use super::{Call, CallResult, Reply};
+use crate::abi::InotifyEvent;
 use crate::kernel::Kind;
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::{Supervisor, system};
 
-/// The length of an `inotify_event` without its name.
-const EVENT: usize = 16;
 /// Linux's default for `max_queued_events`.
 const QUEUE_MAX: usize = 16_384;
 
@@ -28,43 +29,57 @@ pub(crate) struct Inotify {
     /// The watches on read-only files.
     muted: BTreeSet<i32>,
     /// Our numbers for the cookies of renames. Linux counts the renames of the whole machine.
-    cookies: BTreeMap<[u8; 4], u32>,
+    cookies: BTreeMap<u32, u32>,
 }
 
-pub(super) fn init(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
+pub(super) fn inotify_init1(supervisor: &mut Supervisor, _: &Call, flags: i32) -> CallResult {
     let inotify = Inotify {
         file: system::inotify()?.into(),
         muted: BTreeSet::new(),
         cookies: BTreeMap::new(),
     };
-    let id = world.kernel.create(Kind::FileEvents([].into()));
-    world.inotify.insert(id, inotify);
-    let has_flags = call.number == libc::SYS_inotify_init1 as u64;
-    Ok(world.open_as(id, if has_flags { call.arguments[0] } else { 0 }))
+    let id = supervisor.kernel.create(Kind::FileEvents([].into()));
+    supervisor.inotify.insert(id, inotify);
+    Ok(supervisor.open_as(id, flags))
 }
 
-fn own<'a>(world: &'a mut Supervisor, call: &Call) -> Result<&'a mut Inotify, Errno> {
-    let id = world.object_or(call, call.arguments[0], Errno::EINVAL)?;
-    world.inotify.get_mut(&id).ok_or(Errno::EINVAL)
+fn instance_of<'a>(
+    supervisor: &'a mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+) -> Result<&'a mut Inotify, Errno> {
+    let id = supervisor.object_or(call, descriptor, Errno::EINVAL)?;
+    supervisor.inotify.get_mut(&id).ok_or(Errno::EINVAL)
 }
 
-pub(super) fn add_watch(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let inotify = own(world, call)?;
-    let path = memory::read_text(call.thread, call.arguments[1])?;
+pub(super) fn inotify_add_watch(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    path: Ptr,
+    mask: u32,
+) -> CallResult {
+    let inotify = instance_of(supervisor, call, descriptor)?;
+    let path = path.read_string()?;
     if path.is_empty() {
         return Err(Errno::ENOENT);
     }
     let path = seen_by(call, libc::AT_FDCWD, &path);
-    let watch = system::add_watch(&inotify.file, &path, call.arguments[2] as u32)?;
+    let watch = system::add_watch(&inotify.file, &path, mask)?;
     if statvfs(&path).is_ok_and(|disk| disk.flags().contains(FsFlags::ST_RDONLY)) {
         inotify.muted.insert(watch);
     }
     Ok(Reply::Result(watch.into()))
 }
 
-pub(super) fn remove_watch(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let inotify = own(world, call)?;
-    system::remove_watch(&inotify.file, call.int(1))?;
+pub(super) fn inotify_rm_watch(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    watch: i32,
+) -> CallResult {
+    let inotify = instance_of(supervisor, call, descriptor)?;
+    system::remove_watch(&inotify.file, watch)?;
     Ok(Reply::Result(0))
 }
 
@@ -78,23 +93,14 @@ impl Inotify {
         }
 
         let (mut rest, mut events) = (bytes.as_slice(), Vec::new());
-        while let (Ok(watch), Ok(mask), Ok(cookie), Ok(length)) = (
-            field(rest, 0),
-            field(rest, 4),
-            field(rest, 8),
-            field(rest, 12),
-        ) {
-            let (event, after) = rest.split_at(EVENT + u32::from_ne_bytes(length) as usize);
-            let mut event = event.to_vec();
-            if cookie != [0; 4] {
+        while let Ok((mut event, after)) = InotifyEvent::read_from_prefix(rest) {
+            let (name, after) = after.split_at(event.name_length as usize);
+            if event.cookie != 0 {
                 let next = self.cookies.len() as u32 + 1;
-                event[8..12]
-                    .copy_from_slice(&self.cookies.entry(cookie).or_insert(next).to_ne_bytes());
+                event.cookie = *self.cookies.entry(event.cookie).or_insert(next);
             }
-            if !self.muted.contains(&i32::from_ne_bytes(watch))
-                || u32::from_ne_bytes(mask) == libc::IN_IGNORED
-            {
-                events.push(event);
+            if !self.muted.contains(&event.watch) || event.mask == libc::IN_IGNORED {
+                events.push([event.as_bytes(), name].concat());
             }
             rest = after;
         }
@@ -112,9 +118,12 @@ impl Supervisor {
                     continue;
                 };
                 if queue.len() >= QUEUE_MAX {
-                    event = [u32::MAX, libc::IN_Q_OVERFLOW, 0, 0]
-                        .map(u32::to_ne_bytes)
-                        .concat();
+                    let overflow = InotifyEvent {
+                        watch: -1,
+                        mask: libc::IN_Q_OVERFLOW,
+                        ..InotifyEvent::default()
+                    };
+                    event = overflow.as_bytes().to_vec();
                 }
                 // Linux merges an event with an equal one that has not been read.
                 if queue.back() != Some(&event) {

@@ -1,12 +1,18 @@
-//! What happens at each system call. Each has a row in the [`table`], and a function if the kernel alone is not enough.
+//! The system calls. Each has a row in the [`table`], and a [`Handler`] unless the kernel can make it alone.
 //!
-//! For example, a program reads from an empty pipe. `data::read_or_write` finds `EAGAIN` and returns [`Reply::Wait`] for the
-//! pipe. When another thread writes to the pipe, the same function is called [`again`](Call::again). Now it returns
-//! [`Reply::Result`] with the number of bytes.
+//! For example, a program reads from an empty pipe. `data::read` gets the descriptor, the buffer and its length. It finds
+//! no data, and returns [`Reply::Wait`] for the pipe. When another thread writes to the pipe, the handler is called
+//! [`again`](Call::again), and returns [`Reply::Result`] with the number of bytes.
+
+#![expect(
+    clippy::too_many_arguments,
+    reason = "a handler takes the supervisor, the call, and up to six arguments"
+)]
 
 mod addresses;
 pub(crate) mod aio;
 mod alarms;
+mod buffers;
 mod call;
 mod children;
 mod control;
@@ -17,6 +23,8 @@ mod files;
 mod futex;
 mod hosts;
 mod inotify;
+#[cfg(target_arch = "x86_64")]
+mod legacy;
 mod modified;
 mod notify;
 mod options;
@@ -31,20 +39,22 @@ pub(crate) mod table;
 mod time;
 pub(crate) mod users;
 
-pub(crate) use call::Call;
+pub(crate) use buffers::Buffers;
+pub(crate) use call::{Call, Handler};
 pub(crate) use control::Arrival;
-pub(crate) use data::Buffers;
 pub(crate) use files::seen_by;
 pub(crate) use inotify::Inotify;
 pub(crate) use refusals::Refusal;
+pub(crate) use time::Timeout;
 
+use std::os::fd::RawFd;
 use std::{fs, io};
 
 use nix::errno::Errno;
 
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Time};
-use crate::supervisor::{After, Awaited, Supervisor, Wait};
+use crate::supervisor::{After, Awaited, Process, Supervisor, Wait};
 
 /// How to answer a call.
 #[derive(Debug)]
@@ -67,8 +77,21 @@ pub(crate) enum Reply {
     Wait(Wait),
 }
 
-/// A function that answers a call. The program gets an error as the result of its call.
-pub(crate) type Handler = fn(&mut Supervisor, &Call) -> Result<Reply, Errno>;
+/// The answer of a handler. The program gets an error as the result of its call.
+pub(crate) type CallResult = Result<Reply, Errno>;
+
+impl Reply {
+    /// Lets the kernel make another call. Its remaining arguments are zero.
+    pub(crate) fn instead(number: i64, first_arguments: &[u64], then: After) -> Self {
+        let mut arguments = [0; 6];
+        arguments[..first_arguments.len()].copy_from_slice(first_arguments);
+        Self::Instead {
+            number: number as u64,
+            arguments,
+            then,
+        }
+    }
+}
 
 impl Supervisor {
     /// Waits for objects, for as long as the call allows.
@@ -80,7 +103,7 @@ impl Supervisor {
         call: &Call,
         what: Awaited,
         until: impl FnOnce(&Self) -> Result<Time, Errno>,
-    ) -> Result<Reply, Errno> {
+    ) -> CallResult {
         let until = match call.again {
             Some(until) => until,
             None => until(self)?,
@@ -89,15 +112,15 @@ impl Supervisor {
     }
 
     /// Returns the object that a descriptor stands for. Returns `None` if the kernel handles the descriptor.
-    pub(crate) fn object_of(&self, call: &Call, descriptor: u64) -> Option<ObjectId> {
+    pub(crate) fn object_of(&self, call: &Call, descriptor: RawFd) -> Option<ObjectId> {
         let process = self.processes.get(&call.process)?;
-        let found = process.descriptors.get(&(descriptor as i32));
+        let found = process.descriptors.get(&descriptor);
         found.map(|descriptor| descriptor.object)
     }
 
     /// Returns the object that a descriptor stands for. Fails with `error` if the kernel handles the descriptor, and
     /// with `EBADF` if it is not open.
-    fn object_or(&self, call: &Call, descriptor: u64, error: Errno) -> Result<ObjectId, Errno> {
+    fn object_or(&self, call: &Call, descriptor: RawFd, error: Errno) -> Result<ObjectId, Errno> {
         let object = self.object_of(call, descriptor);
         object.ok_or_else(|| {
             if is_open(call, descriptor) {
@@ -108,6 +131,11 @@ impl Supervisor {
         })
     }
 
+    /// Returns the calling process.
+    pub(crate) fn process_mut(&mut self, call: &Call) -> &mut Process {
+        self.processes.entry(call.process).or_default()
+    }
+
     pub(crate) fn host_of(&self, call: &Call) -> Host {
         self.processes
             .get(&call.process)
@@ -115,21 +143,10 @@ impl Supervisor {
     }
 }
 
-fn is_open(call: &Call, descriptor: u64) -> bool {
-    fs::symlink_metadata(format!("/proc/{}/fd/{}", call.thread, descriptor as i32)).is_ok()
+fn is_open(call: &Call, descriptor: RawFd) -> bool {
+    fs::symlink_metadata(format!("/proc/{}/fd/{descriptor}", call.thread)).is_ok()
 }
 
 pub(crate) fn errno(error: io::Error) -> Errno {
     Errno::try_from(error).unwrap_or(Errno::EIO)
-}
-
-/// Returns `N` bytes of a structure, or `EINVAL` if it is too short.
-fn field<const N: usize>(bytes: &[u8], at: usize) -> Result<[u8; N], Errno> {
-    let field = bytes.get(at..).and_then(<[u8]>::first_chunk);
-    field.copied().ok_or(Errno::EINVAL)
-}
-
-/// Returns the bit of a signal in a set of signals.
-pub(crate) fn bit(signal: i32) -> u64 {
-    1 << (signal - 1)
 }

@@ -4,6 +4,7 @@
 //! program creates a file or writes to it, and [`stat`](super::status) reports that.
 
 use std::fs;
+use std::os::fd::RawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -12,24 +13,21 @@ use nix::libc;
 use super::Call;
 use super::files::seen_by;
 use crate::kernel::FileId;
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
 impl Supervisor {
     /// Notes that a call is about to modify an open file, if it is such a call.
     pub(crate) fn note_writing(&mut self, call: &Call) {
         self.refresh_taps(call);
-        let descriptor = match call.number as i64 {
-            libc::SYS_write
-            | libc::SYS_writev
-            | libc::SYS_pwrite64
-            | libc::SYS_pwritev
-            | libc::SYS_pwritev2 => call.int(0),
-            libc::SYS_ftruncate | libc::SYS_fallocate | libc::SYS_sendfile => call.int(0),
-            libc::SYS_copy_file_range | libc::SYS_splice => call.int(2),
+        let descriptor = match (call.canonical, call.arguments) {
+            (libc::SYS_write | libc::SYS_writev | libc::SYS_sendfile, _)
+            | (libc::SYS_pwrite64 | libc::SYS_pwritev | libc::SYS_pwritev2, _)
+            | (libc::SYS_ftruncate | libc::SYS_fallocate, _) => call.descriptor(),
+            (libc::SYS_copy_file_range | libc::SYS_splice, [_, _, output, ..]) => output as RawFd,
             _ => return,
         };
-        if self.object_of(call, descriptor as u64).is_none()
+        if self.object_of(call, descriptor).is_none()
             && let Some(file) = self.touch_descriptor(call, descriptor)
         {
             self.tap(call, file);
@@ -49,8 +47,8 @@ impl Supervisor {
     }
 
     /// Notes that a call sets the times of a file. If it has no `path`, the file is `folder` itself.
-    pub(super) fn note_touched(&mut self, call: &Call, folder: i32, path: u64) {
-        match memory::read_text(call.thread, path) {
+    pub(super) fn note_touched(&mut self, call: &Call, folder: i32, path: Ptr) {
+        match path.read_string() {
             Ok(path) => self.touch(call, &seen_by(call, folder, &path)),
             Err(_) => self.touch_descriptor(call, folder),
         };
@@ -66,7 +64,7 @@ impl Supervisor {
     /// Notes that a file is modified now, and returns its id.
     fn touch(&mut self, call: &Call, path: &Path) -> Option<FileId> {
         let file = fs::metadata(path).ok().map(|it| (it.dev(), it.ino()))?;
-        let date = self.beginning(call.process) + self.kernel.now;
+        let date = self.date(call);
         self.file_status.modified.insert(file, date);
         Some(file)
     }

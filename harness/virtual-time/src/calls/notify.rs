@@ -5,17 +5,17 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::{Call, Reply};
+use super::{Call, CallResult, Reply};
 use crate::kernel::{ObjectId, ready};
 use crate::supervisor::Supervisor;
 
 impl Supervisor {
     /// Handles `F_SETOWN`. The stand-in keeps the owner too, for `F_GETOWN`.
-    pub(super) fn set_owner(&mut self, call: &Call, id: ObjectId) -> Result<Reply, Errno> {
-        if call.int(2) < 0 {
+    pub(super) fn set_owner(&mut self, call: &Call, id: ObjectId, owner: i32) -> CallResult {
+        if owner < 0 {
             return Err(self.refuse(call, "F_SETOWN for a process group", Errno::EINVAL));
         }
-        self.kernel.object(id).owner = call.int(2);
+        self.kernel.object(id).owner = owner;
         Ok(Reply::Kernel)
     }
 

@@ -1,13 +1,16 @@
 //! Socket options. An option has its effect, or is a hint that changes nothing on a simulated network, or is refused.
 
+use std::os::fd::RawFd;
+
 use nix::errno::Errno;
 use nix::libc::{self, IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_NETLINK, SOL_SOCKET};
+use zerocopy::IntoBytes;
 
-use super::sockets::own;
-use super::time::{split, timeval};
-use super::{Call, Reply, field};
-use crate::kernel::{BUFFER, KEEPALIVE, Link, Socket};
-use crate::memory;
+use super::sockets::socket_of;
+use super::{Call, CallResult, Reply};
+use crate::abi::{Timeval, parse};
+use crate::kernel::{BUFFER, KEEPALIVE, Link, ObjectId, Socket};
+use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
 /// What values an integer option takes.
@@ -82,9 +85,13 @@ const INTEGERS: &[(i32, i32, Values, i32)] = &[
 ];
 
 /// Returns the values and the default of the integer option that a call names, or refuses the call.
-fn integer(world: &mut Supervisor, call: &Call) -> Result<(Values, i32), Errno> {
-    let (level, name) = (call.int(1), call.int(2));
-    let socket = world.kernel.socket(own(world, call)?)?;
+fn integer(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    id: ObjectId,
+    (level, name): (i32, i32),
+) -> Result<(Values, i32), Errno> {
+    let socket = supervisor.kernel.socket(id)?;
     let has_level = match level {
         SOL_SOCKET => true,
         IPPROTO_TCP => socket.is_tcp(),
@@ -101,7 +108,7 @@ fn integer(world: &mut Supervisor, call: &Call) -> Result<(Values, i32), Errno> 
     }
     match INTEGERS.iter().find(|row| (row.0, row.1) == (level, name)) {
         Some((_, _, values, default)) => Ok((*values, *default)),
-        None => Err(world.refuse(
+        None => Err(supervisor.refuse(
             call,
             &format!("level {level}, option {name}"),
             Errno::ENOPROTOOPT,
@@ -109,77 +116,86 @@ fn integer(world: &mut Supervisor, call: &Call) -> Result<(Values, i32), Errno> 
     }
 }
 
-pub(super) fn setsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let option = (call.int(1), call.int(2));
-    let bytes = memory::read(
-        call.thread,
-        call.arguments[3],
-        call.int(4).clamp(0, 16) as usize,
-    )?;
-    let int = |at| field(&bytes, at).map(i32::from_ne_bytes);
+pub(super) fn setsockopt(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    level: i32,
+    name: i32,
+    value: Ptr,
+    length: i32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let option = (level, name);
+    let bytes = value.read_array(length.clamp(0, 16) as usize)?;
     let timeout = || {
-        let word = |at| field(&bytes, at).map(u64::from_ne_bytes);
-        let time = timeval([word(0)?, word(8)?]).or(Err(Errno::EDOM))?;
+        let time = parse::<Timeval>(&bytes)?.to_time().or(Err(Errno::EDOM))?;
         Ok::<_, Errno>((time > 0).then_some(time))
     };
 
-    let socket = world.kernel.socket_mut(id)?;
+    let socket = supervisor.kernel.socket_mut(id)?;
     match option {
         (SOL_SOCKET, libc::SO_RCVTIMEO) => socket.receive_timeout = timeout()?,
         (SOL_SOCKET, libc::SO_SNDTIMEO) => socket.send_timeout = timeout()?,
-        (SOL_SOCKET, libc::SO_LINGER) => socket.linger = (int(0)? != 0).then_some(int(4)?),
+        (SOL_SOCKET, libc::SO_LINGER) => {
+            let [is_on, seconds]: [i32; 2] = parse(&bytes)?;
+            socket.linger = (is_on != 0).then_some(seconds);
+        }
         (SOL_SOCKET, libc::SO_SNDBUFFORCE | libc::SO_RCVBUFFORCE) => return Err(Errno::EPERM),
-        (SOL_SOCKET, name @ (libc::SO_SNDBUF | libc::SO_RCVBUF)) => {
+        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => {
             // Linux doubles the size, and has a minimum for it.
             let least = if name == libc::SO_SNDBUF { 4608 } else { 2304 };
-            let size = 2 * (int(0)? as u32).min(BUFFER as u32) as i32;
+            let size = 2 * parse::<u32>(&bytes)?.min(BUFFER as u32) as i32;
             socket.options.insert(option, size.max(least));
-            world.kernel.change(id);
+            supervisor.kernel.change(id);
         }
         (IPPROTO_IPV6, libc::IPV6_V6ONLY) if socket.bound.is_some() => return Err(Errno::EINVAL),
         _ => {
-            let value = match (integer(world, call)?.0, int(0)?) {
+            let value = match (
+                integer(supervisor, call, id, option)?.0,
+                parse::<i32>(&bytes)?,
+            ) {
                 (Flag, value) => i32::from(value != 0),
                 (Between(least, most), value) if (least..=most).contains(&value) => value,
                 _ => return Err(Errno::EINVAL),
             };
-            world.kernel.socket_mut(id)?.options.insert(option, value);
-            world.kernel.check_timeouts(id);
+            supervisor
+                .kernel
+                .socket_mut(id)?
+                .options
+                .insert(option, value);
+            supervisor.kernel.check_timeouts(id);
         }
     }
     Ok(Reply::Result(0))
 }
 
-pub(super) fn getsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let [_, _, _, value_at, length_at, _] = call.arguments;
-    let room = memory::read_u32(call.thread, length_at)? as i32;
-    let room = usize::try_from(room).or(Err(Errno::EINVAL))?;
-    let ints = |values: &[i32]| {
-        values
-            .iter()
-            .flat_map(|value| value.to_ne_bytes())
-            .collect()
-    };
-    let time = |time: Option<u64>| {
-        split(time.unwrap_or(0), 1000)
-            .map(u64::to_ne_bytes)
-            .concat()
-    };
+pub(super) fn getsockopt(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    level: i32,
+    name: i32,
+    result: Ptr,
+    length: Ptr<i32>,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let room = usize::try_from(length.read()?).or(Err(Errno::EINVAL))?;
+    let ints = |values: &[i32]| values.as_bytes().to_vec();
+    let time = |time: Option<u64>| Timeval::new(time.unwrap_or(0)).as_bytes().to_vec();
 
-    let socket = world.kernel.socket(id)?;
-    let mut value: Vec<u8> = match (call.int(1), call.int(2)) {
-        (SOL_SOCKET, libc::SO_ERROR) => {
-            ints(&[world.kernel.take_error(id).err().map_or(0, |it| it as i32)])
-        }
+    let socket = supervisor.kernel.socket(id)?;
+    let mut value: Vec<u8> = match (level, name) {
+        (SOL_SOCKET, libc::SO_ERROR) => ints(&[supervisor
+            .kernel
+            .take_error(id)
+            .err()
+            .map_or(0, |it| it as i32)]),
         (SOL_SOCKET, libc::SO_TYPE) => ints(&[socket.style]),
         (SOL_SOCKET, libc::SO_DOMAIN) => ints(&[socket.domain]),
         (SOL_SOCKET, libc::SO_PROTOCOL) => ints(&[protocol(socket)]),
-        (SOL_SOCKET, libc::SO_ACCEPTCONN) => ints(&[world.kernel.listens(id).into()]),
-        (SOL_SOCKET, name @ (libc::SO_SNDBUF | libc::SO_RCVBUF)) => {
-            ints(&[socket.buffer(name) as i32])
-        }
+        (SOL_SOCKET, libc::SO_ACCEPTCONN) => ints(&[supervisor.kernel.listens(id).into()]),
+        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => ints(&[socket.buffer(name) as i32]),
         (SOL_SOCKET, libc::SO_RCVTIMEO) => time(socket.receive_timeout),
         (SOL_SOCKET, libc::SO_SNDTIMEO) => time(socket.send_timeout),
         (SOL_SOCKET, libc::SO_LINGER) => {
@@ -188,7 +204,7 @@ pub(super) fn getsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, E
         (SOL_SOCKET, libc::SO_PEERCRED) => {
             match socket.peer_process.filter(|_| !socket.is_internet()) {
                 Some(process) => {
-                    let [user, group] = world.user_of(process);
+                    let [user, group] = supervisor.user_of(process);
                     ints(&[process, user as i32, group as i32])
                 }
                 None => ints(&[0, -1, -1]),
@@ -198,17 +214,17 @@ pub(super) fn getsockopt(world: &mut Supervisor, call: &Call) -> Result<Reply, E
         (IPPROTO_IP, libc::IP_OPTIONS) if socket.is_internet() => Vec::new(),
         // The state, and zeros for the statistics.
         (IPPROTO_TCP, libc::TCP_INFO) if socket.is_tcp() => {
-            [&[tcp_state(world, id)][..], &[0; 231]].concat()
+            [&[tcp_state(supervisor, id)][..], &[0; 231]].concat()
         }
-        (level, name) => {
+        _ => {
             let set = socket.option(level, name);
-            ints(&[set.unwrap_or(integer(world, call)?.1)])
+            ints(&[set.unwrap_or(integer(supervisor, call, id, (level, name))?.1)])
         }
     };
 
     value.truncate(room);
-    memory::write(call.thread, value_at, &value)?;
-    memory::write(call.thread, length_at, &(value.len() as u32).to_ne_bytes())?;
+    result.write_array(&value)?;
+    length.write(value.len() as i32)?;
     Ok(Reply::Result(0))
 }
 
@@ -223,14 +239,14 @@ fn protocol(socket: &Socket) -> i32 {
 pub(super) const TCP_CLOSED: u8 = 7;
 
 /// Returns Linux's number for the state of a TCP socket.
-pub(super) fn tcp_state(world: &Supervisor, id: crate::kernel::ObjectId) -> u8 {
-    let stream = world.kernel.stream(id);
+pub(super) fn tcp_state(supervisor: &Supervisor, id: ObjectId) -> u8 {
+    let stream = supervisor.kernel.stream(id);
     match stream.map(|stream| (stream.link, stream.ended)) {
         // ESTABLISHED, SYN_SENT, CLOSE_WAIT and LISTEN.
         Some((Link::Open, false)) => 1,
         Some((Link::Connecting, _)) => 2,
         Some((Link::Open, true)) => 8,
-        None if world.kernel.listens(id) => 10,
+        None if supervisor.kernel.listens(id) => 10,
         _ => TCP_CLOSED,
     }
 }

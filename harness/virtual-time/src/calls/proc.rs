@@ -3,15 +3,14 @@
 
 use std::fs;
 
-use nix::errno::Errno;
 use nix::libc;
 
 use super::addresses::octets;
 use super::options::{TCP_CLOSED, tcp_state};
-use super::{Call, Reply};
+use super::{Call, CallResult, Reply};
 use crate::arch::{MACHINE, instructions};
 use crate::kernel::{Address, BEGINNING, SECOND, Time, UPTIME};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 use crate::supervisor::mounts::{LISTED, NAME};
 
@@ -194,11 +193,11 @@ fn mounts(is_detailed: bool) -> String {
     lines.collect()
 }
 
-pub(super) fn uname(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let name = world.host_name_of(call.process);
+pub(super) fn uname(supervisor: &mut Supervisor, call: &Call, result: Ptr) -> CallResult {
+    let name = supervisor.host_name_of(call.process);
     let fields = ["Linux", name, RELEASE, "#1 SMP", MACHINE, "(none)"]
         .map(|field| format!("{field:\0<65.64}"));
-    memory::write(call.thread, call.arguments[0], fields.concat().as_bytes())?;
+    result.write_array(fields.concat().as_bytes())?;
     Ok(Reply::Result(0))
 }
 

@@ -36,8 +36,8 @@ impl Supervisor {
         self.refused
             .insert(format!("{program}: {name}: {error:?}\n"));
 
-        let process = self.processes.entry(call.process).or_default();
-        let until = row(call.number).map_or(u64::MAX, |_| process.calls + EXPLAINS_FOR);
+        let process = self.process_mut(call);
+        let until = row(call).map_or(u64::MAX, |_| process.calls + EXPLAINS_FOR);
         if process
             .refusal
             .as_ref()

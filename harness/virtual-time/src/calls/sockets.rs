@@ -1,24 +1,33 @@
 //! Sockets: TCP and UDP over IPv4 and IPv6, Unix sockets, and netlink for the list of devices.
 
+use std::os::fd::RawFd;
+
 use nix::errno::Errno;
 use nix::libc;
 
-use super::addresses::{destination, encode, new_name, tell};
-use super::{Call, Reply};
+use super::addresses::{destination, encode, new_name, write_address};
+use super::{Call, CallResult, Reply};
+use crate::abi::SockaddrNl;
 use crate::kernel::{Link, ObjectId, Socket};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
 const TYPE_OF_SOCKET: i32 = 0xf;
 
 /// Returns the socket that the arguments of `socket` or `socketpair` describe.
-fn described(world: &mut Supervisor, call: &Call) -> Result<Socket, Errno> {
+fn new_socket(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    domain: i32,
+    flags: i32,
+    protocol: i32,
+) -> Result<Socket, Errno> {
     use libc::{
         AF_INET, AF_INET6, AF_NETLINK, AF_UNIX, SOCK_DGRAM, SOCK_RAW, SOCK_SEQPACKET, SOCK_STREAM,
     };
 
-    let (domain, style, protocol) = (call.int(0), call.int(1) & TYPE_OF_SOCKET, call.int(2));
-    if call.int(1) & !(TYPE_OF_SOCKET | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK) != 0 {
+    let style = flags & TYPE_OF_SOCKET;
+    if flags & !(TYPE_OF_SOCKET | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK) != 0 {
         return Err(Errno::EINVAL);
     }
     let error = match (domain, style, protocol) {
@@ -36,131 +45,198 @@ fn described(world: &mut Supervisor, call: &Call) -> Result<Socket, Errno> {
         _ => Errno::EAFNOSUPPORT,
     };
     let detail = format!("family {domain}, type {style}, protocol {protocol}");
-    Err(world.refuse(call, &detail, error))
+    Err(supervisor.refuse(call, &detail, error))
 }
 
-pub(super) fn socket(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let socket = described(world, call)?;
-    let socket = world.kernel.create_socket(socket, world.host_of(call));
-    Ok(world.open_as(socket, call.arguments[1]))
+pub(super) fn socket(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    domain: i32,
+    flags: i32,
+    protocol: i32,
+) -> CallResult {
+    let socket = new_socket(supervisor, call, domain, flags, protocol)?;
+    let socket = supervisor
+        .kernel
+        .create_socket(socket, supervisor.host_of(call));
+    Ok(supervisor.open_as(socket, flags))
 }
 
-pub(super) fn socketpair(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [_, flags, _, address, ..] = call.arguments;
-    let socket = described(world, call)?;
+pub(super) fn socketpair(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    domain: i32,
+    flags: i32,
+    protocol: i32,
+    result: Ptr<[RawFd; 2]>,
+) -> CallResult {
+    let socket = new_socket(supervisor, call, domain, flags, protocol)?;
     if socket.domain != libc::AF_UNIX {
         return Err(Errno::EOPNOTSUPP);
     }
-    let ends = world.kernel.pair(socket);
-    Ok(world.open_pair(ends, address, flags))
+    let ends = supervisor.kernel.pair(socket);
+    Ok(supervisor.open_pair(ends, result, flags))
 }
 
-/// Returns the socket that the first argument stands for.
-pub(super) fn own(world: &Supervisor, call: &Call) -> Result<ObjectId, Errno> {
-    let id = world.object_or(call, call.arguments[0], Errno::ENOTSOCK)?;
-    world.kernel.socket(id).map(|_| id)
+/// Returns the socket that a descriptor refers to.
+pub(super) fn socket_of(
+    supervisor: &Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+) -> Result<ObjectId, Errno> {
+    let id = supervisor.object_or(call, descriptor, Errno::ENOTSOCK)?;
+    supervisor.kernel.socket(id).map(|_| id)
 }
 
-pub(super) fn bind(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let socket = world.kernel.socket(id)?;
-    let address = new_name(call, socket)?;
-    if socket.domain == libc::AF_NETLINK
-        && memory::read_u32(call.thread, call.arguments[1] + 8)? != 0
-    {
-        return Err(world.refuse(call, "netlink groups", Errno::EPERM));
+pub(super) fn bind(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    address: Ptr,
+    length: u32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let socket = supervisor.kernel.socket(id)?;
+    let name = new_name(call, socket, address, length)?;
+    if socket.domain == libc::AF_NETLINK && address.cast::<SockaddrNl>().read()?.groups != 0 {
+        return Err(supervisor.refuse(call, "netlink groups", Errno::EPERM));
     }
-    world.kernel.bind(id, address)?;
+    supervisor.kernel.bind(id, name)?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn listen(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    world.kernel.socket_mut(id)?.process = call.process;
-    world.kernel.listen(id, call.int(1) as u32 as usize)?;
+pub(super) fn listen(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    backlog: u32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    supervisor.kernel.socket_mut(id)?.process = call.process;
+    supervisor.kernel.listen(id, backlog as usize)?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn connect(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let socket = world.kernel.socket_mut(id)?;
+pub(super) fn connect(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    address: Ptr,
+    length: u32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let socket = supervisor.kernel.socket_mut(id)?;
     socket.process = call.process;
     let timeout = socket.send_timeout;
-    let to = destination(call, socket, call.arguments[1], call.arguments[2])?;
-    if world.kernel.datagrams(id).is_some() {
-        world.kernel.connect_datagrams(id, to)?;
+    let to = destination(call, socket, address, length)?;
+    if supervisor.kernel.datagrams(id).is_some() {
+        supervisor.kernel.connect_datagrams(id, to)?;
         return Ok(Reply::Result(0));
     }
     let Some(to) = to else {
-        return Err(world.refuse(call, "AF_UNSPEC", Errno::EAFNOSUPPORT));
+        return Err(supervisor.refuse(call, "AF_UNSPEC", Errno::EAFNOSUPPORT));
     };
 
-    let waits = !world.kernel.object(id).nonblocking;
-    if call.again.is_none() || world.kernel.stream(id).is_none() {
-        match world.kernel.connect(id, &to) {
+    let waits = !supervisor.kernel.object(id).nonblocking;
+    if call.again.is_none() || supervisor.kernel.stream(id).is_none() {
+        match supervisor.kernel.connect(id, &to) {
             Err(Errno::EAGAIN) if waits => {
-                let listener = world.kernel.local_receiver(id, &to)?;
-                return world.wait_for_object(call, listener, timeout);
+                let listener = supervisor.kernel.local_receiver(id, &to)?;
+                return supervisor.wait_for_object(call, listener, timeout);
             }
             Err(Errno::EALREADY) if waits => {}
             begun => begun?,
         }
     }
-    match world.kernel.stream(id).map(|stream| stream.link) {
+    match supervisor.kernel.stream(id).map(|stream| stream.link) {
         Some(Link::Connecting) if !waits => Err(Errno::EINPROGRESS),
-        Some(Link::Connecting) => world
+        Some(Link::Connecting) => supervisor
             .wait_for_object(call, id, timeout)
             .or(Err(Errno::EINPROGRESS)),
-        Some(Link::Refused) => Err(world.kernel.forget_attempt(id)),
+        Some(Link::Refused) => Err(supervisor.kernel.forget_attempt(id)),
         _ => Ok(Reply::Result(0)),
     }
 }
 
-pub(super) fn accept(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let accepted = match world.kernel.accept(id) {
-        Err(Errno::EAGAIN) => return world.block(call, id, 0, |socket| socket.receive_timeout),
-        accepted => accepted?,
-    };
-    let [_, at, length_at, flags, ..] = call.arguments;
-    if let Some(stream) = world.kernel.stream(accepted) {
-        let other = encode(&stream.other, world.kernel.socket(id)?.domain);
-        tell(call, &other, at, length_at)?;
-    }
-    let has_flags = call.number == libc::SYS_accept4 as u64;
-    Ok(world.open_as(accepted, if has_flags { flags } else { 0 }))
+pub(super) fn accept(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    address: Ptr,
+    length: Ptr<u32>,
+) -> CallResult {
+    accept4(supervisor, call, descriptor, address, length, 0)
 }
 
-pub(super) fn shutdown(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let how @ libc::SHUT_RD..=libc::SHUT_RDWR = call.int(1) else {
-        return Err(Errno::EINVAL);
+pub(super) fn accept4(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    address: Ptr,
+    length: Ptr<u32>,
+    flags: i32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let accepted = match supervisor.kernel.accept(id) {
+        Err(Errno::EAGAIN) => {
+            return supervisor.block(call, id, 0, |socket| socket.receive_timeout);
+        }
+        accepted => accepted?,
     };
-    world
+    if let Some(stream) = supervisor.kernel.stream(accepted) {
+        let other = encode(&stream.other, supervisor.kernel.socket(id)?.domain);
+        write_address(&other, address, length)?;
+    }
+    Ok(supervisor.open_as(accepted, flags))
+}
+
+pub(super) fn shutdown(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    how: i32,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
+        return Err(Errno::EINVAL);
+    }
+    supervisor
         .kernel
         .shut_down(id, how != libc::SHUT_WR, how != libc::SHUT_RD)?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn getsockname(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
+pub(super) fn getsockname(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    address: Ptr,
+    length: Ptr<u32>,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
     let own = encode(
-        &world.kernel.own_address(id)?,
-        world.kernel.socket(id)?.domain,
+        &supervisor.kernel.own_address(id)?,
+        supervisor.kernel.socket(id)?.domain,
     );
-    tell(call, &own, call.arguments[1], call.arguments[2])?;
+    write_address(&own, address, length)?;
     Ok(Reply::Result(0))
 }
 
-pub(super) fn getpeername(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let id = own(world, call)?;
-    let kernel = &world.kernel;
+pub(super) fn getpeername(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    address: Ptr,
+    length: Ptr<u32>,
+) -> CallResult {
+    let id = socket_of(supervisor, call, descriptor)?;
+    let kernel = &supervisor.kernel;
     let stream = kernel
         .stream(id)
         .filter(|it| it.link == Link::Open || it.other.is_local());
     let other = stream.map(|stream| &stream.other);
     let other = other.or_else(|| kernel.datagrams(id)?.other.as_ref());
     let other = encode(other.ok_or(Errno::ENOTCONN)?, kernel.socket(id)?.domain);
-    tell(call, &other, call.arguments[1], call.arguments[2])?;
+    write_address(&other, address, length)?;
     Ok(Reply::Result(0))
 }

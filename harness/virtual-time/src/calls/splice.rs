@@ -2,63 +2,98 @@
 
 use std::fs::File;
 use std::io::{Seek, Write};
+use std::os::fd::RawFd;
 use std::os::unix::fs::FileExt;
 
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, Reply, errno};
+use super::{Call, CallResult, Reply, errno};
 use crate::kernel::{Kind, ObjectId};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::{Supervisor, system};
 
 /// The most bytes that one call moves.
 const CHUNK: usize = 1 << 20;
 
+/// A descriptor, and the address of its offset or null.
+type Side = (RawFd, Ptr<u64>);
+
 enum End {
     Object(ObjectId),
-    /// A file, and the address of the offset that is used in place of the file's own, or 0.
-    File(File, u64),
+    /// A file, and the address of the offset that is used in place of the file's own, or null.
+    File(File, Ptr<u64>),
 }
 
-fn end(world: &Supervisor, call: &Call, argument: usize, offset_at: u64) -> Result<End, Errno> {
-    let Some(id) = world.object_of(call, call.arguments[argument]) else {
-        let file = system::copy_descriptor(call.process, call.int(argument))?;
+fn end(supervisor: &Supervisor, call: &Call, (descriptor, offset_at): Side) -> Result<End, Errno> {
+    let Some(id) = supervisor.object_of(call, descriptor) else {
+        let file = system::copy_descriptor(call.process, descriptor)?;
         return Ok(End::File(file.into(), offset_at));
     };
-    match world.kernel.find(id).map(|object| &object.kind) {
-        Some(Kind::Pipe(_) | Kind::Stream(_)) if offset_at == 0 => Ok(End::Object(id)),
+    match supervisor.kernel.find(id).map(|object| &object.kind) {
+        Some(Kind::Pipe(_) | Kind::Stream(_)) if offset_at.is_null() => Ok(End::Object(id)),
         Some(Kind::Pipe(_) | Kind::Stream(_)) => Err(Errno::ESPIPE),
         Some(Kind::Unconnected) => Err(Errno::ENOTCONN),
         _ => Err(Errno::EINVAL),
     }
 }
 
-fn offset(call: &Call, mut file: &File, offset_at: u64) -> Result<u64, Errno> {
-    match offset_at {
-        0 => file.stream_position().map_err(errno),
-        at => memory::read_u64(call.thread, at),
-    }
+fn offset(mut file: &File, offset_at: Ptr<u64>) -> Result<u64, Errno> {
+    let given = offset_at.read_optional()?;
+    given.map_or_else(|| file.stream_position().map_err(errno), Ok)
 }
 
-pub(super) fn transfer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let arguments = call.arguments;
-    let (from, to, count, flags) = match call.number as i64 {
-        libc::SYS_sendfile => ((1, arguments[2]), (0, 0), arguments[3], 0),
-        libc::SYS_splice => (
-            (0, arguments[1]),
-            (2, arguments[3]),
-            arguments[4],
-            arguments[5],
-        ),
-        _ => ((0, 0), (1, 0), arguments[2], arguments[3]),
-    };
-    let objects = [from.0, to.0].map(|at| world.object_of(call, arguments[at]));
+pub(super) fn sendfile(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    to: RawFd,
+    from: RawFd,
+    offset: Ptr<u64>,
+    count: usize,
+) -> CallResult {
+    let sides = [(from, offset), (to, call.pointer(0))];
+    transfer(supervisor, call, sides, count, 0)
+}
+
+pub(super) fn splice(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    from: RawFd,
+    from_offset: Ptr<u64>,
+    to: RawFd,
+    to_offset: Ptr<u64>,
+    count: usize,
+    flags: u32,
+) -> CallResult {
+    let sides = [(from, from_offset), (to, to_offset)];
+    transfer(supervisor, call, sides, count, flags)
+}
+
+pub(super) fn tee(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    from: RawFd,
+    to: RawFd,
+    count: usize,
+    flags: u32,
+) -> CallResult {
+    let sides = [from, to].map(|descriptor| (descriptor, call.pointer(0)));
+    transfer(supervisor, call, sides, count, flags)
+}
+
+fn transfer(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    [from, to]: [Side; 2],
+    count: usize,
+    flags: u32,
+) -> CallResult {
+    let objects = [from, to].map(|(descriptor, _)| supervisor.object_of(call, descriptor));
     if objects == [None; 2] {
         return Ok(Reply::Kernel);
     }
-    let pipes = objects.map(|id| id.is_some_and(|id| world.kernel.pipe_end(id).is_some()));
-    let is_allowed = match call.number as i64 {
+    let pipes = objects.map(|id| id.is_some_and(|id| supervisor.kernel.pipe_end(id).is_some()));
+    let is_allowed = match call.canonical {
         libc::SYS_sendfile => objects[0].is_none() || pipes == [false, true],
         libc::SYS_splice => pipes.contains(&true),
         _ => pipes == [true; 2],
@@ -67,11 +102,8 @@ pub(super) fn transfer(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
         return Err(Errno::EINVAL);
     }
 
-    let (from, to) = (
-        end(world, call, from.0, from.1)?,
-        end(world, call, to.0, to.1)?,
-    );
-    let spares_pipes = flags & u64::from(libc::SPLICE_F_NONBLOCK) != 0;
+    let (from, to) = (end(supervisor, call, from)?, end(supervisor, call, to)?);
+    let spares_pipes = flags & libc::SPLICE_F_NONBLOCK != 0;
     let flags = pipes.map(|is_pipe| {
         if is_pipe && spares_pipes {
             libc::MSG_DONTWAIT
@@ -79,30 +111,32 @@ pub(super) fn transfer(world: &mut Supervisor, call: &Call) -> Result<Reply, Err
             0
         }
     });
-    move_bytes(world, call, (from, to), (count as usize).min(CHUNK), flags)
+    move_bytes(supervisor, call, (from, to), count.min(CHUNK), flags)
 }
 
 /// Moves up to `count` bytes. `flags` has the `MSG_…` flags for each end.
 fn move_bytes(
-    world: &mut Supervisor,
+    supervisor: &mut Supervisor,
     call: &Call,
     (from, to): (End, End),
     count: usize,
     flags: [i32; 2],
-) -> Result<Reply, Errno> {
+) -> CallResult {
     let bytes = match &from {
-        End::Object(id) => match world.kernel.receive(*id, count, true) {
-            Err(Errno::EAGAIN) => return world.block(call, *id, flags[0], |it| it.receive_timeout),
+        End::Object(id) => match supervisor.kernel.receive(*id, count, true) {
+            Err(Errno::EAGAIN) => {
+                return supervisor.block(call, *id, flags[0], |it| it.receive_timeout);
+            }
             Err(error) => return Err(error),
             Ok(message) => {
-                world.kernel.drop_passed(message.passed);
+                supervisor.kernel.drop_passed(message.passed);
                 message.bytes
             }
         },
         End::File(file, at) => {
             let mut bytes = vec![0; count];
             let read = file
-                .read_at(&mut bytes, offset(call, file, *at)?)
+                .read_at(&mut bytes, offset(file, *at)?)
                 .map_err(errno)?;
             bytes.truncate(read);
             bytes
@@ -110,28 +144,30 @@ fn move_bytes(
     };
 
     let moved = match &to {
-        End::Object(id) => match world.send_part(call, *id, &bytes.into(), 0) {
-            Err(Errno::EAGAIN) => return world.block(call, *id, flags[1], |it| it.send_timeout),
+        End::Object(id) => match supervisor.send_part(call, *id, &bytes.into(), 0) {
+            Err(Errno::EAGAIN) => {
+                return supervisor.block(call, *id, flags[1], |it| it.send_timeout);
+            }
             sent => sent?,
         },
-        End::File(file, 0) => (&*file).write(&bytes).map_err(errno)?,
+        End::File(file, at) if at.is_null() => (&*file).write(&bytes).map_err(errno)?,
         End::File(file, at) => {
-            let start = offset(call, file, *at)?;
+            let start = offset(file, *at)?;
             let written = file.write_at(&bytes, start).map_err(errno)?;
-            memory::write_words(call.thread, *at, &[start + written as u64])?;
+            at.write(start + written as u64)?;
             written
         }
     };
     match from {
-        _ if call.number == libc::SYS_tee as u64 || moved == 0 => {}
+        _ if call.canonical == libc::SYS_tee || moved == 0 => {}
         End::Object(id) => {
-            let consumed = world.kernel.receive(id, moved, false)?;
-            world.kernel.drop_passed(consumed.passed);
+            let consumed = supervisor.kernel.receive(id, moved, false)?;
+            supervisor.kernel.drop_passed(consumed.passed);
         }
-        End::File(mut file, 0) => file.seek_relative(moved as i64).map_err(errno)?,
-        End::File(file, at) => {
-            memory::write_words(call.thread, at, &[offset(call, &file, at)? + moved as u64])?
+        End::File(mut file, at) if at.is_null() => {
+            file.seek_relative(moved as i64).map_err(errno)?
         }
+        End::File(file, at) => at.write(offset(&file, at)? + moved as u64)?,
     }
     Ok(Reply::Result(moved as i64))
 }

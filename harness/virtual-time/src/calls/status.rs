@@ -5,44 +5,29 @@
 //! their times, and so do files whose times a program has set.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::fd::RawFd;
 use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::libc;
+use zerocopy::{FromBytes, Immutable, IntoBytes};
 
-use super::{Call, Reply, field};
-use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, SECOND, Time};
-use crate::memory;
+use super::{Call, CallResult, Handler, Reply};
+use crate::abi::{Statfs, Statx, Timespec};
+use crate::arch::Stat;
+use crate::kernel::{BEGINNING, FileId, Kind, ObjectId, Time};
+use crate::memory::Ptr;
 use crate::supervisor::{After, Supervisor};
 
-/// The offsets of fields in a `stat` or `statx`.
-struct Layout {
-    length: usize,
-    mode: usize,
-    /// The user, who is followed by the group.
-    owner: usize,
-    inode: usize,
+/// The fields that `stat` and `statx` share, and that may differ between runs.
+struct Varying<'a> {
+    mode: &'a mut u32,
+    owner: &'a mut [u32; 2],
+    device: &'a mut u64,
+    inode: &'a mut u64,
     /// The time of the last access comes first.
-    times: &'static [usize],
+    times: &'a mut [Timespec],
 }
-
-const STAT: Layout = Layout {
-    length: 144,
-    mode: 24,
-    owner: 28,
-    inode: 8,
-    times: &[72, 88, 104],
-};
-const STATX: Layout = Layout {
-    length: 152,
-    mode: 28,
-    owner: 20,
-    inode: 32,
-    times: &[64, 80, 96, 112],
-};
-const STAT_DEVICE: usize = 0;
-const STATX_DEVICE: usize = 136;
-const STATX_MOUNT: usize = 144;
 
 /// What the supervisor needs to know to give files the same status in every run.
 #[derive(Debug, Default)]
@@ -94,167 +79,191 @@ fn renumber(numbers: &mut BTreeMap<u64, u32>, real: u64) -> u32 {
     *numbers.entry(real).or_insert(next)
 }
 
-pub(super) fn stat(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
+/// Handles `fstat`, `newfstatat` and `statx`, whose results are then [normalized](Supervisor::normalize_status).
+pub(super) fn stat(_: &mut Supervisor, _: &Call) -> CallResult {
     Ok(Reply::KernelThen(After::FileStatus))
 }
 
-pub(super) fn statfs(_: &mut Supervisor, _: &Call) -> Result<Reply, Errno> {
-    Ok(Reply::KernelThen(After::DiskSpace))
+/// Handles `statfs` and `fstatfs`.
+pub(super) fn statfs(_: &mut Supervisor, _: &Call, _file: u64, result: Ptr<Statfs>) -> CallResult {
+    Ok(Reply::KernelThen(After::DiskSpace(result)))
 }
 
 /// Lets a file that reserves much space grow by a hole. The world's files are in memory, which would otherwise be cleared
 /// for them, and searched for data at the end.
-pub(super) fn fallocate(_: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let [descriptor, _, offset, length, ..] = call.arguments;
+pub(super) fn fallocate(
+    _: &mut Supervisor,
+    call: &Call,
+    descriptor: RawFd,
+    mode: i32,
+    offset: u64,
+    length: u64,
+) -> CallResult {
     let end = offset.saturating_add(length);
     let grows = || {
-        let file = std::fs::metadata(format!("/proc/{}/fd/{}", call.thread, call.int(0)));
+        let file = std::fs::metadata(format!("/proc/{}/fd/{descriptor}", call.thread));
         file.is_ok_and(|file| file.is_file() && file.len() < end)
     };
-    if call.int(1) != 0 || length < 1 << 20 || end > i64::MAX as u64 || !grows() {
+    if mode != 0 || length < 1 << 20 || end > i64::MAX as u64 || !grows() {
         return Ok(Reply::Kernel);
     }
-    Ok(Reply::Instead {
-        number: libc::SYS_ftruncate as u64,
-        arguments: [descriptor, end, 0, 0, 0, 0],
-        then: After::Nothing,
-    })
+    Ok(Reply::instead(
+        libc::SYS_ftruncate,
+        &[descriptor as u64, end],
+        After::Nothing,
+    ))
 }
 
-/// Handles `utime` and its relatives.
-pub(super) fn set_times(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let (address, unit) = match call.number as i64 {
-        libc::SYS_utime => (call.arguments[1], 0),
-        libc::SYS_utimes => (call.arguments[1], 1000),
-        libc::SYS_futimesat => (call.arguments[2], 1000),
-        _ => (call.arguments[2], 1),
-    };
-    match call.number as i64 {
-        libc::SYS_utime | libc::SYS_utimes => {
-            world.note_touched(call, libc::AT_FDCWD, call.arguments[0])
-        }
-        _ => world.note_touched(call, call.int(0), call.arguments[1]),
-    }
-    if address != 0 {
-        let size = if unit == 0 { 1 } else { 2 };
-        for time in memory::read_words(call.thread, address, 2 * size)?.chunks(size) {
-            let nanoseconds = time[size - 1].wrapping_mul(unit) as u32;
-            world
-                .file_status
-                .chosen
-                .insert((time[0] as i64, nanoseconds));
-        }
-    }
-    Ok(Reply::Kernel)
+pub(super) fn utimensat(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    folder: RawFd,
+    path: Ptr,
+    times: Ptr<[Timespec; 2]>,
+) -> CallResult {
+    supervisor.set_times(call, folder, path, times, |it| (it.seconds, it.nanoseconds))
 }
 
 /// Makes every file system of the machine report 64 GiB, of which 48 GiB are free. Simulated disks report their own.
-pub(crate) fn settle_space(call: &Call) -> Result<(), Errno> {
-    let mut words = memory::read_words(call.thread, call.arguments[1], 8)?;
-    if words[0] as i64 != libc::FUSE_SUPER_MAGIC && words[2] != 0 {
-        let [all, free] = [64 << 30, 48 << 30].map(|bytes: u64| bytes / words[1].max(1));
-        words[2..7].copy_from_slice(&[all, free, free, 4 << 20, 3 << 20]);
+pub(crate) fn normalize_space(disk: &mut Statfs) {
+    if disk.kind != libc::FUSE_SUPER_MAGIC && disk.blocks != 0 {
+        let [all, free] = [64 << 30, 48 << 30].map(|bytes: u64| bytes / disk.block_size.max(1));
+        (disk.blocks, disk.free_blocks, disk.available_blocks) = (all, free, free);
+        (disk.inodes, disk.free_inodes) = (4 << 20, 3 << 20);
     }
-    // The file system's id.
-    words[7] = 0;
-    memory::write_words(call.thread, call.arguments[1], &words)
+    disk.id = 0;
+}
+
+/// Returns whether a status may be that of a stand-in, such as an `eventfd`.
+fn may_stand_in(mode: u32, size: u64) -> bool {
+    matches!(
+        (mode & libc::S_IFMT, size),
+        (0 | libc::S_IFIFO | libc::S_IFSOCK, _) | (libc::S_IFREG, 0)
+    )
 }
 
 impl Supervisor {
-    /// Returns the simulated object whose status a call asks for.
-    fn object_asked_for(&self, call: &Call) -> Option<ObjectId> {
-        let path = match call.number as i64 {
-            libc::SYS_fstat => return self.object_of(call, call.arguments[0]),
-            libc::SYS_stat => call.arguments[0],
-            libc::SYS_lstat => return None,
-            _ => call.arguments[1],
-        };
-        let path = memory::read_text(call.thread, path).unwrap_or_default();
-        if path.is_empty() {
-            return self.object_of(call, call.arguments[0]);
+    /// Records the times that a program gives to a file. `split` returns the seconds and nanoseconds of one.
+    pub(super) fn set_times<T: FromBytes + IntoBytes + Immutable + Copy>(
+        &mut self,
+        call: &Call,
+        folder: RawFd,
+        path: Ptr,
+        times: Ptr<[T; 2]>,
+        split: fn(T) -> (u64, u64),
+    ) -> CallResult {
+        self.note_touched(call, folder, path);
+        for (seconds, nanoseconds) in times.read_optional()?.into_iter().flatten().map(split) {
+            let time = (seconds as i64, nanoseconds as u32);
+            self.file_status.chosen.insert(time);
         }
-        let flags = call.int(if call.number == libc::SYS_statx as u64 {
-            2
-        } else {
-            3
-        });
-        let follows =
-            call.number == libc::SYS_stat as u64 || flags & libc::AT_SYMLINK_NOFOLLOW == 0;
-        self.object_at(
-            str::from_utf8(&path).ok().filter(|_| follows)?,
-            call.process,
-        )
+        Ok(Reply::Kernel)
     }
 
     /// Rewrites the status that the kernel has given a program.
-    pub(crate) fn settle_status(&mut self, call: &Call) -> Result<(), Errno> {
-        let is_statx = call.number == libc::SYS_statx as u64;
-        let (address, layout) = match call.number as i64 {
-            libc::SYS_statx => (call.arguments[4], STATX),
-            libc::SYS_newfstatat => (call.arguments[2], STAT),
-            _ => (call.arguments[1], STAT),
-        };
-        let mut bytes = memory::read(call.thread, address, layout.length)?;
-        let real = bytes.clone();
-        let word = |at| field(&real, at).map(u64::from_ne_bytes);
-        let mut set = |at: usize, value: &[u8]| bytes[at..at + value.len()].copy_from_slice(value);
+    pub(crate) fn normalize_status(&mut self, call: &Call) -> Result<(), Errno> {
+        match call.canonical {
+            libc::SYS_fstat => Self::after_fstat.handle(self, call),
+            libc::SYS_statx => Self::after_statx.handle(self, call),
+            _ => Self::after_fstatat.handle(self, call),
+        }
+    }
 
+    fn after_fstat(&mut self, call: &Call, file: RawFd, result: Ptr<Stat>) -> Result<(), Errno> {
+        self.after_fstatat(call, file, call.pointer(0), result, 0)
+    }
+
+    fn after_fstatat(
+        &mut self,
+        call: &Call,
+        folder: RawFd,
+        path: Ptr,
+        result: Ptr<Stat>,
+        flags: i32,
+    ) -> Result<(), Errno> {
+        result.update(|stat| {
+            let object = may_stand_in(stat.mode, stat.size)
+                .then(|| self.object_named(call, folder, path, flags));
+            let fields = Varying {
+                mode: &mut stat.mode,
+                owner: &mut stat.owner,
+                device: &mut stat.device,
+                inode: &mut stat.inode,
+                times: &mut stat.times,
+            };
+            self.normalize(call, object.flatten(), fields);
+        })
+    }
+
+    fn after_statx(
+        &mut self,
+        call: &Call,
+        folder: RawFd,
+        path: Ptr,
+        flags: i32,
+        _mask: u32,
+        result: Ptr<Statx>,
+    ) -> Result<(), Errno> {
+        result.update(|stat| {
+            let mut mode = stat.mode.into();
+            let mut device = libc::makedev(stat.device_major, stat.device_minor);
+            let object =
+                may_stand_in(mode, stat.size).then(|| self.object_named(call, folder, path, flags));
+            let fields = Varying {
+                mode: &mut mode,
+                owner: &mut stat.owner,
+                device: &mut device,
+                inode: &mut stat.inode,
+                times: &mut stat.times,
+            };
+            self.normalize(call, object.flatten(), fields);
+
+            (stat.mode, stat.device_minor) = (mode as u16, libc::minor(device));
+            stat.mount = renumber(&mut self.file_status.mounts, stat.mount).into();
+        })
+    }
+
+    /// Returns the simulated object at a path. Without a path, that is the object of `folder`.
+    fn object_named(&self, call: &Call, folder: RawFd, path: Ptr, flags: i32) -> Option<ObjectId> {
+        let path = path.read_string().unwrap_or_default();
+        if path.is_empty() {
+            return self.object_of(call, folder);
+        }
+        let follows = flags & libc::AT_SYMLINK_NOFOLLOW == 0;
+        let path = str::from_utf8(&path).ok().filter(|_| follows)?;
+        self.object_at(path, call.process)
+    }
+
+    fn normalize(&mut self, call: &Call, id: Option<ObjectId>, file: Varying<'_>) {
         // Every file seems to be the caller's. Which files really are depends on who has started the world.
-        let owner = self.user_of(call.process).map(u32::to_ne_bytes);
-        set(layout.owner, &owner.concat());
+        *file.owner = self.user_of(call.process);
 
-        // A stand-in has the type of an `eventfd`, and an inode that the whole machine counts.
-        let mode = u32::from(u16::from_ne_bytes(field(&real, layout.mode)?)) & libc::S_IFMT;
-        let may_stand_in = matches!(mode, 0 | libc::S_IFIFO | libc::S_IFSOCK)
-            || word(if is_statx { 40 } else { 48 })? == 0 && mode == libc::S_IFREG;
-        let id = may_stand_in.then(|| self.object_asked_for(call)).flatten();
+        // A stand-in has the wrong type, and an inode that the whole machine counts.
         let object = id.and_then(|id| Some((id, self.kernel.find(id)?)));
         if let Some((id, object)) = object {
-            let (mode, inode) = match object.kind {
-                Kind::Pipe(end) => (libc::S_IFIFO | 0o600, end.pipe),
+            (*file.mode, *file.inode) = match object.kind {
+                Kind::Pipe(end) => (libc::S_IFIFO | 0o600, end.pipe.into()),
                 Kind::Random => (libc::S_IFCHR | 0o666, 0),
-                _ if object.socket.is_some() => (libc::S_IFSOCK | 0o777, id),
+                _ if object.socket.is_some() => (libc::S_IFSOCK | 0o777, id.into()),
                 _ => (0o600, 0),
             };
-            set(layout.mode, &(mode as u16).to_ne_bytes());
-            set(layout.inode, &u64::from(inode).to_ne_bytes());
         }
 
         let status = &mut self.file_status;
-        let device = if is_statx {
-            let device = word(STATX_DEVICE)?;
-            libc::makedev(device as u32, (device >> 32) as u32)
-        } else {
-            word(STAT_DEVICE)?
-        };
-        let modified = status.modified.get(&(device, word(layout.inode)?)).copied();
-        for (index, at) in layout.times.iter().enumerate() {
-            let time = (word(*at)? as i64, word(at + 8)? as u32);
-            let varies = index == 0 || object.is_some() || status.is_from_this_run(time);
-            if varies && !status.chosen.contains(&time) {
-                let date = modified.filter(|_| object.is_none()).unwrap_or(BEGINNING);
-                set(*at, &(date / SECOND).to_ne_bytes());
-                set(at + 8, &((date % SECOND) as u32).to_ne_bytes());
+        let modified = status.modified.get(&(*file.device, *file.inode)).copied();
+        let date = modified.filter(|_| object.is_none()).unwrap_or(BEGINNING);
+        for (index, time) in file.times.iter_mut().enumerate() {
+            let real = (time.seconds as i64, time.nanoseconds as u32);
+            let varies = index == 0 || object.is_some() || status.is_from_this_run(real);
+            if varies && !status.chosen.contains(&real) {
+                *time = Timespec::new(date);
             }
         }
 
-        // Devices of major number 0 and mounts are numbered in the order in which the machine created them.
-        if is_statx {
-            let device = word(STATX_DEVICE)?;
-            if device as u32 == 0 {
-                set(
-                    STATX_DEVICE + 4,
-                    &renumber(&mut status.devices, device >> 32).to_ne_bytes(),
-                );
-            }
-            set(
-                STATX_MOUNT,
-                &u64::from(renumber(&mut status.mounts, word(STATX_MOUNT)?)).to_ne_bytes(),
-            );
-        } else if libc::major(word(STAT_DEVICE)?) == 0 {
-            let minor = renumber(&mut status.devices, libc::minor(word(STAT_DEVICE)?).into());
-            set(STAT_DEVICE, &libc::makedev(0, minor).to_ne_bytes());
+        // Devices of major number 0 are numbered in the order in which the machine created them.
+        if libc::major(*file.device) == 0 {
+            let minor = renumber(&mut status.devices, libc::minor(*file.device).into());
+            *file.device = libc::makedev(0, minor);
         }
-        memory::write(call.thread, address, &bytes)
     }
 }

@@ -9,9 +9,10 @@ use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::{
-    Handler, aio, alarms, children, data, descriptors, files, futex, inotify, options, poll, proc,
-    signals, sockets, splice, status, time,
+    Call, CallResult, Handler, aio, alarms, children, data, descriptors, files, futex, inotify,
+    options, poll, proc, signals, sockets, splice, status, time,
 };
+use crate::supervisor::Supervisor;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Row {
@@ -24,57 +25,69 @@ pub(crate) enum Row {
     /// The call fails with `ENOSYS`. Runtimes try it at every start and never need it, so it is not recorded.
     Absent,
     /// This function answers it.
-    Answer(Handler),
+    Answer(fn(&mut Supervisor, &Call) -> CallResult),
 }
 
 use Row::{Absent, Answer, Kernel, Succeeds, Without};
 
-/// Returns the row of a call, given its number.
-pub(crate) fn row(number: u64) -> Option<Row> {
-    const BY_NUMBER: &[Option<Row>] = &{
-        let mut rows = [None; 512];
-        let mut index = 0;
-        while index < ROWS.len() {
-            rows[ROWS[index].0.id() as usize] = Some(ROWS[index].1);
-            index += 1;
-        }
-        rows
+/// Makes the row for a [`Handler`].
+macro_rules! answer {
+    ($handler:path) => {
+        Answer(|supervisor, call| $handler.handle(supervisor, call))
     };
-    *BY_NUMBER.get(number as usize)?
 }
 
-pub(crate) const ROWS: &[(Sysno, Row)] = &[
+/// Returns the row of a call, or else that of its canonical form.
+pub(crate) fn row(call: &Call) -> Option<Row> {
+    const BY_NUMBER: &[Option<Row>] = &index(index([None; 512], ROWS), LEGACY_ROWS);
+    let find = |number: usize| *BY_NUMBER.get(number)?;
+    find(call.number as usize).or_else(|| find(call.canonical as usize))
+}
+
+/// Adds rows to an array in which they are found by their numbers.
+const fn index(mut all: [Option<Row>; 512], mut rows: &[(Sysno, Row)]) -> [Option<Row>; 512] {
+    while let [(call, row), rest @ ..] = rows {
+        assert!(all[call.id() as usize].is_none(), "a call has two rows");
+        all[call.id() as usize] = Some(*row);
+        rows = rest;
+    }
+    all
+}
+
+pub(crate) fn rows() -> impl Iterator<Item = &'static (Sysno, Row)> {
+    ROWS.iter().chain(LEGACY_ROWS)
+}
+
+const ROWS: &[(Sysno, Row)] = &[
     // Time.
-    (Sysno::clock_gettime, Answer(time::clock_gettime)),
-    (Sysno::gettimeofday, Answer(time::gettimeofday)),
-    (Sysno::time, Answer(time::time)),
+    (Sysno::clock_gettime, answer!(time::clock_gettime)),
+    (Sysno::gettimeofday, answer!(time::gettimeofday)),
     (Sysno::clock_getres, Kernel),
-    (Sysno::nanosleep, Answer(time::nanosleep)),
-    (Sysno::clock_nanosleep, Answer(time::clock_nanosleep)),
-    (Sysno::times, Answer(time::times)),
-    (Sysno::getrusage, Answer(time::getrusage)),
-    (Sysno::sysinfo, Answer(time::sysinfo)),
-    (Sysno::alarm, Answer(alarms::alarm)),
-    (Sysno::setitimer, Answer(alarms::setitimer)),
-    (Sysno::getitimer, Answer(alarms::getitimer)),
-    (Sysno::timer_create, Answer(alarms::timer_create)),
-    (Sysno::timer_settime, Answer(alarms::timer_settime)),
-    (Sysno::timer_gettime, Answer(alarms::timer_gettime)),
+    (Sysno::nanosleep, answer!(time::nanosleep)),
+    (Sysno::clock_nanosleep, answer!(time::clock_nanosleep)),
+    (Sysno::times, answer!(time::times)),
+    (Sysno::getrusage, answer!(time::getrusage)),
+    (Sysno::sysinfo, answer!(time::sysinfo)),
+    (Sysno::setitimer, answer!(alarms::setitimer)),
+    (Sysno::getitimer, answer!(alarms::getitimer)),
+    (Sysno::timer_create, answer!(alarms::timer_create)),
+    (Sysno::timer_settime, answer!(alarms::timer_settime)),
+    (Sysno::timer_gettime, answer!(alarms::timer_gettime)),
     (Sysno::timer_getoverrun, Succeeds),
-    (Sysno::timer_delete, Answer(alarms::timer_delete)),
-    (Sysno::timerfd_create, Answer(time::timerfd_create)),
-    (Sysno::timerfd_settime, Answer(time::timerfd_settime)),
-    (Sysno::timerfd_gettime, Answer(time::timerfd_gettime)),
-    (Sysno::adjtimex, Answer(time::adjtimex)),
-    (Sysno::clock_adjtime, Answer(time::adjtimex)),
+    (Sysno::timer_delete, answer!(alarms::timer_delete)),
+    (Sysno::timerfd_create, answer!(time::timerfd_create)),
+    (Sysno::timerfd_settime, answer!(time::timerfd_settime)),
+    (Sysno::timerfd_gettime, answer!(time::timerfd_gettime)),
+    (Sysno::adjtimex, answer!(time::adjtimex)),
+    (Sysno::clock_adjtime, answer!(time::clock_adjtime)),
     (Sysno::clock_settime, Without(Errno::EPERM)),
     (Sysno::settimeofday, Without(Errno::EPERM)),
     // Threads.
-    (Sysno::futex, Answer(futex::futex)),
-    (Sysno::sched_yield, Answer(time::sched_yield)),
-    (Sysno::sched_getaffinity, Answer(time::sched_getaffinity)),
+    (Sysno::futex, answer!(futex::futex)),
+    (Sysno::sched_yield, answer!(time::sched_yield)),
+    (Sysno::sched_getaffinity, answer!(time::sched_getaffinity)),
     (Sysno::sched_setaffinity, Succeeds),
-    (Sysno::getcpu, Answer(time::getcpu)),
+    (Sysno::getcpu, answer!(time::getcpu)),
     (Sysno::rseq, Absent),
     (Sysno::clone, Kernel),
     (Sysno::clone3, Kernel),
@@ -96,16 +109,13 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::getpriority, Kernel),
     (Sysno::setpriority, Kernel),
     // Processes.
-    (Sysno::fork, Kernel),
-    (Sysno::vfork, Kernel),
     (Sysno::execve, Kernel),
     (Sysno::execveat, Kernel),
-    (Sysno::wait4, Answer(children::wait4)),
-    (Sysno::waitid, Answer(children::waitid)),
+    (Sysno::wait4, answer!(children::wait4)),
+    (Sysno::waitid, answer!(children::waitid)),
     (Sysno::getpid, Kernel),
     (Sysno::getppid, Kernel),
     (Sysno::getpgid, Kernel),
-    (Sysno::getpgrp, Kernel),
     (Sysno::setpgid, Kernel),
     (Sysno::getsid, Kernel),
     (Sysno::setsid, Kernel),
@@ -127,13 +137,12 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::setfsgid, Kernel),
     (Sysno::capget, Kernel),
     (Sysno::capset, Kernel),
-    (Sysno::prctl, Answer(signals::prctl)),
-    (Sysno::arch_prctl, Kernel),
+    (Sysno::prctl, answer!(signals::prctl)),
     (Sysno::seccomp, Without(Errno::EINVAL)),
     (Sysno::getrlimit, Kernel),
     (Sysno::setrlimit, Kernel),
     (Sysno::prlimit64, Kernel),
-    (Sysno::uname, Answer(proc::uname)),
+    (Sysno::uname, answer!(proc::uname)),
     (Sysno::personality, Kernel),
     (Sysno::ioprio_get, Kernel),
     (Sysno::ioprio_set, Kernel),
@@ -141,16 +150,14 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::pidfd_send_signal, Absent),
     (Sysno::pidfd_getfd, Without(Errno::ENOSYS)),
     // Signals.
-    (Sysno::kill, Answer(signals::kill)),
-    (Sysno::tgkill, Answer(signals::to_thread)),
-    (Sysno::tkill, Answer(signals::to_thread)),
-    (Sysno::rt_tgsigqueueinfo, Answer(signals::to_thread)),
-    (Sysno::rt_sigqueueinfo, Answer(signals::kill)),
-    (Sysno::pause, Answer(signals::pause)),
-    (Sysno::rt_sigsuspend, Answer(signals::rt_sigsuspend)),
-    (Sysno::rt_sigtimedwait, Answer(signals::rt_sigtimedwait)),
-    (Sysno::signalfd, Answer(signals::signalfd)),
-    (Sysno::signalfd4, Answer(signals::signalfd)),
+    (Sysno::kill, answer!(signals::kill)),
+    (Sysno::tgkill, answer!(signals::tgkill)),
+    (Sysno::tkill, answer!(signals::tkill)),
+    (Sysno::rt_tgsigqueueinfo, answer!(signals::tgkill)),
+    (Sysno::rt_sigqueueinfo, answer!(signals::kill)),
+    (Sysno::rt_sigsuspend, answer!(signals::rt_sigsuspend)),
+    (Sysno::rt_sigtimedwait, answer!(signals::rt_sigtimedwait)),
+    (Sysno::signalfd4, answer!(signals::signalfd4)),
     (Sysno::rt_sigaction, Kernel),
     (Sysno::rt_sigprocmask, Kernel),
     (Sysno::rt_sigpending, Kernel),
@@ -159,7 +166,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::sigaltstack, Kernel),
     // Memory.
     (Sysno::brk, Kernel),
-    (Sysno::mmap, Answer(files::change)),
+    (Sysno::mmap, answer!(files::change)),
     (Sysno::munmap, Kernel),
     (Sysno::mremap, Kernel),
     (Sysno::mprotect, Kernel),
@@ -170,7 +177,7 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::munlock, Kernel),
     (Sysno::mlockall, Kernel),
     (Sysno::munlockall, Kernel),
-    (Sysno::msync, Answer(files::change)),
+    (Sysno::msync, answer!(files::change)),
     (Sysno::memfd_create, Kernel),
     (Sysno::get_mempolicy, Kernel),
     (Sysno::set_mempolicy, Kernel),
@@ -182,134 +189,107 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::shmctl, Kernel),
     (Sysno::userfaultfd, Without(Errno::ENOSYS)),
     // Randomness.
-    (Sysno::getrandom, Answer(data::getrandom)),
+    (Sysno::getrandom, answer!(data::getrandom)),
     // Descriptors.
-    (Sysno::close, Answer(descriptors::close)),
-    (Sysno::close_range, Answer(descriptors::close_range)),
-    (Sysno::dup, Answer(descriptors::dup)),
-    (Sysno::dup2, Answer(descriptors::dup_to)),
-    (Sysno::dup3, Answer(descriptors::dup_to)),
-    (Sysno::fcntl, Answer(descriptors::fcntl)),
-    (Sysno::ioctl, Answer(descriptors::ioctl)),
-    (Sysno::pipe, Answer(descriptors::pipe)),
-    (Sysno::pipe2, Answer(descriptors::pipe)),
-    (Sysno::eventfd, Answer(descriptors::eventfd)),
-    (Sysno::eventfd2, Answer(descriptors::eventfd)),
+    (Sysno::close, answer!(descriptors::close)),
+    (Sysno::close_range, answer!(descriptors::close_range)),
+    (Sysno::dup, answer!(descriptors::dup)),
+    (Sysno::dup3, answer!(descriptors::dup3)),
+    (Sysno::fcntl, answer!(descriptors::fcntl)),
+    (Sysno::ioctl, answer!(descriptors::ioctl)),
+    (Sysno::pipe2, answer!(descriptors::pipe2)),
+    (Sysno::eventfd2, answer!(descriptors::eventfd2)),
     // Data.
-    (Sysno::read, Answer(data::read_or_write)),
-    (Sysno::readv, Answer(data::read_or_write)),
-    (Sysno::recvfrom, Answer(data::recvfrom)),
-    (Sysno::recvmsg, Answer(data::message)),
-    (Sysno::write, Answer(data::read_or_write)),
-    (Sysno::writev, Answer(data::read_or_write)),
-    (Sysno::sendto, Answer(data::sendto)),
-    (Sysno::sendmsg, Answer(data::message)),
-    (Sysno::sendmmsg, Answer(data::messages)),
-    (Sysno::recvmmsg, Answer(data::messages)),
-    (Sysno::sendfile, Answer(splice::transfer)),
-    (Sysno::splice, Answer(splice::transfer)),
-    (Sysno::tee, Answer(splice::transfer)),
-    (Sysno::copy_file_range, Answer(files::change)),
+    (Sysno::read, answer!(data::read)),
+    (Sysno::readv, answer!(data::readv)),
+    (Sysno::recvfrom, answer!(data::recvfrom)),
+    (Sysno::recvmsg, answer!(data::recvmsg)),
+    (Sysno::write, answer!(data::write)),
+    (Sysno::writev, answer!(data::writev)),
+    (Sysno::sendto, answer!(data::sendto)),
+    (Sysno::sendmsg, answer!(data::sendmsg)),
+    (Sysno::sendmmsg, answer!(data::mmsg)),
+    (Sysno::recvmmsg, answer!(data::mmsg)),
+    (Sysno::sendfile, answer!(splice::sendfile)),
+    (Sysno::splice, answer!(splice::splice)),
+    (Sysno::tee, answer!(splice::tee)),
+    (Sysno::copy_file_range, answer!(files::change)),
     (Sysno::pread64, Kernel),
     (Sysno::preadv, Kernel),
     (Sysno::preadv2, Kernel),
-    (Sysno::pwrite64, Answer(files::change)),
-    (Sysno::pwritev, Answer(files::change)),
-    (Sysno::pwritev2, Answer(files::change)),
+    (Sysno::pwrite64, answer!(files::change)),
+    (Sysno::pwritev, answer!(files::change)),
+    (Sysno::pwritev2, answer!(files::change)),
     (Sysno::lseek, Kernel),
-    (Sysno::io_setup, Answer(aio::setup)),
-    (Sysno::io_destroy, Answer(aio::destroy)),
-    (Sysno::io_submit, Answer(aio::submit)),
-    (Sysno::io_cancel, Answer(aio::cancel)),
-    (Sysno::io_getevents, Answer(aio::get_events)),
+    (Sysno::io_setup, answer!(aio::io_setup)),
+    (Sysno::io_destroy, answer!(aio::io_destroy)),
+    (Sysno::io_submit, answer!(aio::io_submit)),
+    (Sysno::io_cancel, answer!(aio::io_cancel)),
+    (Sysno::io_getevents, answer!(aio::io_getevents)),
     (Sysno::io_pgetevents, Absent),
     (Sysno::io_uring_setup, Without(Errno::ENOSYS)),
     // Waiting for several descriptors.
-    (Sysno::epoll_create, Answer(poll::epoll_create)),
-    (Sysno::epoll_create1, Answer(poll::epoll_create)),
-    (Sysno::epoll_ctl, Answer(poll::epoll_ctl)),
-    (Sysno::epoll_wait, Answer(poll::epoll_wait)),
-    (Sysno::epoll_pwait, Answer(poll::epoll_wait)),
-    (Sysno::epoll_pwait2, Answer(poll::epoll_wait)),
-    (Sysno::poll, Answer(poll::poll)),
-    (Sysno::ppoll, Answer(poll::poll)),
-    (Sysno::select, Answer(poll::select)),
-    (Sysno::pselect6, Answer(poll::select)),
+    (Sysno::epoll_create1, answer!(poll::epoll_create1)),
+    (Sysno::epoll_ctl, answer!(poll::epoll_ctl)),
+    (Sysno::epoll_pwait, answer!(poll::epoll_pwait)),
+    (Sysno::epoll_pwait2, answer!(poll::epoll_pwait2)),
+    (Sysno::ppoll, answer!(poll::ppoll)),
+    (Sysno::pselect6, answer!(poll::pselect6)),
     // Sockets.
-    (Sysno::socket, Answer(sockets::socket)),
-    (Sysno::socketpair, Answer(sockets::socketpair)),
-    (Sysno::bind, Answer(sockets::bind)),
-    (Sysno::listen, Answer(sockets::listen)),
-    (Sysno::connect, Answer(sockets::connect)),
-    (Sysno::accept, Answer(sockets::accept)),
-    (Sysno::accept4, Answer(sockets::accept)),
-    (Sysno::shutdown, Answer(sockets::shutdown)),
-    (Sysno::getsockname, Answer(sockets::getsockname)),
-    (Sysno::getpeername, Answer(sockets::getpeername)),
-    (Sysno::setsockopt, Answer(options::setsockopt)),
-    (Sysno::getsockopt, Answer(options::getsockopt)),
+    (Sysno::socket, answer!(sockets::socket)),
+    (Sysno::socketpair, answer!(sockets::socketpair)),
+    (Sysno::bind, answer!(sockets::bind)),
+    (Sysno::listen, answer!(sockets::listen)),
+    (Sysno::connect, answer!(sockets::connect)),
+    (Sysno::accept, answer!(sockets::accept)),
+    (Sysno::accept4, answer!(sockets::accept4)),
+    (Sysno::shutdown, answer!(sockets::shutdown)),
+    (Sysno::getsockname, answer!(sockets::getsockname)),
+    (Sysno::getpeername, answer!(sockets::getpeername)),
+    (Sysno::setsockopt, answer!(options::setsockopt)),
+    (Sysno::getsockopt, answer!(options::getsockopt)),
     // Files.
-    (Sysno::open, Answer(files::open)),
-    (Sysno::openat, Answer(files::open)),
+    (Sysno::openat, answer!(files::openat)),
     (Sysno::openat2, Absent),
-    (Sysno::stat, Answer(status::stat)),
-    (Sysno::lstat, Answer(status::stat)),
-    (Sysno::fstat, Answer(status::stat)),
-    (Sysno::newfstatat, Answer(status::stat)),
-    (Sysno::statx, Answer(status::stat)),
-    (Sysno::readlink, Answer(files::readlink)),
-    (Sysno::readlinkat, Answer(files::readlink)),
-    (Sysno::flock, Answer(files::flock)),
-    (Sysno::fsync, Answer(files::change)),
-    (Sysno::fdatasync, Answer(files::change)),
-    (Sysno::syncfs, Answer(files::change)),
+    (Sysno::fstat, answer!(status::stat)),
+    (Sysno::newfstatat, answer!(status::stat)),
+    (Sysno::statx, answer!(status::stat)),
+    (Sysno::readlinkat, answer!(files::readlinkat)),
+    (Sysno::flock, answer!(files::flock)),
+    (Sysno::fsync, answer!(files::change)),
+    (Sysno::fdatasync, answer!(files::change)),
+    (Sysno::syncfs, answer!(files::change)),
     // The machine's own disks do not belong to the world.
-    (Sysno::sync, Answer(files::sync_all)),
+    (Sysno::sync, answer!(files::sync)),
     (Sysno::sync_file_range, Succeeds),
-    (Sysno::creat, Answer(files::open)),
-    (Sysno::access, Kernel),
     (Sysno::faccessat, Kernel),
     (Sysno::faccessat2, Kernel),
-    (Sysno::chroot, Answer(files::chroot)),
+    (Sysno::chroot, answer!(files::chroot)),
     (Sysno::getcwd, Kernel),
     (Sysno::chdir, Kernel),
     (Sysno::fchdir, Kernel),
-    (Sysno::mkdir, Answer(files::change)),
-    (Sysno::mkdirat, Answer(files::change)),
-    (Sysno::rmdir, Answer(files::change)),
-    (Sysno::unlink, Answer(files::change)),
-    (Sysno::unlinkat, Answer(files::change)),
-    (Sysno::rename, Answer(files::change)),
-    (Sysno::renameat, Answer(files::change)),
-    (Sysno::renameat2, Answer(files::change)),
-    (Sysno::link, Answer(files::change)),
-    (Sysno::linkat, Answer(files::change)),
-    (Sysno::symlink, Answer(files::change)),
-    (Sysno::symlinkat, Answer(files::change)),
-    (Sysno::mknod, Kernel),
+    (Sysno::mkdirat, answer!(files::change)),
+    (Sysno::unlinkat, answer!(files::change)),
+    (Sysno::renameat, answer!(files::change)),
+    (Sysno::renameat2, answer!(files::change)),
+    (Sysno::linkat, answer!(files::change)),
+    (Sysno::symlinkat, answer!(files::change)),
     (Sysno::mknodat, Kernel),
-    (Sysno::chmod, Kernel),
     (Sysno::fchmod, Kernel),
     (Sysno::fchmodat, Kernel),
     (Sysno::fchmodat2, Absent),
-    (Sysno::chown, Kernel),
-    (Sysno::lchown, Kernel),
     (Sysno::fchown, Kernel),
     (Sysno::fchownat, Kernel),
     (Sysno::umask, Kernel),
-    (Sysno::truncate, Answer(files::change)),
-    (Sysno::ftruncate, Answer(files::change)),
-    (Sysno::fallocate, Answer(status::fallocate)),
+    (Sysno::truncate, answer!(files::change)),
+    (Sysno::ftruncate, answer!(files::change)),
+    (Sysno::fallocate, answer!(status::fallocate)),
     (Sysno::fadvise64, Kernel),
     (Sysno::readahead, Kernel),
-    (Sysno::getdents, Kernel),
     (Sysno::getdents64, Kernel),
-    (Sysno::statfs, Answer(status::statfs)),
-    (Sysno::fstatfs, Answer(status::statfs)),
-    (Sysno::utime, Answer(status::set_times)),
-    (Sysno::utimes, Answer(status::set_times)),
-    (Sysno::utimensat, Answer(status::set_times)),
-    (Sysno::futimesat, Answer(status::set_times)),
+    (Sysno::statfs, answer!(status::statfs)),
+    (Sysno::fstatfs, answer!(status::statfs)),
+    (Sysno::utimensat, answer!(status::utimensat)),
     (Sysno::getxattr, Kernel),
     (Sysno::lgetxattr, Kernel),
     (Sysno::fgetxattr, Kernel),
@@ -322,10 +302,12 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::listxattr, Kernel),
     (Sysno::llistxattr, Kernel),
     (Sysno::flistxattr, Kernel),
-    (Sysno::inotify_init, Answer(inotify::init)),
-    (Sysno::inotify_init1, Answer(inotify::init)),
-    (Sysno::inotify_add_watch, Answer(inotify::add_watch)),
-    (Sysno::inotify_rm_watch, Answer(inotify::remove_watch)),
+    (Sysno::inotify_init1, answer!(inotify::inotify_init1)),
+    (
+        Sysno::inotify_add_watch,
+        answer!(inotify::inotify_add_watch),
+    ),
+    (Sysno::inotify_rm_watch, answer!(inotify::inotify_rm_watch)),
     (Sysno::name_to_handle_at, Without(Errno::EOPNOTSUPP)),
     // Calls that would reach outside the world.
     (Sysno::ptrace, Without(Errno::EPERM)),
@@ -338,16 +320,25 @@ pub(crate) const ROWS: &[(Sysno, Row)] = &[
     (Sysno::bpf, Without(Errno::EPERM)),
 ];
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-
-    #[test]
-    fn a_call_has_one_row() {
-        let numbers: BTreeSet<_> = ROWS.iter().map(|(call, _)| call.id()).collect();
-        assert_eq!(numbers.len(), ROWS.len());
-        assert!(matches!(row(0), Some(Answer(_))) && row(9999).is_none());
-    }
-}
+/// The [legacy calls](crate::arch::legacy) that do not share the row of a newer call.
+#[cfg(target_arch = "x86_64")]
+const LEGACY_ROWS: &[(Sysno, Row)] = &[
+    (Sysno::time, answer!(super::legacy::time)),
+    (Sysno::alarm, answer!(super::legacy::alarm)),
+    (Sysno::pause, answer!(super::legacy::pause)),
+    (Sysno::poll, answer!(super::legacy::poll)),
+    (Sysno::select, answer!(super::legacy::select)),
+    (Sysno::utime, answer!(super::legacy::utime)),
+    (Sysno::futimesat, answer!(super::legacy::futimesat)),
+    (Sysno::creat, answer!(super::legacy::creat)),
+    (Sysno::fork, Kernel),
+    (Sysno::vfork, Kernel),
+    (Sysno::getpgrp, Kernel),
+    (Sysno::arch_prctl, Kernel),
+    (Sysno::access, Kernel),
+    (Sysno::mknod, Kernel),
+    (Sysno::chmod, Kernel),
+    (Sysno::chown, Kernel),
+    (Sysno::lchown, Kernel),
+    (Sysno::getdents, Kernel),
+];

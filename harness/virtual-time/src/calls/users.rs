@@ -3,15 +3,17 @@
 //! For example, an entry point begins as user 0, calls `chown`, and becomes user 999. Its ids change, but its
 //! permissions do not: every file seems to belong to the process that asks.
 
+use std::os::fd::RawFd;
+
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, Reply};
-use crate::memory;
+use super::{Call, CallResult, Handler, Reply};
+use crate::memory::Ptr;
 use crate::supervisor::{After, Supervisor, USER};
 
-/// The calls at which only the threads of containers stop.
-pub(crate) const CALLS: [i64; 19] = [
+/// The calls at which only the threads of containers stop, besides the [legacy ones](crate::arch::legacy::CHOWN).
+pub(crate) const CALLS: [i64; 17] = [
     libc::SYS_getuid,
     libc::SYS_geteuid,
     libc::SYS_getgid,
@@ -27,8 +29,6 @@ pub(crate) const CALLS: [i64; 19] = [
     libc::SYS_setgroups,
     libc::SYS_setfsuid,
     libc::SYS_setfsgid,
-    libc::SYS_chown,
-    libc::SYS_lchown,
     libc::SYS_fchown,
     libc::SYS_fchownat,
 ];
@@ -47,38 +47,39 @@ impl Supervisor {
 }
 
 /// Answers a call that Linux makes for processes without pretended ids.
-pub(crate) fn answer(world: &mut Supervisor, call: &Call) -> Result<Reply, Errno> {
-    let process = world.processes.get_mut(&call.process);
+pub(crate) fn answer(supervisor: &mut Supervisor, call: &Call) -> CallResult {
+    let process = supervisor.processes.get_mut(&call.process);
     let Some([user, group]) = process.and_then(|it| it.identity.ids.as_mut()) else {
         return Ok(Reply::Kernel);
     };
     let is_root = user[EFFECTIVE] == 0;
-    let [first, second, third, ..] = call.arguments.map(|argument| argument as u32);
+    // The calls that set ids take the first one, two or three of these.
+    let [real, effective, saved, ..] = call.arguments.map(|id| id as u32);
 
-    match call.number as i64 {
+    match call.canonical {
         libc::SYS_getuid => Ok(Reply::Result(user[0].into())),
         libc::SYS_getgid => Ok(Reply::Result(group[0].into())),
         libc::SYS_geteuid | libc::SYS_setfsuid => Ok(Reply::Result(user[EFFECTIVE].into())),
         libc::SYS_getegid | libc::SYS_setfsgid => Ok(Reply::Result(group[EFFECTIVE].into())),
-        libc::SYS_getresuid => tell(call, *user),
-        libc::SYS_getresgid => tell(call, *group),
-        libc::SYS_setuid => change(user, of_one(first, is_root), is_root),
-        libc::SYS_setgid => change(group, of_one(first, is_root), is_root),
-        libc::SYS_setreuid => change(user, of_two(first, second), is_root),
-        libc::SYS_setregid => change(group, of_two(first, second), is_root),
-        libc::SYS_setresuid => change(user, [first, second, third], is_root),
+        libc::SYS_getresuid => write_ids(call, *user),
+        libc::SYS_getresgid => write_ids(call, *group),
+        libc::SYS_setuid => change(user, of_one(real, is_root), is_root),
+        libc::SYS_setgid => change(group, of_one(real, is_root), is_root),
+        libc::SYS_setreuid => change(user, of_two(real, effective), is_root),
+        libc::SYS_setregid => change(group, of_two(real, effective), is_root),
+        libc::SYS_setresuid => change(user, [real, effective, saved], is_root),
         // `setpriv` keeps its capabilities, and changes its group after its user.
-        libc::SYS_setresgid => change(group, [first, second, third], true),
+        libc::SYS_setresgid => change(group, [real, effective, saved], true),
         libc::SYS_setgroups => Ok(Reply::Result(0)),
-        libc::SYS_chown | libc::SYS_lchown | libc::SYS_fchown => Ok(keep_owner(call, 1)),
-        libc::SYS_fchownat => Ok(keep_owner(call, 2)),
+        libc::SYS_fchown => Ok(fchown.handle(supervisor, call)),
+        libc::SYS_fchownat => Ok(fchownat.handle(supervisor, call)),
         _ => Ok(Reply::Kernel),
     }
 }
 
-fn tell(call: &Call, ids: [u32; 3]) -> Result<Reply, Errno> {
+fn write_ids(call: &Call, ids: [u32; 3]) -> CallResult {
     for (id, address) in ids.into_iter().zip(call.arguments) {
-        memory::write(call.thread, address, &id.to_ne_bytes())?;
+        call.pointer(address).write(id)?;
     }
     Ok(Reply::Result(0))
 }
@@ -92,7 +93,7 @@ fn of_two(real: u32, effective: u32) -> [u32; 3] {
 }
 
 /// Changes ids. Only root may take one that the process does not have.
-fn change(ids: &mut [u32; 3], new: [u32; 3], is_root: bool) -> Result<Reply, Errno> {
+fn change(ids: &mut [u32; 3], new: [u32; 3], is_root: bool) -> CallResult {
     if !is_root && new.iter().any(|id| *id != SAME && !ids.contains(id)) {
         return Err(Errno::EPERM);
     }
@@ -102,13 +103,21 @@ fn change(ids: &mut [u32; 3], new: [u32; 3], is_root: bool) -> Result<Reply, Err
     Ok(Reply::Result(0))
 }
 
-/// Lets Linux look for the file, and change nothing. `user` is the position of the argument with the new user.
-fn keep_owner(call: &Call, user: usize) -> Reply {
-    let mut arguments = call.arguments;
-    arguments[user..user + 2].fill(SAME.into());
-    Reply::Instead {
-        number: call.number,
-        arguments,
-        then: After::Nothing,
-    }
+/// Lets Linux look for the file, and change nothing.
+fn fchown(_: &mut Supervisor, _: &Call, descriptor: RawFd) -> Reply {
+    let arguments = [descriptor as u64, SAME.into(), SAME.into()];
+    Reply::instead(libc::SYS_fchown, &arguments, After::Nothing)
+}
+
+fn fchownat(
+    _: &mut Supervisor,
+    _: &Call,
+    folder: RawFd,
+    path: Ptr,
+    _user: u32,
+    _group: u32,
+    flags: u64,
+) -> Reply {
+    let arguments = [folder as u64, path.address, SAME.into(), SAME.into(), flags];
+    Reply::instead(libc::SYS_fchownat, &arguments, After::Nothing)
 }

@@ -28,11 +28,9 @@ impl Alarm {
         }
     }
 
-    /// Returns the time until the signal, and the period.
-    pub(crate) fn left(&self, now: Time) -> [Time; 2] {
-        [
-            self.next.map_or(0, |next| next.saturating_sub(now)),
-            self.period,
-        ]
+    /// Returns the period, and the time until the signal.
+    pub(crate) fn setting(&self, now: Time) -> [Time; 2] {
+        let left = self.next.map_or(0, |next| next.saturating_sub(now));
+        [self.period, left]
     }
 }

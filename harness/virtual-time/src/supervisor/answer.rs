@@ -111,7 +111,7 @@ impl Supervisor {
             return Some(self.interrupt_call(call));
         }
 
-        let reply = match table::row(call.number) {
+        let reply = match table::row(call) {
             Some(Row::Answer(handler)) => handler(self, call),
             Some(Row::Kernel) => users::answer(self, call),
             Some(Row::Succeeds) => Ok(Reply::Result(0)),
@@ -134,7 +134,7 @@ impl Supervisor {
             }
             mask = thread.temporary_mask;
         }
-        self.tell_time_left(call);
+        self.write_time_left(call);
 
         let (number, arguments) = match mask {
             // This returns at once. The kernel runs the handler under the call's mask, and then restores the thread's.
@@ -143,7 +143,7 @@ impl Supervisor {
             }
             // There is no call with this number. The kernel notices the signal when it returns to the program, and runs
             // the handler.
-            _ => (NO_CALL, call.arguments),
+            _ => (NO_CALL, call.raw_arguments),
         };
         Reply::Instead {
             number,
@@ -191,7 +191,7 @@ impl Supervisor {
     /// Clears what a thread has kept for the call that it has finished.
     fn forget_call(&mut self, id: i32) {
         if let Some(thread) = self.threads.get_mut(&id) {
-            (thread.progress, thread.temporary_mask) = (0, None);
+            (thread.progress, thread.temporary_mask, thread.remainder) = (0, None, None);
         }
     }
 
@@ -287,25 +287,24 @@ impl Supervisor {
             }
             After::Pair {
                 ends,
-                address,
+                numbers,
                 closes_on_exec,
             } => {
-                for (index, object) in ends.into_iter().enumerate() {
-                    let at = address + 4 * index as u64;
-                    let number = crate::memory::read_u32(call.thread, at).unwrap_or(0);
+                for (object, number) in ends.into_iter().zip(numbers.read().unwrap_or_default()) {
                     let descriptor = super::Descriptor {
                         object,
                         closes_on_exec,
                     };
-                    self.attach(call.process, number as i32, descriptor);
+                    self.attach(call.process, number, descriptor);
                 }
             }
             // These cannot fail, because the kernel has just written there.
-            After::FileStatus => self.settle_status(call).unwrap_or(()),
-            After::DiskSpace => status::settle_space(call).unwrap_or(()),
+            After::FileStatus => self.normalize_status(call).unwrap_or(()),
+            After::DiskSpace(result) => result.update(status::normalize_space).unwrap_or(()),
             After::Created { is_new } => self.note_created(call, result, is_new),
             After::RootChanged => self.follow_root(call),
-            After::Signals => self.follow_signal(call),
+            After::SignalledProcesses(target) => self.interrupt_targets(call, target),
+            After::SignalledThread(thread) => self.interrupt_thread(thread),
             After::SignalsRead => self.look_for_signals(call.process),
             After::Interrupted
             | After::Retry
@@ -336,7 +335,7 @@ impl Supervisor {
         if let Some(trace) = &mut self.trace {
             let (now, thread, at, name) = (self.kernel.now, call.thread, call.at, call.name());
             let arguments = call
-                .arguments
+                .raw_arguments
                 .map(|argument| format!("{argument:x}"))
                 .join(", ");
             // If the trace cannot be written, it is incomplete, but the run is the same.

@@ -10,7 +10,6 @@ use nix::libc;
 
 use super::{Supervisor, start};
 use crate::calls::Call;
-use crate::memory;
 use crate::{Difference, FIRST_DIFFERENCE, FOLDER, World};
 
 #[derive(Debug)]
@@ -51,12 +50,13 @@ impl Checksums {
 }
 
 fn path_in(call: &Call) -> Option<String> {
-    let argument = match call.number as i64 {
-        libc::SYS_open | libc::SYS_stat | libc::SYS_lstat | libc::SYS_readlink => 0,
-        libc::SYS_openat | libc::SYS_newfstatat | libc::SYS_statx | libc::SYS_readlinkat => 1,
-        _ => return None,
+    let (libc::SYS_openat | libc::SYS_newfstatat | libc::SYS_statx | libc::SYS_readlinkat) =
+        call.canonical
+    else {
+        return None;
     };
-    let path = memory::read_text(call.thread, call.arguments[argument]).ok()?;
+    let [_folder, path, ..] = call.arguments;
+    let path = call.pointer(path).read_string().ok()?;
     String::from_utf8(path).ok().filter(|path| !path.is_empty())
 }
 

@@ -18,7 +18,7 @@ use seccompiler::{SeccompAction, SeccompFilter};
 use super::mounts::{self, NAME, path_of};
 use super::taps::Taps;
 use super::{Supervisor, system};
-use crate::arch::SECCOMP_ARCH;
+use crate::arch::{SECCOMP_ARCH, legacy};
 use crate::calls::{Call, errno, users};
 use crate::containers::{ContainerOrder, Identity, Mount};
 use crate::draw::{Digest, Domain, Draws};
@@ -40,7 +40,10 @@ pub(crate) struct Containers {
 }
 
 pub(crate) fn confine(command: &mut Command, root: &Path, directory: &Path) -> io::Result<()> {
-    let rules = users::CALLS.iter().map(|call| (*call, Vec::new()));
+    let rules = users::CALLS
+        .iter()
+        .chain(legacy::CHOWN)
+        .map(|call| (*call, Vec::new()));
     let (others, meant) = (SeccompAction::Allow, SeccompAction::Trace(0));
     let filter = SeccompFilter::new(rules.collect(), others, meant, SECCOMP_ARCH);
     let filter = filter.and_then(TryInto::try_into);

@@ -29,25 +29,26 @@ impl Supervisor {
             return;
         }
 
-        if call.number == libc::SYS_socket as u64
+        if call.canonical == libc::SYS_socket
             && let Ok(path) = fs::read_link(format!("/proc/{}/fd/2", call.thread))
         {
             self.journal(call.process, Kind::Socket, 0, path.as_os_str().as_bytes());
         } else if let Some(bytes) = self.written_to_log_file(call) {
-            self.journal(call.process, Kind::Output, call.arguments[2], &bytes);
+            let [_, _, length, ..] = call.arguments;
+            self.journal(call.process, Kind::Output, length, &bytes);
         }
     }
 
     /// Returns what a call writes to a file `*.log` outside the folders of nodes, if it does.
     pub(super) fn written_to_log_file(&self, call: &Call) -> Option<Vec<u8>> {
-        let [descriptor, address, length, ..] = call.arguments;
-        let file = || fs::read_link(format!("/proc/{}/fd/{}", call.thread, call.int(0)));
-        let is_log = call.number == libc::SYS_write as u64
+        let descriptor = call.descriptor();
+        let file = || fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread));
+        let is_log = call.canonical == libc::SYS_write
             && self.object_of(call, descriptor).is_none()
             && file().is_ok_and(|path| path.extension().is_some_and(|it| it == "log"))
             && !self.changes_disk(call);
-        let bytes = || Buffers::one(address, length).gather(call.thread, 0, BYTES_MAX);
-        is_log.then(bytes)?.ok()
+        let buffers = is_log.then(|| Buffers::written_by(call))??;
+        buffers.gather(0, BYTES_MAX).ok()
     }
 
     /// Adds the end of a process, if it is the first of its host.

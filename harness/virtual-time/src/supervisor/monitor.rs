@@ -42,7 +42,7 @@ impl Monitor {
 impl Supervisor {
     /// Returns how long a `nanosleep` takes at least, in which the program has asked for `wanted`.
     pub(crate) fn shortest_sleep(&mut self, call: &Call, wanted: Time) -> Time {
-        let process = self.processes.entry(call.process).or_default();
+        let process = self.process_mut(call);
         if process.shortcuts.is_go() && wanted == FIRST_SLEEP && call.thread != call.process {
             process.monitor.get_or_insert(Monitor {
                 thread: call.thread,

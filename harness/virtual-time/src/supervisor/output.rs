@@ -13,7 +13,6 @@ use super::system::{self, Status, Until};
 use crate::calls::{Buffers, Call};
 use crate::journal::Kind;
 use crate::kernel::CALL;
-use crate::memory;
 
 /// After this many lines in one turn, a line counts as a call, so that a loop which only logs lets others run.
 const FREE_LINES: u32 = 1000;
@@ -37,34 +36,27 @@ fn has_timestamp(line: &[u8]) -> bool {
     has(b"0:00:00") || has(b"0000000000") || after_seconds.take(4).eq(b".000")
 }
 
-pub(super) fn written(call: &Call) -> Option<Buffers> {
-    let [_, address, length, ..] = call.arguments;
-    match call.number as i64 {
-        libc::SYS_write => Some(Buffers::one(address, length)),
-        libc::SYS_writev => Buffers::listed(call, address, length).ok(),
-        _ => None,
-    }
-}
-
 impl Supervisor {
     /// Returns whether a call writes to a log, or asks for its status, as the C library does before the first line.
     pub(super) fn is_output(&self, call: &Call) -> bool {
-        let is_standard = [1, 2].contains(&call.int(0));
-        let is_candidate = match call.number as i64 {
+        let is_standard = [1, 2].contains(&call.descriptor());
+        let is_candidate = match call.canonical {
             libc::SYS_write | libc::SYS_writev => true,
             libc::SYS_fstat => is_standard,
             libc::SYS_newfstatat => {
-                is_standard && memory::read(call.thread, call.arguments[1], 1) == Ok(vec![0])
+                let [_, path, ..] = call.arguments;
+                is_standard && call.pointer(path).read() == Ok(0_u8)
             }
             _ => false,
         };
-        if !is_candidate || self.object_of(call, call.arguments[0]).is_some() {
+        if !is_candidate || self.object_of(call, call.descriptor()).is_some() {
             return false;
         }
 
         // A program may have opened `/dev/stderr`, or a shell may have redirected the output to a node's data.
         let file = |descriptor| fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread));
-        let is_copy = || !self.is_watcher(call.process) && file(call.int(0)).ok() == file(2).ok();
+        let is_copy =
+            || !self.is_watcher(call.process) && file(call.descriptor()).ok() == file(2).ok();
         (is_standard || is_copy()) && !self.changes_disk(call)
     }
 
@@ -72,7 +64,7 @@ impl Supervisor {
     /// this turn. Returns whether the thread runs on.
     pub(super) fn pass_output(&mut self, call: &Call, earlier: u32) -> bool {
         let id = call.thread;
-        let bytes = written(call).map(|buffers| buffers.gather(id, 0, BYTES_MAX));
+        let bytes = Buffers::written_by(call).map(|buffers| buffers.gather(0, BYTES_MAX));
         let bytes = bytes.map(Result::unwrap_or_default);
         self.calls += 1;
         self.note_writing(call);
@@ -92,7 +84,7 @@ impl Supervisor {
         }
         if bytes.is_none() {
             // This fails only if the call did.
-            let _ = self.settle_status(call);
+            let _ = self.normalize_status(call);
         }
         if let Some(cause) = cause {
             self.debug_at(cause);

@@ -1,12 +1,15 @@
 //! What the supervisor knows of processes and their threads.
 
 use std::collections::BTreeMap;
+use std::os::fd::RawFd;
 
 use super::nodes::LateSync;
+use crate::abi::Statfs;
 use crate::arch::Registers;
-use crate::calls::{Arrival, Call, Refusal, aio};
+use crate::calls::{Arrival, Call, Refusal, Timeout, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
+use crate::memory::Ptr;
 
 #[derive(Debug)]
 pub(crate) struct Thread {
@@ -30,6 +33,8 @@ pub(crate) struct Thread {
     pub(crate) progress: usize,
     /// The signal mask that its current call wants while it waits, and the mask's address.
     pub(crate) temporary_mask: Option<(u64, u64)>,
+    /// The place to which its current call writes the rest of its timeout.
+    pub(crate) remainder: Option<Timeout>,
     /// The end of a FIFO that its current call opens, once the other side is open too.
     pub(crate) opening: Option<ObjectId>,
     /// True if its last call asked for a lock on a file that was taken.
@@ -70,13 +75,13 @@ pub(crate) enum After {
     /// Two new descriptors, whose numbers are at an address, stand for the ends of a pipe or socket pair.
     Pair {
         ends: [ObjectId; 2],
-        address: u64,
+        numbers: Ptr<[RawFd; 2]>,
         closes_on_exec: bool,
     },
     /// A `stat` or `statx` must be changed to what every run sees.
     FileStatus,
     /// The same for a `statfs`.
-    DiskSpace,
+    DiskSpace(Ptr<Statfs>),
     /// The file with a simulated text is open, and its name is removed.
     TextOpened,
     /// A file was created or emptied.
@@ -89,8 +94,10 @@ pub(crate) enum After {
     Received(Box<Arrival>),
     /// The call ends as if a signal had interrupted it.
     Interrupted,
-    /// Signals were sent. Threads that wait for one, or would handle one, continue.
-    Signals,
+    /// A signal was sent to this target of `kill`. Threads that wait for it, or would handle it, continue.
+    SignalledProcesses(i32),
+    /// The same for a single thread.
+    SignalledThread(i32),
     /// Signals were read from a descriptor, which may have no more.
     SignalsRead,
     /// If the call failed because it would have had to wait, it is made again a millisecond later.
@@ -142,6 +149,7 @@ impl Thread {
             resumes: None,
             progress: 0,
             temporary_mask: None,
+            remainder: None,
             opening: None,
             found_locked: false,
             spin: None,

@@ -31,7 +31,7 @@ impl Shortcuts {
 }
 
 impl Supervisor {
-    pub(super) fn is_go(&self, process: i32) -> bool {
+    pub(crate) fn is_go(&self, process: i32) -> bool {
         self.processes
             .get(&process)
             .is_some_and(|it| it.shortcuts.is_go())
@@ -43,15 +43,15 @@ impl Supervisor {
         if !is_poll && call.number != libc::SYS_read as u64 || self.is_watcher(call.process) {
             return;
         }
-        let shortcuts = &mut self.processes.entry(call.process).or_default().shortcuts;
+        let shortcuts = &mut self.process_mut(call).shortcuts;
         if !shortcuts.seen.contains(&call.at) {
             shortcuts.seen.push(call.at);
             shortcuts.is_patched |= injected::patch_go(call.thread, call.at).is_some();
         }
         if is_poll {
-            shortcuts.polled = Some(call.int(0));
+            shortcuts.polled = Some(call.descriptor());
         }
-        shortcuts.read = (!is_poll).then_some(call.int(0));
+        shortcuts.read = (!is_poll).then_some(call.descriptor());
     }
 
     /// Offers answers to a thread of a process that is about to continue.

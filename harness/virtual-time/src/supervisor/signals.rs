@@ -11,7 +11,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::{Awaited, Supervisor, system};
-use crate::calls::bit;
+use crate::abi::signal_bit;
 use crate::kernel::Alarm;
 
 impl Supervisor {
@@ -27,7 +27,7 @@ impl Supervisor {
             _ => {
                 self.processes.entry(process).or_default().is_paused = false;
                 let sets = SignalSets::of(process);
-                if (sets.handled | sets.blocked) & bit(libc::SIGCONT) != 0 {
+                if (sets.handled | sets.blocked) & signal_bit(libc::SIGCONT) != 0 {
                     let _ = kill(Pid::from_raw(process), Signal::SIGCONT);
                     self.interrupt_process(process);
                 }
@@ -125,8 +125,10 @@ impl Supervisor {
         let mut blocked = mask.map_or(sets.blocked, |(mask, _)| mask);
         // The kernel keeps even ignored signals for a traced process. They must not cut a write short.
         if thread.is_some_and(|thread| thread.progress > 0) {
-            let harmless =
-                bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINCH) | bit(libc::SIGCONT);
+            let harmless = signal_bit(libc::SIGCHLD)
+                | signal_bit(libc::SIGURG)
+                | signal_bit(libc::SIGWINCH)
+                | signal_bit(libc::SIGCONT);
             blocked |= sets.ignored | harmless & !sets.handled;
         }
         sets.pending & !blocked != 0
@@ -175,7 +177,7 @@ impl SignalSets {
             let set = || u64::from_str_radix(set, 16).unwrap_or(0);
             match name {
                 // Only the watchdog sends SIGSTOP through the kernel.
-                "SigPnd" | "ShdPnd" => sets.pending |= set() & !bit(libc::SIGSTOP),
+                "SigPnd" | "ShdPnd" => sets.pending |= set() & !signal_bit(libc::SIGSTOP),
                 "SigBlk" => sets.blocked = set(),
                 "SigIgn" => sets.ignored = set(),
                 "SigCgt" => sets.handled = set(),

@@ -18,6 +18,7 @@ use nix::unistd::Pid;
 use super::process::Spin;
 use super::system::{self, Status};
 use super::{Awaited, Supervisor, Wait};
+use crate::abi::signal_bit;
 use crate::arch::{LoopState, Registers, decode, vector_registers};
 use crate::kernel::Time;
 use crate::memory;
@@ -42,7 +43,7 @@ pub(super) enum Found {
 fn look(id: i32, most: usize) -> io::Result<Found> {
     // If SIGTRAP is blocked at a step, Linux unblocks it and removes the program's handler.
     let mask = system::signal_mask(id)?;
-    system::set_signal_mask(id, mask & !crate::calls::bit(libc::SIGTRAP))?;
+    system::set_signal_mask(id, mask & !signal_bit(libc::SIGTRAP))?;
     let found = follow_loop(id, most);
     // This fails if the thread was killed in the meantime.
     let _ = system::set_signal_mask(id, mask);

@@ -16,8 +16,8 @@ use seccompiler::{
 use super::{clock_page, system};
 use crate::World;
 use crate::arch::{Registers, SECCOMP_ARCH};
-use crate::calls::table::{ROWS, Row};
-use crate::memory;
+use crate::calls::table::{self, Row};
+use crate::memory::{self, Ptr};
 use crate::nodes::sees_call_sites;
 
 /// Calls that need no answer. Threads stop at them only so that they can be held there.
@@ -55,7 +55,7 @@ pub(super) fn start_stopping_at(command: &mut Command, calls: &[i64]) -> io::Res
 /// the kernel makes. They always stop at the calls in `stops`.
 fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
     let filter = |is_meant: fn(&Row) -> bool, more: Option<_>, meant, others| {
-        let rows = ROWS.iter().filter(|(_, row)| is_meant(row));
+        let rows = table::rows().filter(|(_, row)| is_meant(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
         let rules = rules.filter(|(number, _)| !stops.contains(number));
         let filter = SeccompFilter::new(rules.chain(more).collect(), others, meant, SECCOMP_ARCH);
@@ -86,39 +86,35 @@ fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
     ])
 }
 
-/// The end of the list of values that the kernel gives a program at its start. Each value has a name.
-const END: u64 = 0;
-const RANDOM_BYTES: u64 = 25;
-const VDSO: u64 = 33;
-const IGNORED: u64 = 1;
-
 /// Prepares what a new program finds on its stack: random bytes, and the functions by which it reads the clock. Returns
 /// its stack pointer.
 pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<u64> {
     let stack = Registers::read(id)?.stack_pointer();
     // The stack has the number of arguments, the arguments and the environment, and a zero after each list.
-    let mut at = stack + 8 * (memory::read_u64(id, stack)? + 2);
-    while memory::read_u64(id, at)? != 0 {
-        at += 8;
+    let count = Ptr::<u64>::new(id, stack);
+    let mut variable = count.at(count.read()? + 2);
+    while variable.read()? != 0 {
+        variable = variable.at(1);
     }
-    at += 8;
+
+    // The auxiliary vector follows, with pairs of a key and a value.
+    let mut entry = variable.at(1).cast::<[u64; 2]>();
     let mut vdso = None;
     loop {
-        let pair = memory::read_words(id, at, 2)?;
-        match pair[0] {
-            END => break,
-            RANDOM_BYTES => memory::write(id, pair[1], random)?,
-            VDSO => vdso = Some((at, pair[1])),
+        match entry.read()? {
+            [libc::AT_NULL, _] => break,
+            [libc::AT_RANDOM, address] => memory::write(id, address, random)?,
+            [libc::AT_SYSINFO_EHDR, address] => vdso = Some((entry, address)),
             _ => {}
         }
-        at += 16;
+        entry = entry.at(1);
     }
 
     if let Some((entry, place)) = vdso
         && clock_page::install(id, place).is_err()
     {
         // Without these functions, programs read the clock by system calls.
-        memory::write_words(id, entry, &[IGNORED])?;
+        entry.write([libc::AT_IGNORE, place])?;
     }
     Ok(stack)
 }

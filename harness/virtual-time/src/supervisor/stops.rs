@@ -9,10 +9,11 @@ use nix::unistd::Pid;
 use super::signals::SignalSets;
 use super::system::{self, Status, Until};
 use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, start};
+use crate::abi::{CloneArgs, signal_bit};
 use crate::arch::{Registers, instructions};
-use crate::calls::{Call, bit};
+use crate::calls::Call;
 use crate::kernel::{Waiter, Word};
-use crate::memory;
+use crate::memory::Ptr;
 
 impl Supervisor {
     /// Waits until the running thread stops for another reason than to log, and records why.
@@ -69,21 +70,13 @@ impl Supervisor {
     /// Returns the call at which a thread has stopped.
     fn call_of(&self, id: i32) -> Option<(Call, Box<Registers>)> {
         let registers = Registers::read(id).ok()?;
-        let call = Call {
-            thread: id,
-            process: self.threads.get(&id)?.process,
-            number: registers.call_number(),
-            arguments: registers.arguments(),
-            at: registers.program_counter(),
-            stack: registers.stack_pointer(),
-            again: None,
-        };
+        let call = Call::new(id, self.threads.get(&id)?.process, &registers);
         Some((call, Box::new(registers)))
     }
 
     fn called(&mut self, call: Call, registers: Box<Registers>) {
         self.end_turn();
-        self.processes.entry(call.process).or_default().calls += 1;
+        self.process_mut(&call).calls += 1;
         if let Some(thread) = self.threads.get_mut(&call.thread) {
             thread.calls += 1;
             thread.stopped = Stopped::AtCall(call, registers);
@@ -103,7 +96,7 @@ impl Supervisor {
             // After a handler, the program itself decides what it does next.
             thread
                 .resumes
-                .take_if(|_| SignalSets::of(id).handled & bit(signal) != 0);
+                .take_if(|_| SignalSets::of(id).handled & signal_bit(signal) != 0);
         }
     }
 
@@ -147,8 +140,8 @@ impl Supervisor {
         let _ = system::wait_for(child);
         let (flags, clears) = match (registers.call_number() as i64, registers.arguments()) {
             (libc::SYS_clone3, [arguments, ..]) => {
-                let words = memory::read_words(id, arguments, 3).unwrap_or_else(|_| vec![0; 3]);
-                (words[0], words[2])
+                let arguments: CloneArgs = Ptr::new(id, arguments).read().unwrap_or_default();
+                (arguments.flags, arguments.child_tid)
             }
             _ => registers.clone_arguments().unwrap_or_default(),
         };

@@ -32,6 +32,7 @@ use rustix::thread::{
 };
 use seccompiler::BpfProgram;
 
+use crate::abi::TimerSiginfo;
 use crate::arch::instructions::forbid_time_stamps;
 use crate::kernel::Alarm;
 
@@ -175,21 +176,14 @@ pub(super) fn send(process: i32, thread: i32, signal: i32) -> io::Result<()> {
 
 /// Sends the signal of an alarm, with the information that the kernel gives for a timer.
 pub(super) fn send_alarm(process: i32, number: i32, alarm: &Alarm) -> io::Result<()> {
-    let value = [alarm.value as i32, (alarm.value >> 32) as i32];
-    // A `siginfo_t`: the signal, an error, a code and a gap. Then the timer, how often it was missed, and the program's
-    // value.
-    let mut information = [0_i32; 32];
-    information[..8].copy_from_slice(&[
-        alarm.signal,
-        0,
-        libc::SI_TIMER,
-        0,
-        number,
-        0,
-        value[0],
-        value[1],
-    ]);
-    let at = information.as_ptr();
+    let information = TimerSiginfo {
+        signal: alarm.signal,
+        code: libc::SI_TIMER,
+        timer: number,
+        value: alarm.value,
+        ..TimerSiginfo::default()
+    };
+    let at = &raw const information;
 
     // SAFETY: the kernel reads the 128 bytes of a `siginfo_t`, which outlive the call.
     let result = unsafe {

@@ -11,7 +11,7 @@ use std::os::unix::fs::MetadataExt;
 use nix::libc;
 
 use super::Supervisor;
-use super::output::written;
+
 use crate::calls::{Buffers, Call};
 use crate::containers::Tap;
 use crate::kernel::FileId;
@@ -20,13 +20,10 @@ use crate::kernel::FileId;
 const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// The calls that can give a path another file without creating one.
-const RENAMES: [i64; 7] = [
-    libc::SYS_rename,
+const RENAMES: [i64; 4] = [
     libc::SYS_renameat,
     libc::SYS_renameat2,
-    libc::SYS_link,
     libc::SYS_linkat,
-    libc::SYS_symlink,
     libc::SYS_symlinkat,
 ];
 
@@ -68,9 +65,7 @@ impl Supervisor {
 
     /// Copies what the previous call has changed unseen. `next` is about to be made.
     pub(crate) fn refresh_taps(&mut self, next: &Call) {
-        let suspect = RENAMES
-            .contains(&(next.number as i64))
-            .then_some(next.process);
+        let suspect = RENAMES.contains(&next.canonical).then_some(next.process);
         let Some(process) = std::mem::replace(&mut self.containers.taps.suspect, suspect) else {
             return;
         };
@@ -100,13 +95,7 @@ impl Supervisor {
             return;
         };
 
-        let [_, address, length, ..] = call.arguments;
-        let buffers = match call.number as i64 {
-            libc::SYS_pwrite64 => Some(Buffers::one(address, length)),
-            libc::SYS_pwritev | libc::SYS_pwritev2 => Buffers::listed(call, address, length).ok(),
-            _ => written(call),
-        };
-        if let Some(Ok(bytes)) = buffers.map(|it| it.gather(call.thread, 0, usize::MAX)) {
+        if let Some(Ok(bytes)) = Buffers::written_by(call).map(|it| it.gather(0, usize::MAX)) {
             self.copy_lines(index, call.process, &bytes);
         } else {
             (taps.files[index].unread, taps.suspect) =

@@ -4,11 +4,14 @@ pub(crate) mod debug_registers;
 pub(crate) mod decode;
 pub(crate) mod injected;
 pub(crate) mod instructions;
+mod layouts;
+pub(crate) mod legacy;
 pub(crate) mod register_file;
 mod registers;
 
 use seccompiler::TargetArch;
 
+pub(crate) use layouts::{EpollEvent, PrStatus, Stat};
 pub(crate) use registers::{LoopState, NO_CALL, Registers, vector_registers};
 
 /// The architecture, as `uname`, seccomp and ELF name it.

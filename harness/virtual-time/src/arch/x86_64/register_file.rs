@@ -6,6 +6,7 @@ use nix::errno::Errno;
 use nix::libc::{user_fpregs_struct, user_regs_struct};
 use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 use nix::unistd::Pid;
+use zerocopy::IntoBytes;
 
 /// The general registers in the order of Linux.
 const LINUX: &str = "r15 r14 r13 r12 rbp rbx r11 r10 r9 r8 rax rcx rdx rsi rdi orig_rax rip cs eflags rsp ss fs_base \
@@ -121,8 +122,8 @@ impl RegisterFile {
     }
 
     /// Returns the general registers as a core file has them.
-    pub(crate) fn general_bytes(&mut self) -> Vec<u8> {
-        self.fields().map(|field| field.to_le_bytes()).concat()
+    pub(crate) fn general(&mut self) -> [u64; 27] {
+        self.fields().map(|field| *field)
     }
 
     /// Returns the other registers in the format of `fxsave`, which is that of a core file.
@@ -141,7 +142,7 @@ impl RegisterFile {
 
     /// Returns all registers in the order of gdb.
     pub(crate) fn gdb_bytes(&mut self) -> Vec<u8> {
-        let (general, saved, float) = (self.general_bytes(), self.float_bytes(), self.float);
+        let (general, saved, float) = (self.general(), self.float_bytes(), self.float);
         // `fxsave` has one bit for each x87 register, and gdb has two, which are set if it is empty.
         let empty = (0..8).filter(|index| float.ftw & 1 << index == 0);
         let tags = empty.fold(0, |tags, index| tags | 3 << (2 * index));
@@ -164,7 +165,7 @@ impl RegisterFile {
                 numbered(name, "st"),
                 numbered(name, "xmm"),
             ) {
-                (Some(index), ..) => &general[8 * index..],
+                (Some(index), ..) => general[index].as_bytes(),
                 (_, Some(index), _) => &saved[STACK_AT + 16 * index..],
                 (.., Some(index)) => &saved[VECTORS_AT + 16 * index..],
                 _ => &control,

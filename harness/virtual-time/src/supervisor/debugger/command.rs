@@ -37,16 +37,18 @@ impl Debugger {
     /// Starts the command, if there is one.
     pub(super) fn start_command(
         &mut self,
-        world: &mut Supervisor,
+        supervisor: &mut Supervisor,
         host: Host,
     ) -> Result<(), String> {
         let Some(text) = &self.inspection.command else {
             return Ok(());
         };
 
-        let processes = world.processes_on(host);
-        let ports = processes.iter().flat_map(|it| world.listening_ports(*it));
-        let address = world.kernel.network.server_address(host);
+        let processes = supervisor.processes_on(host);
+        let ports = processes
+            .iter()
+            .flat_map(|it| supervisor.listening_ports(*it));
+        let address = supervisor.kernel.network.server_address(host);
         let mut command = Command::new("/bin/sh");
         command
             .args(["-c", text])
@@ -59,7 +61,7 @@ impl Debugger {
         let root = processes.first().map(|it| root_and_program(*it).0);
         command.env("ROOT", root.unwrap_or_else(|| "/".into()));
         let working = processes.last().map(|it| format!("/proc/{it}/cwd").into());
-        if let Some(folder) = world.folder_of(host).or(working) {
+        if let Some(folder) = supervisor.folder_of(host).or(working) {
             command.current_dir(folder);
         }
 
@@ -69,8 +71,8 @@ impl Debugger {
         let process = started.map_err(|error| format!("cannot start the command: {error}"))?;
 
         let mut frozen = Vec::new();
-        for (id, other) in world.processes.iter_mut() {
-            if !std::mem::replace(&mut other.is_paused, true) && *id != world.first {
+        for (id, other) in supervisor.processes.iter_mut() {
+            if !std::mem::replace(&mut other.is_paused, true) && *id != supervisor.first {
                 frozen.push(*id);
             }
         }
@@ -78,34 +80,38 @@ impl Debugger {
             host,
             ..Process::default()
         };
-        world.processes.insert(process, on_host);
-        world.add_thread(process, Thread::new(process, 0));
-        world.started_program(process);
+        supervisor.processes.insert(process, on_host);
+        supervisor.add_thread(process, Thread::new(process, 0));
+        supervisor.started_program(process);
         // This order cannot fail.
-        let _ = world.obey_nodes(NodeOrder::Calm);
-        world.limit = NEVER;
+        let _ = supervisor.obey_nodes(NodeOrder::Calm);
+        supervisor.limit = NEVER;
 
         self.command = Some(RunningCommand {
             process,
             frozen,
-            deadline: world.kernel.now + COMMAND_LIMIT.as_nanos() as Time,
+            deadline: supervisor.kernel.now + COMMAND_LIMIT.as_nanos() as Time,
         });
         Ok(())
     }
 
     /// Lets the nodes continue once the command waits, and gives the command up if it takes too long.
-    pub(super) fn check_command(&mut self, world: &mut Supervisor) {
+    pub(super) fn check_command(&mut self, supervisor: &mut Supervisor) {
         let Some(command) = &mut self.command else {
             return;
         };
-        if !world.waits.awake().any(|thread| world.can_run(thread)) {
+        if !supervisor
+            .waits
+            .awake()
+            .any(|thread| supervisor.can_run(thread))
+        {
             for id in command.frozen.drain(..) {
-                if let Some(process) = world.processes.get_mut(&id) {
+                if let Some(process) = supervisor.processes.get_mut(&id) {
                     process.is_paused = false;
                 }
             }
         }
-        if world.kernel.now > command.deadline {
+        if supervisor.kernel.now > command.deadline {
             self.tell(&Notice::Failed(format!(
                 "the command did not end within {} virtual seconds; the faults of this moment stay in place, so a \
                  node may never answer",

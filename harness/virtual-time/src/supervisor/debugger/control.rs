@@ -14,8 +14,8 @@ use super::breakpoints::{Breakpoints, open_memory};
 use super::gdb::Session;
 use super::moment::root_and_program;
 use super::packets::hex;
+use crate::abi::signal_bit;
 use crate::arch::{BREAKPOINT, Registers};
-use crate::calls::bit;
 use crate::inspection::Notice;
 use crate::supervisor::Supervisor;
 use crate::supervisor::system::{self, Status, Until};
@@ -28,8 +28,8 @@ impl Supervisor {
         until: Until,
         signal: i32,
     ) -> io::Result<()> {
-        let steps = self.with_debugger(|world, debugger| {
-            let session = debugger.session_of(world, thread)?;
+        let steps = self.with_debugger(|supervisor, debugger| {
+            let session = debugger.session_of(supervisor, thread)?;
             if session.only.is_none_or(|only| only == thread) {
                 session.breakpoints.insert(thread);
             }
@@ -60,8 +60,8 @@ impl Supervisor {
 
     /// Serves gdb if a thread has got a signal because of it. Returns whether that was the reason.
     pub(in crate::supervisor) fn debug_trap(&mut self, thread: i32, signal: i32) -> bool {
-        self.with_debugger(|world, debugger| {
-            let Some(session) = debugger.session_of(world, thread) else {
+        self.with_debugger(|supervisor, debugger| {
+            let Some(session) = debugger.session_of(supervisor, thread) else {
                 return false;
             };
             let Some(reason) = session.reason_for(thread, signal) else {
@@ -70,14 +70,15 @@ impl Supervisor {
 
             // A trap unblocks SIGTRAP, on which pre-emption depends.
             let mask = session.signal_mask;
-            if system::signal_mask(thread).is_ok_and(|now| now ^ mask == mask & bit(libc::SIGTRAP))
+            if system::signal_mask(thread)
+                .is_ok_and(|now| now ^ mask == mask & signal_bit(libc::SIGTRAP))
             {
                 let _ = system::set_signal_mask(thread, mask);
             }
             session.breakpoints.lift();
             if let Some(reason) = reason {
                 session.report(thread, libc::SIGTRAP, &reason);
-                debugger.serve(world);
+                debugger.serve(supervisor);
             }
             true
         })
@@ -85,15 +86,15 @@ impl Supervisor {
 
     /// Tells gdb that its process has started another program.
     pub(in crate::supervisor) fn debug_exec(&mut self, thread: i32) {
-        self.with_debugger(|world, debugger| {
-            if let Some(session) = debugger.session_of(world, thread)
+        self.with_debugger(|supervisor, debugger| {
+            if let Some(session) = debugger.session_of(supervisor, thread)
                 && let Ok(breakpoints) = Breakpoints::new(thread)
             {
                 session.breakpoints = breakpoints;
                 let program = root_and_program(thread).1;
                 let reason = format!("exec:{};", hex(program.as_os_str().as_encoded_bytes()));
                 session.report(thread, libc::SIGTRAP, &reason);
-                debugger.serve(world);
+                debugger.serve(supervisor);
             }
         });
     }
@@ -139,32 +140,42 @@ impl Session {
 
 impl Debugger {
     /// Returns gdb's session, if it is about the process of this thread.
-    pub(super) fn session_of(&mut self, world: &Supervisor, thread: i32) -> Option<&mut Session> {
+    pub(super) fn session_of(
+        &mut self,
+        supervisor: &Supervisor,
+        thread: i32,
+    ) -> Option<&mut Session> {
         let session = self.session.as_mut();
-        session.filter(|it| it.process == world.process_of(thread))
+        session.filter(|it| it.process == supervisor.process_of(thread))
     }
 
     /// Answers gdb until it lets the world continue. If gdb leaves instead, the inspection is over.
-    pub(super) fn serve(&mut self, world: &Supervisor) {
-        if self.session.as_mut().is_some_and(|it| !it.serve(world)) {
+    pub(super) fn serve(&mut self, supervisor: &Supervisor) {
+        if self
+            .session
+            .as_mut()
+            .is_some_and(|it| !it.serve(supervisor))
+        {
             self.session = None;
             self.tell(&Notice::Done(0));
         }
     }
 
     /// Stops between two turns: for Ctrl-C, for a watched value that a call has changed, or because a step cannot end.
-    pub(super) fn check_session(&mut self, world: &Supervisor) {
+    pub(super) fn check_session(&mut self, supervisor: &Supervisor) {
         let Some(session) = &mut self.session else {
             return;
         };
-        if world.ending.is_some() {
+        if supervisor.ending.is_some() {
             if let Some(session) = self.session.take() {
                 session.say_goodbye("The run has ended.", "W00");
             }
             return;
         }
 
-        let is_lost = session.only.is_some_and(|only| world.process_of(only) == 0);
+        let is_lost = session
+            .only
+            .is_some_and(|only| supervisor.process_of(only) == 0);
         let (signal, reason) = if is_lost || session.connection.is_interrupted() {
             (libc::SIGINT, String::new())
         } else if let Some(reason) = session
@@ -175,13 +186,16 @@ impl Debugger {
         } else {
             return;
         };
-        let threads = world.threads_of(session.process);
-        let likely = [session.only.unwrap_or(world.last_turn.0), session.thread];
+        let threads = supervisor.threads_of(session.process);
+        let likely = [
+            session.only.unwrap_or(supervisor.last_turn.0),
+            session.thread,
+        ];
         let thread = likely
             .iter()
             .chain(&threads)
             .find(|it| threads.contains(it));
         session.report(thread.copied().unwrap_or(session.process), signal, &reason);
-        self.serve(world);
+        self.serve(supervisor);
     }
 }

@@ -8,10 +8,12 @@ use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
+use zerocopy::IntoBytes;
+
 use super::breakpoints::open_memory;
 use super::moment::root_and_program;
 use crate::arch::register_file::RegisterFile;
-use crate::arch::{ELF_MACHINE, PAGE_SIZE};
+use crate::arch::{ELF_MACHINE, PAGE_SIZE, PrStatus};
 use crate::supervisor::program_name;
 use crate::supervisor::snapshot::MapsLine;
 
@@ -77,11 +79,13 @@ fn notes(
     let mut notes = Vec::new();
     for thread in threads {
         let mut registers = RegisterFile::read(*thread).ok_or(io::ErrorKind::NotFound)?;
-        let mut status = [0; 336];
-        status[12..14].copy_from_slice(&(signal as u16).to_le_bytes());
-        status[32..36].copy_from_slice(&thread.to_le_bytes());
-        status[112..328].copy_from_slice(&registers.general_bytes());
-        add_note(&mut notes, PROCESS_STATUS, &status);
+        let status = PrStatus {
+            signal: signal as u16,
+            thread: *thread,
+            registers: registers.general(),
+            ..PrStatus::default()
+        };
+        add_note(&mut notes, PROCESS_STATUS, status.as_bytes());
         add_note(&mut notes, FLOAT_REGISTERS, &registers.float_bytes());
     }
 

@@ -62,8 +62,8 @@ fn thread_in(text: &str) -> Option<i32> {
     (thread != 0).then_some(thread as i32)
 }
 
-fn time_in_words(world: &Supervisor) -> String {
-    match world.test_time() {
+fn time_in_words(supervisor: &Supervisor) -> String {
+    match supervisor.test_time() {
         Some(time) => format!("at {:.6}s", time.as_secs_f64()),
         None => "before the test began".to_owned(),
     }
@@ -105,7 +105,7 @@ impl Session {
     }
 
     /// Tells gdb that its process has ended.
-    pub(super) fn report_end(self, world: &Supervisor, code: i32, signal: i32) {
+    pub(super) fn report_end(self, supervisor: &Supervisor, code: i32, signal: i32) {
         let (how, reply) = match signal {
             0 => ("exited".to_owned(), format!("W{code:02x}")),
             _ => (
@@ -113,7 +113,7 @@ impl Session {
                 format!("X{:02x}", gdb_signal(signal)),
             ),
         };
-        let when = time_in_words(world);
+        let when = time_in_words(supervisor);
         let text = format!(
             "The process {how} {when}. If the node restarts, debug it with a later `--at`."
         );
@@ -131,7 +131,7 @@ impl Session {
     }
 
     /// Answers requests until gdb lets the world continue. Returns false if gdb leaves instead.
-    pub(super) fn serve(&mut self, world: &Supervisor) -> bool {
+    pub(super) fn serve(&mut self, supervisor: &Supervisor) -> bool {
         while let Ok(request) = self.connection.receive() {
             if let Some(actions) = request.strip_prefix("vCont;") {
                 self.plan(actions);
@@ -141,7 +141,7 @@ impl Session {
                 self.connection.send(b"OK");
                 break;
             }
-            let reply = self.answer(world, &request);
+            let reply = self.answer(supervisor, &request);
             self.connection.send(reply.as_deref().unwrap_or(b"E01"));
         }
         false
@@ -160,16 +160,16 @@ impl Session {
     }
 
     /// Returns `None` for an error.
-    fn answer(&mut self, world: &Supervisor, request: &str) -> Option<Vec<u8>> {
+    fn answer(&mut self, supervisor: &Supervisor, request: &str) -> Option<Vec<u8>> {
         if let Some(request) = request.strip_prefix("vFile:") {
             return Some(self.files.answer(self.thread, request));
         }
         if let Some(request) = request.strip_prefix("qXfer:") {
-            return self.transfer(world, request);
+            return self.transfer(supervisor, request);
         }
 
         let (kind, rest) = request.split_at_checked(1)?;
-        let is_own = |thread: &i32| world.process_of(*thread) == self.process;
+        let is_own = |thread: &i32| supervisor.process_of(*thread) == self.process;
         let ok = |()| "OK".to_owned();
         let reply = match kind {
             "?" => self.stop.clone(),
@@ -182,7 +182,11 @@ impl Session {
             "T" => thread_in(rest).filter(is_own).map(drop).map(ok)?,
             "g" => hex(&RegisterFile::read(self.thread)?.gdb_bytes()),
             // The supervisor would overwrite the registers of a thread whose call it has yet to answer.
-            "G" if matches!(world.threads.get(&self.thread)?.stopped, Stopped::InCode) => {
+            "G" if matches!(
+                supervisor.threads.get(&self.thread)?.stopped,
+                Stopped::InCode
+            ) =>
+            {
                 ok(RegisterFile::read(self.thread)?
                     .set(&from_hex(rest)?)
                     .ok()?)
@@ -208,12 +212,12 @@ impl Session {
                 }
                 _ => String::new(),
             },
-            _ => self.query(world, request),
+            _ => self.query(supervisor, request),
         };
         Some(reply.into_bytes())
     }
 
-    fn query(&mut self, world: &Supervisor, request: &str) -> String {
+    fn query(&mut self, supervisor: &Supervisor, request: &str) -> String {
         let (name, rest) = request.split_once([':', ',']).unwrap_or((request, ""));
         match name {
             "qSupported" => format!("PacketSize={PACKET_MAX:x};{FEATURES}"),
@@ -226,7 +230,9 @@ impl Session {
             }
             "qRcmd" => {
                 self.connection.print(&match from_hex(rest).as_deref() {
-                    Some(b"time") => format!("The cluster is stopped {}.", time_in_words(world)),
+                    Some(b"time") => {
+                        format!("The cluster is stopped {}.", time_in_words(supervisor))
+                    }
                     _ => "The only command is `monitor time`.".to_owned(),
                 });
                 "OK".to_owned()
@@ -236,7 +242,7 @@ impl Session {
     }
 
     /// Answers a request for a part of a document, such as `auxv:read::0,1000`.
-    fn transfer(&self, world: &Supervisor, request: &str) -> Option<Vec<u8>> {
+    fn transfer(&self, supervisor: &Supervisor, request: &str) -> Option<Vec<u8>> {
         let document = match request.split(':').next()? {
             "features" => register_file::description().into_bytes(),
             "auxv" => fs::read(format!("/proc/{}/auxv", self.thread)).ok()?,
@@ -244,7 +250,7 @@ impl Session {
                 .1
                 .into_os_string()
                 .into_encoded_bytes(),
-            "threads" => self.list_threads(world).into_bytes(),
+            "threads" => self.list_threads(supervisor).into_bytes(),
             _ => return Some(Vec::new()),
         };
         let [offset, length] = numbers(request.rsplit(':').next()?)?;
@@ -255,10 +261,10 @@ impl Session {
         })
     }
 
-    fn list_threads(&self, world: &Supervisor) -> String {
+    fn list_threads(&self, supervisor: &Supervisor) -> String {
         let mut xml = "<threads>".to_owned();
-        for id in world.threads_of(self.process) {
-            let thread = &world.threads[&id];
+        for id in supervisor.threads_of(self.process) {
+            let thread = &supervisor.threads[&id];
             let state = match (thread.wait().map(|wait| &wait.what), &thread.stopped) {
                 (Some(Awaited::Held), _) => "delayed".to_owned(),
                 (Some(_), Stopped::AtCall(call, _)) => format!("waits in {}", call.name()),

@@ -10,7 +10,8 @@ use nix::sys::stat::{Mode, umask};
 
 use super::gdb::Session;
 use super::{Debugger, core_file};
-use crate::calls::{Call, bit};
+use crate::abi::signal_bit;
+use crate::calls::Call;
 use crate::hosts::{Host, NOWHERE};
 use crate::inspection::{At, CODE, Notice, Target};
 use crate::kernel::CALL;
@@ -143,68 +144,71 @@ impl Supervisor {
 
     /// Begins the inspection.
     pub(in crate::supervisor) fn debug_at(&mut self, cause: Cause) {
-        self.with_debugger(|world, debugger| debugger.begin(world, Some(cause)));
+        self.with_debugger(|supervisor, debugger| debugger.begin(supervisor, Some(cause)));
     }
 
     /// Tells the debugger that a thread is about to get a signal.
     pub(in crate::supervisor) fn debug_signal(&mut self, thread: i32, signal: i32) {
         if self.debugger.is_none()
             || !FAULTS.contains(&signal)
-            || SignalSets::of(thread).handled & bit(signal) != 0
+            || SignalSets::of(thread).handled & signal_bit(signal) != 0
         {
             return;
         }
 
-        self.with_debugger(|world, debugger| {
-            if let Some(session) = debugger.session_of(world, thread) {
+        self.with_debugger(|supervisor, debugger| {
+            if let Some(session) = debugger.session_of(supervisor, thread) {
                 session.report(thread, signal, "");
-                debugger.serve(world);
-            } else if debugger.awaits_crash(world, thread) {
+                debugger.serve(supervisor);
+            } else if debugger.awaits_crash(supervisor, thread) {
                 let text = format!("gets {}", signal_name(signal));
                 let cause = Cause {
                     thread,
                     text,
                     signal,
                 };
-                debugger.begin(world, Some(cause));
+                debugger.begin(supervisor, Some(cause));
             }
         });
     }
 
     /// Tells the debugger that a thread ends its process with an exit code. The memory is still there.
     pub(in crate::supervisor) fn debug_exit(&mut self, thread: i32, code: i32) {
-        self.with_debugger(|world, debugger| {
+        self.with_debugger(|supervisor, debugger| {
             // The helpers of a start script often fail on purpose.
-            let process = world.process_of(thread);
-            let parent = world.processes.get(&process).map_or(0, |it| it.parent);
-            let is_server = world.is_watcher(parent) || !world.listening_ports(process).is_empty();
-            if code != 0 && is_server && debugger.awaits_crash(world, thread) {
+            let process = supervisor.process_of(thread);
+            let parent = supervisor.processes.get(&process).map_or(0, |it| it.parent);
+            let is_server =
+                supervisor.is_watcher(parent) || !supervisor.listening_ports(process).is_empty();
+            if code != 0 && is_server && debugger.awaits_crash(supervisor, thread) {
                 let cause = Cause {
                     thread,
                     text: format!("exits with code {code}"),
                     signal: 0,
                 };
-                debugger.begin(world, Some(cause));
+                debugger.begin(supervisor, Some(cause));
             }
         });
     }
 }
 
 impl Debugger {
-    fn awaits_crash(&self, world: &Supervisor, thread: i32) -> bool {
+    fn awaits_crash(&self, supervisor: &Supervisor, thread: i32) -> bool {
         let At::Crash(host, time) = self.inspection.at else {
             return false;
         };
-        !self.is_reached && host == world.host_of_thread(thread) && world.test_time() >= time
+        !self.is_reached
+            && host == supervisor.host_of_thread(thread)
+            && supervisor.test_time() >= time
     }
 
     /// Begins the inspection if its time has come.
-    pub(super) fn check_time(&mut self, world: &mut Supervisor) {
+    pub(super) fn check_time(&mut self, supervisor: &mut Supervisor) {
         if let At::Time(time) = self.inspection.at
             && !self.is_reached
-            && world.test_time() >= Some(time)
+            && supervisor.test_time() >= Some(time)
         {
-            self.begin(world, None);
+            self.begin(supervisor, None);
         }
     }
 
@@ -212,50 +216,54 @@ impl Debugger {
         (self.inspection.name_of)(host).unwrap_or_default()
     }
 
-    fn begin(&mut self, world: &mut Supervisor, cause: Option<Cause>) {
+    fn begin(&mut self, supervisor: &mut Supervisor, cause: Option<Cause>) {
         self.is_reached = true;
         // If all threads were waiting, the clock has jumped beyond the time, but nothing has happened since.
         let time = match self.inspection.at {
             At::Time(time) => Some(time),
-            _ => world.test_time(),
+            _ => supervisor.test_time(),
         };
         let described = cause.as_ref().map(|cause| {
-            let node = self.name(world.host_of_thread(cause.thread));
+            let node = self.name(supervisor.host_of_thread(cause.thread));
             (node, cause.text.clone())
         });
         self.tell(&Notice::Reached {
             time,
             cause: described,
-            differs: world.checksums.has_differed(),
+            differs: supervisor.checksums.has_differed(),
         });
 
-        match self.start_work(world, cause.as_ref()) {
+        match self.start_work(supervisor, cause.as_ref()) {
             Err(why) => self.tell(&Notice::Failed(why)),
-            Ok(()) if self.session.is_some() => self.serve(world),
+            Ok(()) if self.session.is_some() => self.serve(supervisor),
             Ok(()) if self.command.is_none() => self.tell(&Notice::Done(0)),
             Ok(()) => {}
         }
     }
 
-    fn start_work(&mut self, world: &mut Supervisor, cause: Option<&Cause>) -> Result<(), String> {
+    fn start_work(
+        &mut self,
+        supervisor: &mut Supervisor,
+        cause: Option<&Cause>,
+    ) -> Result<(), String> {
         let mut running = Vec::new();
-        for process in world.processes.values().filter(|it| !it.has_ended) {
+        for process in supervisor.processes.values().filter(|it| !it.has_ended) {
             if (self.inspection.name_of)(process.host).is_some()
                 && let Err(place) = running.binary_search(&process.host)
             {
                 running.insert(place, process.host);
             }
         }
-        let of_cause = cause.map(|cause| world.host_of_thread(cause.thread));
+        let of_cause = cause.map(|cause| supervisor.host_of_thread(cause.thread));
         let host = self.inspection.host.or(of_cause);
         let host = host.or(running.first().copied());
         let host = host.ok_or("no node is running at this moment; choose another with `--at`")?;
 
         if let Some(folder) = &self.inspection.cores {
             for host in self.inspection.host.map_or(running, |host| vec![host]) {
-                let (target, thread, signal) = self.choose(world, host, cause)?;
+                let (target, thread, signal) = self.choose(supervisor, host, cause)?;
                 let name = format!("{}.core", target.node);
-                let mut threads = world.threads_of(target.process);
+                let mut threads = supervisor.threads_of(target.process);
                 threads.retain(|other| *other != thread);
                 threads.insert(0, thread);
 
@@ -274,25 +282,29 @@ impl Debugger {
         }
 
         if let Some(listener) = &self.inspection.debugger {
-            let (target, thread, signal) = self.choose(world, host, cause)?;
+            let (target, thread, signal) = self.choose(supervisor, host, cause)?;
             let process = target.process;
             self.tell(&Notice::AwaitsDebugger(target));
             let session = Session::accept(listener, process, thread, signal);
             self.session = Some(session.map_err(|error| format!("cannot serve gdb: {error}"))?);
         }
-        self.start_command(world, host)
+        self.start_command(supervisor, host)
     }
 
     /// Returns the process of a node that is looked at, the thread that is shown first, and that thread's signal.
     fn choose(
         &self,
-        world: &Supervisor,
+        supervisor: &Supervisor,
         host: Host,
         cause: Option<&Cause>,
     ) -> Result<(Target, i32, i32), String> {
         let node = self.name(host);
         let named = |id: i32| (id, program_name(id));
-        let mut all: Vec<_> = world.processes_on(host).into_iter().map(named).collect();
+        let mut all: Vec<_> = supervisor
+            .processes_on(host)
+            .into_iter()
+            .map(named)
+            .collect();
         all.reverse();
         if all.is_empty() {
             return Err(format!(
@@ -304,10 +316,11 @@ impl Debugger {
         let candidates = all.iter().filter(|(id, name)| {
             wanted.is_none_or(|wanted| wanted == name || *wanted == id.to_string())
         });
-        let is_cause = |id: i32| cause.is_some_and(|cause| world.process_of(cause.thread) == id);
+        let is_cause =
+            |id: i32| cause.is_some_and(|cause| supervisor.process_of(cause.thread) == id);
         let rank = |id: &i32| {
-            let listens = !world.listening_ports(*id).is_empty();
-            (is_cause(*id), listens, world.processes[id].calls)
+            let listens = !supervisor.listening_ports(*id).is_empty();
+            (is_cause(*id), listens, supervisor.processes[id].calls)
         };
         let Some(process) = candidates.map(|(id, _)| *id).max_by_key(rank) else {
             let all: Vec<_> = all
@@ -321,7 +334,7 @@ impl Debugger {
             ));
         };
 
-        let threads = world.threads_of(process);
+        let threads = supervisor.threads_of(process);
         let first = threads.first().copied().unwrap_or(process);
         let cause = cause.filter(|_| is_cause(process));
         let (thread, signal) = cause.map_or((first, 0), |it| (it.thread, it.signal));

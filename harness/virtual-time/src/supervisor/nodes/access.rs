@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Seek;
 use std::ops::Range;
+use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
@@ -11,12 +12,11 @@ use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
 use crate::calls::{Buffers, Call, aio, seen_by};
-use crate::memory;
 use crate::nodes::SyncScope;
 use crate::supervisor::{Supervisor, system};
 
-/// `RWF_DSYNC` and `RWF_SYNC`.
-pub(crate) const DURABLE: u64 = 0x6;
+/// The flags with which a single write asks for a sync.
+pub(crate) const DURABLE: i32 = libc::RWF_DSYNC | libc::RWF_SYNC;
 
 /// A change or a sync of a file.
 #[derive(Debug)]
@@ -69,9 +69,9 @@ impl Access {
 }
 
 /// Returns the path in an argument, with the links in its folder resolved.
-pub(super) fn named(call: &Call, folder: i32, argument: usize) -> Option<PathBuf> {
-    let text = memory::read_text(call.thread, call.arguments[argument]).ok()?;
-    let path = seen_by(call, folder, &text);
+pub(super) fn named(call: &Call, folder: u64, path: u64) -> Option<PathBuf> {
+    let text = call.pointer(path).read_string().ok()?;
+    let path = seen_by(call, folder as RawFd, &text);
     Some(
         fs::canonicalize(path.parent()?)
             .ok()?
@@ -93,8 +93,7 @@ fn mapped_part<'a>(line: &'a [u8], addresses: &Range<u64>) -> Option<(&'a [u8], 
 }
 
 /// Returns what an `msync` covers. If it spans the mappings of several files, that is the whole disk.
-fn synced_memory(call: &Call) -> Option<(PathBuf, Action)> {
-    let [address, length, ..] = call.arguments;
+fn synced_memory(call: &Call, address: u64, length: u64) -> Option<(PathBuf, Action)> {
     let maps = fs::read(format!("/proc/{}/maps", call.thread)).ok()?;
     let lines = maps.split(|byte| *byte == b'\n');
     let mut parts =
@@ -112,7 +111,6 @@ fn synced_memory(call: &Call) -> Option<(PathBuf, Action)> {
 
 /// Returns the descriptor that a call changes or syncs, and what it does.
 fn on_descriptor(call: &Call) -> Option<(i32, Action)> {
-    let [_, second, third, fourth, fifth, sixth] = call.arguments;
     let write = |descriptor, offset, count, syncs| {
         let action = Action::Write {
             descriptor,
@@ -122,81 +120,87 @@ fn on_descriptor(call: &Call) -> Option<(i32, Action)> {
         };
         (descriptor, action)
     };
-    let listed = || Some(Buffers::listed(call, second, third).ok()?.length() as u64);
-    let pointed = || {
-        memory::read_u64(call.thread, fourth)
-            .ok()
-            .filter(|_| fourth != 0)
-    };
-    let first = call.int(0);
+    let vectored = || Some(Buffers::written_by(call)?.length() as u64);
+    let file = call.descriptor();
 
-    Some(match call.number as i64 {
-        libc::SYS_write => write(first, None, third, false),
-        libc::SYS_writev => write(first, None, listed()?, false),
-        libc::SYS_pwrite64 => write(first, Some(fourth), third, false),
-        libc::SYS_pwritev => write(first, Some(fourth), listed()?, false),
-        libc::SYS_pwritev2 => {
-            let offset = Some(fourth).filter(|offset| *offset != u64::MAX);
-            write(first, offset, listed()?, sixth & DURABLE != 0)
+    Some(match (call.canonical, call.arguments) {
+        (libc::SYS_write, [_, _, count, ..]) => write(file, None, count, false),
+        (libc::SYS_writev, _) => write(file, None, vectored()?, false),
+        (libc::SYS_pwrite64, [_, _, count, offset, ..]) => write(file, Some(offset), count, false),
+        (libc::SYS_pwritev, [_, _, _, offset, ..]) => write(file, Some(offset), vectored()?, false),
+        (libc::SYS_pwritev2, [_, _, _, offset, _, flags]) => {
+            let offset = Some(offset).filter(|offset| *offset != u64::MAX);
+            write(file, offset, vectored()?, flags as i32 & DURABLE != 0)
         }
-        libc::SYS_sendfile => write(first, None, fourth, false),
-        libc::SYS_splice | libc::SYS_copy_file_range => write(call.int(2), pointed(), fifth, false),
-        libc::SYS_ftruncate => (first, Action::Resize(second)),
-        libc::SYS_fallocate if call.int(1) & !libc::FALLOC_FL_KEEP_SIZE != 0 => {
-            write(first, Some(third), fourth, false)
+        (libc::SYS_sendfile, [_, _, _, count, ..]) => write(file, None, count, false),
+        (libc::SYS_splice | libc::SYS_copy_file_range, [_, _, output, offset, count, _]) => {
+            let offset = call.pointer(offset).read_optional().ok().flatten();
+            write(output as RawFd, offset, count, false)
         }
-        libc::SYS_fallocate => {
-            let (end, grows) = (third.saturating_add(fourth), call.int(1) == 0);
-            (first, Action::Allocate { end, grows })
+        (libc::SYS_ftruncate, [_, length, ..]) => (file, Action::Resize(length)),
+        (libc::SYS_fallocate, [_, mode, offset, length, ..]) => {
+            let (end, grows) = (offset.saturating_add(length), mode as i32 == 0);
+            match mode as i32 {
+                0 | libc::FALLOC_FL_KEEP_SIZE => (file, Action::Allocate { end, grows }),
+                _ => write(file, Some(offset), length, false),
+            }
         }
-        libc::SYS_fsync | libc::SYS_fdatasync => (first, Action::Sync),
-        libc::SYS_mmap
-            if call.int(3) & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == libc::MAP_SHARED =>
+        (libc::SYS_fsync | libc::SYS_fdatasync, _) => (file, Action::Sync),
+        (libc::SYS_mmap, [.., flags, file, _])
+            if flags as i32 & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == libc::MAP_SHARED =>
         {
             // The protection does not matter, because `mprotect` can change it unseen.
-            let (flags, _) = status_of(call.process, call.int(4))?;
-            (flags & libc::O_ACCMODE == libc::O_RDWR).then_some((call.int(4), Action::Map))?
+            let (flags, _) = status_of(call.process, file as RawFd)?;
+            (flags & libc::O_ACCMODE == libc::O_RDWR).then_some((file as RawFd, Action::Map))?
         }
-        libc::SYS_io_submit => aio::last_change(call)?,
+        (libc::SYS_io_submit, [_, count, list, ..]) => {
+            aio::last_change(call, call.pointer(list), count)?
+        }
         _ => return None,
     })
 }
 
 /// Returns the path that a call changes or syncs, and what it does.
 fn on_path(call: &Call) -> Option<(PathBuf, Action)> {
-    let here = |argument| named(call, libc::AT_FDCWD, argument);
-    let at = |argument: usize| named(call, call.int(argument - 1), argument);
+    let at = |folder, path| named(call, folder, path);
     let names = |verb, from, removes| Action::Names {
         verb,
         from,
         removes,
     };
-    let open = |flags: i32, path: &dyn Fn() -> Option<PathBuf>| {
-        let path = (flags & (libc::O_CREAT | libc::O_TRUNC) != 0).then(path)??;
-        match fs::canonicalize(&path) {
-            Ok(path) => (flags & libc::O_TRUNC != 0).then_some((path, Action::Resize(0))),
-            Err(_) => Some((path, names("creating", None, false))),
-        }
-    };
 
-    Some(match call.number as i64 {
-        libc::SYS_open => open(call.int(1), &|| here(0))?,
-        libc::SYS_openat => open(call.int(2), &|| at(1))?,
-        libc::SYS_creat => open(libc::O_CREAT | libc::O_TRUNC, &|| here(0))?,
-        libc::SYS_truncate => (
-            fs::canonicalize(here(0)?).ok()?,
-            Action::Resize(call.arguments[1]),
+    Some(match (call.canonical, call.arguments) {
+        (libc::SYS_openat, [folder, path, flags, ..])
+            if flags as i32 & (libc::O_CREAT | libc::O_TRUNC) != 0 =>
+        {
+            let path = at(folder, path)?;
+            match fs::canonicalize(&path) {
+                Ok(path) if flags as i32 & libc::O_TRUNC != 0 => (path, Action::Resize(0)),
+                Ok(_) => return None,
+                Err(_) => (path, names("creating", None, false)),
+            }
+        }
+        (libc::SYS_truncate, [path, length, ..]) => {
+            let path = at(libc::AT_FDCWD as u64, path)?;
+            (fs::canonicalize(path).ok()?, Action::Resize(length))
+        }
+        (libc::SYS_mkdirat, [folder, path, ..]) => {
+            (at(folder, path)?, names("creating", None, false))
+        }
+        (libc::SYS_linkat, [_, _, folder, path, ..])
+        | (libc::SYS_symlinkat, [_, folder, path, ..]) => {
+            (at(folder, path)?, names("linking", None, false))
+        }
+        (libc::SYS_unlinkat, [folder, path, ..]) => {
+            (at(folder, path)?, names("removing", None, true))
+        }
+        (libc::SYS_renameat | libc::SYS_renameat2, [old_folder, old_path, folder, path, ..]) => (
+            at(folder, path)?,
+            names("renaming to", at(old_folder, old_path), true),
         ),
-        libc::SYS_mkdir => (here(0)?, names("creating", None, false)),
-        libc::SYS_mkdirat => (at(1)?, names("creating", None, false)),
-        libc::SYS_link | libc::SYS_symlink => (here(1)?, names("linking", None, false)),
-        libc::SYS_linkat => (at(3)?, names("linking", None, false)),
-        libc::SYS_symlinkat => (at(2)?, names("linking", None, false)),
-        libc::SYS_unlink | libc::SYS_rmdir => (here(0)?, names("removing", None, true)),
-        libc::SYS_unlinkat => (at(1)?, names("removing", None, true)),
-        libc::SYS_rename => (here(1)?, names("renaming to", here(0), true)),
-        libc::SYS_renameat | libc::SYS_renameat2 => (at(3)?, names("renaming to", at(1), true)),
-        libc::SYS_msync if call.int(2) & libc::MS_SYNC != 0 => synced_memory(call)?,
+        (libc::SYS_msync, [address, length, flags, ..]) if flags as i32 & libc::MS_SYNC != 0 => {
+            synced_memory(call, address, length)?
+        }
         _ => return None,
     })
 }
@@ -211,7 +215,7 @@ impl Supervisor {
             return self.access_through(call, descriptor, action);
         }
 
-        let (name, action) = match call.number as i64 {
+        let (name, action) = match call.canonical {
             libc::SYS_sync | libc::SYS_syncfs => {
                 (self.folder_of(self.host_of(call))?, Action::SyncAll)
             }
@@ -227,7 +231,7 @@ impl Supervisor {
         descriptor: i32,
         action: Action,
     ) -> Option<Access> {
-        if self.object_of(call, descriptor as u64).is_some() {
+        if self.object_of(call, descriptor).is_some() {
             return None;
         }
         let file = PathBuf::from(format!("/proc/{}/fd/{descriptor}", call.thread));

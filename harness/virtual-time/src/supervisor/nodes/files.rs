@@ -316,9 +316,9 @@ fn change_of<'a>(
             syncs,
         } => {
             let (flags, position) = status_of(call.process, descriptor)?;
-            let appends = match call.number as i64 {
-                libc::SYS_fallocate => false,
-                libc::SYS_pwritev2 if call.int(5) & libc::RWF_APPEND != 0 => true,
+            let appends = match (call.canonical, call.arguments) {
+                (libc::SYS_fallocate, _) => false,
+                (libc::SYS_pwritev2, [.., flags]) if flags as i32 & libc::RWF_APPEND != 0 => true,
                 _ => flags & libc::O_APPEND != 0,
             };
             let offset = if appends {

@@ -292,7 +292,7 @@ impl Supervisor {
         self.note_reading_outside(call);
         match access {
             // The disks learn of asynchronous requests one by one, as they are carried out.
-            Some(access) if call.number != libc::SYS_io_submit as u64 => self
+            Some(access) if call.canonical != libc::SYS_io_submit => self
                 .tell_disks(call, &access, place, covers)
                 .map_or_else(Intercept::Fail, Intercept::Answer),
             _ => Intercept::Answer(None),
@@ -305,7 +305,7 @@ impl Supervisor {
             .processes
             .get(&call.process)
             .map_or(NOWHERE, |it| it.host);
-        let is_sync = [libc::SYS_fsync, libc::SYS_fdatasync].contains(&(call.number as i64))
+        let is_sync = [libc::SYS_fsync, libc::SYS_fdatasync].contains(&call.canonical)
             || placed.is_some_and(|(access, _)| access.scope().is_some());
         let slow = self.kernel.sync_delays.get(&host).filter(|_| is_sync);
         let mut delay = slow.copied().unwrap_or(0);
@@ -357,8 +357,8 @@ impl Supervisor {
         }
 
         // A server that logs more must do otherwise the same.
-        let logs = [libc::SYS_write, libc::SYS_writev].contains(&(call.number as i64))
-            && [1, 2].contains(&call.int(0));
+        let logs = [libc::SYS_write, libc::SYS_writev].contains(&call.canonical)
+            && [1, 2].contains(&call.descriptor());
         if logs || !self.nodes.sees_call_sites {
             return None;
         }

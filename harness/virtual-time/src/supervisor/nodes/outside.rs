@@ -63,17 +63,15 @@ impl Supervisor {
 
     /// Records that a call reads such a file after a kill, if it does.
     pub(super) fn note_reading_outside(&mut self, call: &Call) {
-        let (folder, argument) = match call.number as i64 {
-            libc::SYS_open => (libc::AT_FDCWD, 0),
-            libc::SYS_openat => (call.int(0), 1),
-            _ => return,
+        let (libc::SYS_openat, [folder, path, flags, ..]) = (call.canonical, call.arguments) else {
+            return;
         };
-        let flags = call.int(argument + 1);
+        let flags = flags as i32;
         if flags & libc::O_ACCMODE != libc::O_WRONLY
             && flags & libc::O_TRUNC == 0
             && let Some(OutsideFiles(files)) = self.outside_files(call)
             && !files.is_empty()
-            && let Some(Ok(path)) = named(call, folder, argument).map(fs::canonicalize)
+            && let Some(Ok(path)) = named(call, folder, path).map(fs::canonicalize)
             && let Some(usage @ OutsideUse::Survived) = files.get_mut(&path)
             && path.is_file()
         {

@@ -171,14 +171,11 @@ fn text_shape(bytes: &[u8]) -> Option<(String, u64)> {
 impl Supervisor {
     /// Returns the point of a call that sends a message to another node or to a client.
     pub(super) fn message_point(&mut self, call: &Call, host: Host) -> Option<Point> {
-        let [descriptor, address, length, ..] = call.arguments;
-        let buffers = || match call.number as i64 {
-            libc::SYS_write | libc::SYS_sendto => Some(Buffers::one(address, length)),
-            libc::SYS_writev => Buffers::listed(call, address, length).ok(),
-            libc::SYS_sendmsg | libc::SYS_sendmmsg => Buffers::of_message(call, address).ok(),
-            _ => None,
-        };
-        let socket = self.object_of(call, descriptor)?;
+        // A write at an offset fails on a socket.
+        if let libc::SYS_pwrite64 | libc::SYS_pwritev | libc::SYS_pwritev2 = call.canonical {
+            return None;
+        }
+        let socket = self.object_of(call, call.descriptor())?;
         let (site, peer) = match self.kernel.other_host(socket) {
             Some(peer) if peer == host || peer == NOWHERE => return None,
             Some(peer) if self.nodes.index_of(peer).is_some() => (PEER, peer),
@@ -187,8 +184,8 @@ impl Supervisor {
             None => return None,
         };
 
-        let buffers = buffers()?;
-        let bytes = buffers.gather(call.thread, 0, TEXT_BYTES).ok()?;
+        let buffers = Buffers::written_by(call)?;
+        let bytes = buffers.gather(0, TEXT_BYTES).ok()?;
         let (what, shape) = self.nodes.shapes.of(&bytes, buffers.length());
         let verb = if site == PEER { "sending" } else { "replying" };
         Some(Point {

@@ -12,9 +12,10 @@ use nix::libc;
 
 use super::MICROSECOND;
 use crate::World;
+use crate::abi::signal_bit;
 use crate::arch::debug_registers::{self, SLOTS};
 use crate::arch::{Registers, decode};
-use crate::calls::{Call, bit};
+use crate::calls::Call;
 use crate::hosts::Host;
 use crate::memory;
 use crate::nodes::Timing;
@@ -69,7 +70,8 @@ impl Supervisor {
         }
 
         // A trap unblocks SIGTRAP and removes its handler. A thread that is alone races with nobody.
-        let is_blocked = system::signal_mask(id).is_ok_and(|mask| mask & bit(libc::SIGTRAP) != 0);
+        let is_blocked =
+            system::signal_mask(id).is_ok_and(|mask| mask & signal_bit(libc::SIGTRAP) != 0);
         let is_here = |process| {
             self.processes
                 .get(process)

@@ -7,9 +7,10 @@ use nix::libc;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 use syscalls::Sysno;
+use zerocopy::IntoBytes;
 
 use crate::arch::{Registers, injected};
-use crate::memory;
+use crate::memory::{self, Ptr};
 use crate::supervisor::clock_page::SCRATCH;
 use crate::supervisor::system::{self, Status, Until};
 
@@ -52,8 +53,7 @@ impl Batch {
     }
 
     pub(super) fn words(&mut self, words: &[u64]) -> u64 {
-        let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_ne_bytes()).collect();
-        self.data(&bytes)
+        self.data(words.as_bytes())
     }
 
     /// Runs the calls, and returns their results. Fails if one of them does. The thread must block all signals. After
@@ -62,11 +62,14 @@ impl Batch {
         memory::write(thread, DATA, &self.data)?;
         let mut results = Vec::new();
         for rows in self.rows.chunks(ROW * ROWS_MAX) {
-            memory::write_words(thread, SCRATCH.start, &[rows, &[END]].concat())?;
+            Ptr::new(thread, SCRATCH.start).write_array(&[rows, &[END]].concat())?;
             if !run_table(thread)? {
                 break;
             }
-            for row in memory::read_words(thread, SCRATCH.start, rows.len())?.chunks(ROW) {
+            for row in Ptr::<u64>::new(thread, SCRATCH.start)
+                .read_array(rows.len())?
+                .chunks(ROW)
+            {
                 let result = row[ROW - 1] as i64;
                 if (-4095..0).contains(&result) {
                     let (call, error) = (

@@ -15,7 +15,7 @@ use super::linux::{self, SignalInformation};
 use super::mappings::Memory;
 use super::{LAST_ID, unsupported};
 use crate::arch::{NO_CALL, Registers, debug_registers};
-use crate::memory;
+use crate::memory::Ptr;
 use crate::supervisor::{start, system};
 
 /// The number of limits, such as `RLIMIT_NOFILE`.
@@ -98,7 +98,7 @@ impl ThreadImage {
         batch.call(Sysno::prctl, &[option(libc::PR_GET_PDEATHSIG), at + 48]);
         batch.call(Sysno::prctl, &[option(libc::PR_GET_NAME), at + 56]);
         batch.run(id)?;
-        image.words = memory::read_words(id, at, 9)?;
+        image.words = Ptr::<u64>::new(id, at).read_array(9)?;
         Ok(image)
     }
 
@@ -343,7 +343,7 @@ impl Running {
             batch.call(Sysno::getrlimit, &[resource, limits + 16 * resource]);
         }
         let results = batch.run(id)?;
-        let mut actions = memory::read_words(id, at, 64 * ACTION + 1)?;
+        let mut actions = Ptr::<u64>::new(id, at).read_array(64 * ACTION + 1)?;
         layout[5] = results[0];
 
         let mut link = |name: &str| {
@@ -360,7 +360,7 @@ impl Running {
             is_subreaper: actions.pop().unwrap_or(0),
             actions,
             signals: linux::queued_signals(id, true)?,
-            limits: memory::read_words(id, limits, 2 * RESOURCES)?,
+            limits: Ptr::<u64>::new(id, limits).read_array(2 * RESOURCES)?,
             umask: results[1],
             threads,
         })
