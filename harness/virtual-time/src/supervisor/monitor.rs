@@ -6,6 +6,7 @@
 
 use nix::libc;
 
+use super::process::Monitor;
 use super::{Awaited, Stopped, Supervisor, Thread, Wait};
 use crate::calls::Call;
 use crate::kernel::Time;
@@ -19,13 +20,6 @@ const LONG_SLEEP: Time = 50_000_000;
 
 /// The calls of Go's runtime are within this distance of each other, and those of the C library are not.
 const RUNTIME_SIZE: u64 = 1 << 20;
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Monitor {
-    thread: i32,
-    /// The address of its `nanosleep`.
-    at: u64,
-}
 
 impl Monitor {
     /// Returns whether a thread waits while Go may think that it runs.

@@ -51,6 +51,14 @@ pub(crate) struct Spin {
     pub(super) since: Time,
 }
 
+/// The [monitor thread](super::monitor) of a Go program.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Monitor {
+    pub(super) thread: i32,
+    /// The address of its `nanosleep`.
+    pub(super) at: u64,
+}
+
 /// Where a thread has stopped.
 #[derive(Debug)]
 pub(crate) enum Stopped {
@@ -188,6 +196,6 @@ pub(crate) struct Process {
     /// The stack pointer with which its program began.
     pub(super) stack: u64,
     pub(crate) identity: crate::containers::Identity,
-    pub(super) monitor: Option<super::monitor::Monitor>,
+    pub(super) monitor: Option<Monitor>,
     pub(crate) shortcuts: super::shortcuts::Shortcuts,
 }
