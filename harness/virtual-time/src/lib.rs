@@ -22,6 +22,10 @@
 //! says what it is and what helps. Programs see all files of the machine, but read-only. `/tmp` is their own copy, and
 //! [`FOLDER`] is empty at the beginning.
 //!
+//! # Stability
+//! This crate is internal to Tribunal. Apart from the items of earlier releases, only what the crate `tribunal`
+//! re-exports is stable. [`containers`], [`inspection`], [`journal`] and [`nodes`] may change in any release.
+//!
 //! # Limits
 //! Threads switch at system calls. Every fourth seed also pre-empts them at a few instructions, so a race between two
 //! instructions is found only with luck. The world ends if a thread computes forever while another should continue
@@ -47,16 +51,15 @@ mod memory;
 mod supervisor;
 
 mod confine;
-#[doc(hidden)]
+#[expect(missing_docs, reason = "fields are described with their types")]
 pub mod containers;
 mod folder;
-#[doc(hidden)]
 pub mod hosts;
-#[doc(hidden)]
+#[expect(missing_docs, reason = "fields are described with their types")]
 pub mod inspection;
-#[doc(hidden)]
+#[expect(missing_docs, reason = "fields are described with their types")]
 pub mod journal;
-#[doc(hidden)]
+#[expect(missing_docs, reason = "fields are described with their types")]
 pub mod nodes;
 mod outcome;
 mod snapshot;
@@ -66,7 +69,6 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-#[doc(hidden)]
 pub use confine::confine;
 pub use folder::FOLDER;
 pub use outcome::{Difference, Ending, Error, Outcome};
@@ -79,7 +81,6 @@ pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};
 /// # Errors
 ///
 /// If the file cannot be read.
-#[doc(hidden)]
 pub fn file_digest(path: &Path) -> io::Result<u64> {
     let mut file = File::open(path)?;
     let mut digest = draw::Digest::default();
@@ -124,7 +125,6 @@ impl World {
     /// # Errors
     ///
     /// As for [`run`](Self::run).
-    #[doc(hidden)]
     pub fn inspect(
         &self,
         inspection: inspection::Inspection,

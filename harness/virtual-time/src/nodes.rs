@@ -85,6 +85,7 @@ pub trait Disk: Debug {
     /// Begins a sync. Returns the number of the last change that this covers.
     fn begin_sync(&mut self, scope: SyncScope<'_>) -> u64;
 
+    /// Ends a sync, which makes the changes up to number `last` durable.
     fn end_sync(&mut self, scope: SyncScope<'_>, last: u64) -> io::Result<()>;
 
     /// Returns whether the disk finds the changes of a file by looking at it, so that a sync must come after a write.
@@ -255,6 +256,7 @@ pub fn begin(timing: Timing, hits: i32) -> io::Result<()> {
     order(NodeOrder::Begin(timing, hits))
 }
 
+/// Sets a trap, which fires at most once.
 pub fn arm(trap: Trap) -> io::Result<()> {
     order(NodeOrder::Arm(trap))
 }

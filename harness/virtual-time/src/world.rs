@@ -165,7 +165,6 @@ impl World {
     }
 
     /// Writes a [journal](crate::journal) to a file with this name in [`FOLDER`](crate::FOLDER). The run itself does not change.
-    #[doc(hidden)]
     #[must_use]
     pub fn journal(mut self, name: impl Into<String>) -> Self {
         self.journal = Some(name.into());
@@ -247,7 +246,6 @@ impl World {
     }
 
     /// Gives [nodes](crate::nodes) their disks.
-    #[doc(hidden)]
     #[must_use]
     pub fn node_disks(mut self, open: OpenDisk) -> Self {
         self.open_disk = Some(open);
