@@ -3,7 +3,7 @@
 //! For example, whether thread 7 is interrupted at its 40th call does not depend on what the other threads did. So if
 //! two runs differ only in one fault, they are the same until that fault.
 
-/// What a decision is about.
+/// The kind of a decision.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Domain {
     Latency = 1,
@@ -12,11 +12,11 @@ pub(crate) enum Domain {
     Nodes,
 }
 
-/// All decisions of one kind, under one seed.
+/// A stateless random number generator for one kind of decision. Each number is a hash of the seed and a key.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Draws(u64);
+pub(crate) struct KeyedRng(u64);
 
-impl Draws {
+impl KeyedRng {
     pub(crate) fn new(seed: u64, domain: Domain) -> Self {
         Self(mix(mix(seed) ^ domain as u64))
     }

@@ -34,13 +34,13 @@ pub(crate) const FILE: &str = "/dev/world-hosts";
 /// it. But a connection can be reset, and a UDP datagram that is lost is not sent again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lateness {
-    /// How many of a million packets are lost, and sent again after 200 ms.
+    /// The packets per million that are lost, and sent again after 200 ms.
     pub lost_ppm: u32,
-    /// How many of a million packets arrive up to 20 ms later.
+    /// The packets per million that arrive up to 20 ms later.
     pub overtaken_ppm: u32,
     /// The longest additional delay of every packet, in microseconds.
     pub most_us: u64,
-    /// How many of a million packets reset their connection, which both sides then notice.
+    /// The packets per million that reset their connection, which both sides then notice.
     pub broken_ppm: u32,
 }
 

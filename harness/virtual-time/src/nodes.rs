@@ -176,7 +176,7 @@ pub struct Trap {
     pub rule: Rule,
     /// A host whose calls it ignores, or [`NOWHERE`](hosts::NOWHERE).
     pub spares: Host,
-    /// True if the trap springs after the call, and not before it.
+    /// True if the trap fires after the call, and not before it.
     pub is_after: bool,
     /// How long the thread is held.
     pub thread_us: u64,
@@ -212,7 +212,7 @@ pub enum Rule {
     },
 }
 
-/// A trap that has sprung.
+/// A trap that has fired.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Hit {
     pub trap: Trap,

@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::sys::stat::{Mode, SFlag, mknod};
 
-use super::files::seen_by;
+use super::files::resolve_path;
 use super::{Call, errno};
 use crate::abi::{MsgHdr, SockaddrIn, SockaddrIn6, SockaddrNl, parse};
 use crate::kernel::{Address, Socket};
@@ -44,7 +44,7 @@ pub(super) fn new_name(
         return Err(Errno::EINVAL);
     }
 
-    let file = seen_by(call, libc::AT_FDCWD, &path);
+    let file = resolve_path(call, libc::AT_FDCWD, &path);
     let status = fs::read_to_string(format!("/proc/{}/status", call.thread)).map_err(errno)?;
     let mask = status
         .lines()
@@ -61,7 +61,7 @@ pub(super) fn new_name(
 }
 
 fn find_file(call: &Call, path: Vec<u8>) -> Result<Address, Errno> {
-    let found = fs::metadata(seen_by(call, libc::AT_FDCWD, &path)).map_err(errno)?;
+    let found = fs::metadata(resolve_path(call, libc::AT_FDCWD, &path)).map_err(errno)?;
     let file = (found.dev(), found.ino());
     Ok(Address::File { path, file })
 }

@@ -24,7 +24,7 @@ const SYNC_DATA: u16 = 3;
 const READ_LIST: u16 = 7;
 const WRITE_LIST: u16 = 8;
 /// The flag that asks for a notification by an `eventfd`.
-const NOTIFIES: u32 = 1;
+const HAS_EVENTFD: u32 = 1;
 /// The flags that make no difference here.
 const HINTS: i32 = libc::RWF_HIPRI | libc::RWF_NOWAIT;
 
@@ -182,7 +182,7 @@ fn submit_one(
     }
     let iocb = request.iocb;
     let (operation, descriptor, rw_flags) = (iocb.operation, iocb.descriptor, iocb.rw_flags);
-    let notified = (iocb.flags & NOTIFIES != 0)
+    let notified = (iocb.flags & HAS_EVENTFD != 0)
         .then(|| supervisor.object_or(call, iocb.eventfd, Errno::EINVAL))
         .transpose()?;
     let is_supported =

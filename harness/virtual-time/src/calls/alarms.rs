@@ -46,7 +46,7 @@ impl Supervisor {
 
     /// Handles an alarm whose time has come. Since it was planned, the program may have changed it, or the process may
     /// have ended.
-    pub(crate) fn ring(&mut self, (process, number): (i32, i32)) {
+    pub(crate) fn fire_alarm(&mut self, (process, number): (i32, i32)) {
         let now = self.kernel.now;
         let Some(known) = self
             .processes

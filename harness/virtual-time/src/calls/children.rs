@@ -70,18 +70,18 @@ fn wait(
     usage: Ptr<Rusage>,
     arguments: &[u64],
 ) -> CallResult {
-    let is_meant = |child: i32| match which {
+    let is_selected = |child: i32| match which {
         Which::Any => true,
         Which::One(one) => child == *one,
         Which::Group(group) => group_of(child) == *group,
     };
     let must_wait = options & libc::WNOHANG == 0
         && supervisor.processes.iter().any(|(child, process)| {
-            process.parent == call.process && !process.has_ended && is_meant(*child)
+            process.parent == call.process && !process.has_ended && is_selected(*child)
         })
-        && !supervisor.has_ended_child(call.process, &is_meant);
+        && !supervisor.has_ended_child(call.process, &is_selected);
     if must_wait {
-        return Ok(Reply::Wait(Wait::for_ever(Awaited::Child)));
+        return Ok(Reply::Wait(Wait::forever(Awaited::Child)));
     }
     if usage.is_null() {
         return Ok(Reply::Kernel);
@@ -94,14 +94,14 @@ fn wait(
 
 impl Supervisor {
     /// Returns whether a process has a child that has ended and was not waited for.
-    fn has_ended_child(&mut self, parent: i32, is_meant: &dyn Fn(i32) -> bool) -> bool {
+    fn has_ended_child(&mut self, parent: i32, is_selected: &dyn Fn(i32) -> bool) -> bool {
         // A child that was waited for is no longer in /proc.
         let is_gone = |child: i32| !std::path::Path::new(&format!("/proc/{child}")).exists();
         self.processes
             .retain(|child, process| !process.has_ended || !is_gone(*child));
         let mut children = self.processes.iter();
         children.any(|(child, process)| {
-            process.parent == parent && process.has_ended && is_meant(*child)
+            process.parent == parent && process.has_ended && is_selected(*child)
         })
     }
 }

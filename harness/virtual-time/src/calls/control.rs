@@ -71,7 +71,7 @@ fn descriptors(data: &[u8]) -> impl Iterator<Item = i32> {
 }
 
 /// Returns the control messages about a datagram's header for which a socket has asked.
-fn about_header(socket: &Socket, message: &Message) -> Vec<Control> {
+fn requested_controls(socket: &Socket, message: &Message) -> Vec<Control> {
     use libc::{IPPROTO_IP, IPPROTO_IPV6};
 
     let Some((ip, _)) = message.to.as_ref().and_then(Address::ip_and_port) else {
@@ -135,7 +135,7 @@ pub(super) fn write_controls(
         header.control_length as usize
     };
     let mut bytes = Vec::new();
-    for (level, kind, data) in about_header(socket, message) {
+    for (level, kind, data) in requested_controls(socket, message) {
         let length = (HEADER + data.len()).min(room - bytes.len());
         if length < HEADER + data.len() {
             header.flags |= libc::MSG_CTRUNC;
@@ -208,7 +208,12 @@ impl Supervisor {
     }
 
     /// Lets Linux put the descriptors of a message into the process that calls `recvmsg`.
-    pub(super) fn hand_over(&mut self, call: &Call, id: ObjectId, arrival: Arrival) -> CallResult {
+    pub(super) fn deliver_descriptors(
+        &mut self,
+        call: &Call,
+        id: ObjectId,
+        arrival: Arrival,
+    ) -> CallResult {
         let files = arrival.passed.iter().map(|passed| &*passed.file);
         let sent = system::copy_descriptor(call.process, call.descriptor())
             .and_then(|stand_in| system::send_to_itself(&stand_in, id, files));
@@ -231,7 +236,7 @@ impl Supervisor {
     }
 
     /// Records the descriptors that have arrived, and completes the `msghdr`. Returns the result of the call.
-    pub(crate) fn take_over(&mut self, call: &Call, arrival: Arrival) -> Result<i64, Errno> {
+    pub(crate) fn finish_delivery(&mut self, call: &Call, arrival: Arrival) -> Result<i64, Errno> {
         let controls = arrival.header.read().and_then(|it| controls(call, &it));
         let controls = controls.unwrap_or_default();
         let numbers = controls.iter().flat_map(|(_, _, data)| descriptors(data));

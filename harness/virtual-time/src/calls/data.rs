@@ -152,7 +152,7 @@ impl Supervisor {
                             name: (name(socket), header.name_length),
                             passed: message.passed,
                         };
-                        return self.hand_over(call, id, arrival);
+                        return self.deliver_descriptors(call, id, arrival);
                     }
                     header.flags |= libc::MSG_CTRUNC;
                 }
@@ -213,7 +213,7 @@ impl Supervisor {
         if is_hosts || is_netlink {
             let bytes = from.gather(0, usize::MAX)?;
             if is_hosts {
-                return self.obey(call, &bytes);
+                return self.handle_order(call, &bytes);
             }
             self.answer_netlink(call, id, &bytes)?;
             return Ok(Reply::Result(bytes.len() as i64));

@@ -114,12 +114,12 @@ pub(super) fn close_range(
     let Some(process) = supervisor.processes.get_mut(&call.process) else {
         return Ok(Reply::Kernel);
     };
-    let is_meant = |number: &i32| (first..=last).contains(&(*number as u64));
+    let is_selected = |number: &i32| (first..=last).contains(&(*number as u64));
     if flags & libc::CLOSE_RANGE_CLOEXEC != 0 {
         let meant = process
             .descriptors
             .iter_mut()
-            .filter(|(number, _)| is_meant(number));
+            .filter(|(number, _)| is_selected(number));
         meant.for_each(|(_, descriptor)| descriptor.closes_on_exec = true);
         return Ok(Reply::Kernel);
     }
@@ -128,7 +128,7 @@ pub(super) fn close_range(
         .descriptors
         .keys()
         .copied()
-        .filter(is_meant)
+        .filter(is_selected)
         .collect();
     for number in numbers {
         supervisor.detach(call.process, number);

@@ -237,11 +237,11 @@ impl Supervisor {
         }
 
         let request: IfReq = argument.cast().read()?;
-        let is_meant = |device: &&Device| match command {
+        let is_selected = |device: &&Device| match command {
             libc::SIOCGIFNAME => request.value.starts_with(&device.index.to_ne_bytes()),
             _ => request.name.starts_with(device.name),
         };
-        let device = devices.iter().find(is_meant).ok_or(Errno::ENODEV)?;
+        let device = devices.iter().find(is_selected).ok_or(Errno::ENODEV)?;
         let value = match command {
             libc::SIOCGIFNAME | libc::SIOCGIFINDEX => device.index.to_ne_bytes().to_vec(),
             libc::SIOCGIFFLAGS => device.flags.to_ne_bytes().to_vec(),

@@ -17,7 +17,7 @@ use crate::memory::{self, Ptr};
 use crate::supervisor::{After, Awaited, Supervisor, TEXT_FILE, TEXT_FILE_NAME};
 use crate::{containers, hosts};
 
-/// How long a thread waits before it asks again for a lock that is taken.
+/// The pause between two attempts to take a file lock.
 const LOCK_PAUSE: u64 = 1_000_000;
 
 /// The names of standard output and standard error.
@@ -39,7 +39,7 @@ fn folder_link(call: &Call, folder: i32) -> PathBuf {
 }
 
 /// Returns a path by which the supervisor reaches the file that a program means.
-pub(crate) fn seen_by(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
+pub(crate) fn resolve_path(call: &Call, folder: i32, path: &[u8]) -> PathBuf {
     let path = Path::new(OsStr::from_bytes(path));
     if let Ok(own) = path.strip_prefix("/proc/self") {
         return Path::new(&format!("/proc/{}", call.process)).join(own);
@@ -95,7 +95,7 @@ pub(super) fn openat(
         .get(&call.thread)
         .and_then(|thread| thread.opening)
     {
-        return supervisor.await_partner(call, end, flags);
+        return supervisor.await_peer(call, end, flags);
     }
     if flags & (libc::O_PATH | libc::O_DIRECTORY) != 0 {
         return Ok(Reply::Kernel);
@@ -198,13 +198,13 @@ impl Supervisor {
             .kernel
             .open_pipe(pipe, access != libc::O_WRONLY, access != libc::O_RDONLY);
         if is_named {
-            self.await_partner(call, id, flags)
+            self.await_peer(call, id, flags)
         } else {
             Ok(self.open_as(id, flags))
         }
     }
 
-    fn await_partner(&mut self, call: &Call, id: ObjectId, flags: i32) -> CallResult {
+    fn await_peer(&mut self, call: &Call, id: ObjectId, flags: i32) -> CallResult {
         let end = self.kernel.pipe_end(id).ok_or(Errno::EBADF)?;
         let is_alone = !self.kernel.has_met_partner(end);
         let waits = is_alone && flags & libc::O_NONBLOCK == 0;

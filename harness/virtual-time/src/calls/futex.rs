@@ -194,14 +194,19 @@ impl Supervisor {
 
     /// Wakes the threads that wait for a robust mutex whose owner has just ended. Linux has marked it, but does not know
     /// the waiters.
-    pub(crate) fn wake_heirs(&mut self) {
-        let is_heir = |waiter: &&Waiter| {
+    pub(crate) fn wake_robust_waiters(&mut self) {
+        let is_abandoned = |waiter: &&Waiter| {
             let address = waiter.public_address;
             address.is_some_and(|address| Ptr::new(waiter.thread, address).read() == Ok(ABANDONED))
         };
-        let heirs: Vec<Waiter> = self.futexes.waiters().filter(is_heir).copied().collect();
-        for heir in heirs {
-            self.wake(&heir, 1);
+        let waiters: Vec<Waiter> = self
+            .futexes
+            .waiters()
+            .filter(is_abandoned)
+            .copied()
+            .collect();
+        for waiter in waiters {
+            self.wake(&waiter, 1);
         }
     }
 

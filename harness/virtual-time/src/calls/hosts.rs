@@ -19,7 +19,7 @@ impl Supervisor {
     }
 
     /// Carries out an order that a program has written to the file.
-    pub(super) fn obey(&mut self, call: &Call, order: &[u8]) -> CallResult {
+    pub(super) fn handle_order(&mut self, call: &Call, order: &[u8]) -> CallResult {
         match serde_json::from_slice(order).map_err(|_| Errno::EINVAL)? {
             Order::Place { process, host } => {
                 let process = self.processes.get_mut(&process).ok_or(Errno::ESRCH)?;
@@ -63,8 +63,8 @@ impl Supervisor {
                     journal.arrived(ticket, now);
                 }
             }
-            Order::Nodes(order) => self.obey_nodes(order)?,
-            Order::Containers(order) => self.obey_containers(order)?,
+            Order::Nodes(order) => self.handle_node_order(order)?,
+            Order::Containers(order) => self.handle_container_order(order)?,
             Order::Mount(folder) => self.disks()?.mount(&folder)?,
             Order::Unmount(folder) => umount2(&folder, MntFlags::MNT_DETACH)?,
             Order::SlowDisk { host, delay } => {

@@ -13,7 +13,7 @@ use nix::libc;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use zerocopy::{FromBytes, IntoBytes};
 
-use super::files::seen_by;
+use super::files::resolve_path;
 use super::{Call, CallResult, Reply};
 use crate::abi::InotifyEvent;
 use crate::kernel::Kind;
@@ -64,7 +64,7 @@ pub(super) fn inotify_add_watch(
     if path.is_empty() {
         return Err(Errno::ENOENT);
     }
-    let path = seen_by(call, libc::AT_FDCWD, &path);
+    let path = resolve_path(call, libc::AT_FDCWD, &path);
     let watch = system::add_watch(&inotify.file, &path, mask)?;
     if statvfs(&path).is_ok_and(|disk| disk.flags().contains(FsFlags::ST_RDONLY)) {
         inotify.muted.insert(watch);

@@ -42,7 +42,7 @@ pub(crate) mod users;
 pub(crate) use buffers::Buffers;
 pub(crate) use call::{Call, Handler};
 pub(crate) use control::Arrival;
-pub(crate) use files::seen_by;
+pub(crate) use files::resolve_path;
 pub(crate) use inotify::Inotify;
 pub(crate) use refusals::Refusal;
 pub(crate) use time::Timeout;
@@ -56,7 +56,7 @@ use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Time};
 use crate::supervisor::{After, Awaited, Process, Supervisor, Wait};
 
-/// How to answer a call.
+/// The answer to a call.
 #[derive(Debug)]
 pub(crate) enum Reply {
     /// This is its result.

@@ -11,7 +11,7 @@ use std::path::Path;
 use nix::libc;
 
 use super::Call;
-use super::files::seen_by;
+use super::files::resolve_path;
 use crate::kernel::FileId;
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
@@ -49,7 +49,7 @@ impl Supervisor {
     /// Notes that a call sets the times of a file. If it has no `path`, the file is `folder` itself.
     pub(super) fn note_touched(&mut self, call: &Call, folder: i32, path: Ptr) {
         match path.read_string() {
-            Ok(path) => self.touch(call, &seen_by(call, folder, &path)),
+            Ok(path) => self.touch(call, &resolve_path(call, folder, &path)),
             Err(_) => self.touch_descriptor(call, folder),
         };
     }

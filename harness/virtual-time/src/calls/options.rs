@@ -13,7 +13,7 @@ use crate::kernel::{BUFFER, KEEPALIVE, Link, ObjectId, Socket};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 
-/// What values an integer option takes.
+/// The valid values of an integer option.
 #[derive(Clone, Copy)]
 enum Values {
     Flag,

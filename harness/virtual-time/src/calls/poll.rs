@@ -18,7 +18,7 @@ use crate::supervisor::{Awaited, Supervisor, Wait};
 /// For example, a Raft in Python calls `select` with a timeout of 0 in a loop, and acts only when its clock says so.
 /// Each call takes 1 µs, so an election would take a million of them.
 const EMPTY_POLLS_MAX: u32 = 8;
-const PATIENCE: Time = 500_000;
+const BACKOFF: Time = 500_000;
 
 /// The most descriptors that one call may ask about.
 const DESCRIPTORS_MAX: u64 = 1 << 20;
@@ -75,7 +75,7 @@ impl Supervisor {
         };
         thread.empty_polls += 1;
         if thread.empty_polls > EMPTY_POLLS_MAX {
-            now + PATIENCE
+            now + BACKOFF
         } else {
             until
         }

@@ -17,7 +17,7 @@ use crate::supervisor::{After, Awaited, Supervisor, Wait};
 /// Returns the processes to which a `kill` is addressed.
 fn targets(supervisor: &Supervisor, call: &Call, target: i32) -> Vec<i32> {
     let group = |process| getpgid(Some(Pid::from_raw(process))).map_or(0, Pid::as_raw);
-    let is_meant = |process: i32| match target {
+    let is_selected = |process: i32| match target {
         -1 => process != call.process,
         0 => group(process) == group(call.process),
         target if target > 0 => process == target,
@@ -29,7 +29,7 @@ fn targets(supervisor: &Supervisor, call: &Call, target: i32) -> Vec<i32> {
         .filter(|(_, process)| !process.has_ended);
     living
         .map(|(id, _)| *id)
-        .filter(|id| is_meant(*id))
+        .filter(|id| is_selected(*id))
         .collect()
 }
 

@@ -103,9 +103,9 @@ fn transfer(
     }
 
     let (from, to) = (end(supervisor, call, from)?, end(supervisor, call, to)?);
-    let spares_pipes = flags & libc::SPLICE_F_NONBLOCK != 0;
+    let is_nonblocking = flags & libc::SPLICE_F_NONBLOCK != 0;
     let flags = pipes.map(|is_pipe| {
-        if is_pipe && spares_pipes {
+        if is_pipe && is_nonblocking {
             libc::MSG_DONTWAIT
         } else {
             0

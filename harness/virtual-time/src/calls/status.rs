@@ -1,4 +1,4 @@
-//! What `stat` and `statfs` report. The kernel answers, and the supervisor replaces what differs between runs.
+//! `stat` and `statfs`. The kernel answers, and the supervisor replaces what differs between runs.
 //!
 //! For example, a program writes `data` and asks when the file was changed. The real answer is today, which another run
 //! would not repeat. So the program gets the [virtual time](super::modified) of its write. Files that are older than the run keep
@@ -29,7 +29,7 @@ struct Varying<'a> {
     times: &'a mut [Timespec],
 }
 
-/// What the supervisor needs to know to give files the same status in every run.
+/// The state that gives files the same status in every run.
 #[derive(Debug, Default)]
 pub(crate) struct FileStatus {
     /// The real time when the world began, since 1970. Files that were changed later were changed by this run.

@@ -46,7 +46,7 @@ impl Kernel {
         if self.socket(id)?.bound.is_none() {
             return Err(Errno::EINVAL);
         }
-        if self.has_rival(id) {
+        if self.has_peer_thread(id) {
             return Err(Errno::EADDRINUSE);
         }
 

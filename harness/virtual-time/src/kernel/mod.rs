@@ -49,7 +49,7 @@ pub(crate) use stream::{Link, Stream};
 pub(crate) use time::{CALL, NEVER, SECOND, Time};
 pub(crate) use timeouts::KEEPALIVE;
 
-use crate::draw::{self, Draws};
+use crate::draw::{self, KeyedRng};
 use crate::hosts::Host;
 pub(crate) use crate::hosts::NOWHERE;
 
@@ -149,7 +149,7 @@ pub(crate) struct Kernel {
     changed: Vec<ObjectId>,
     ports: ports::Ports,
     pipes: BTreeMap<PipeId, pipe::Pipe>,
-    latencies: Draws,
+    latencies: KeyedRng,
     pub(crate) network: Network,
     pub(crate) journal: Journal,
     /// The clocks of hosts whose clocks were set.
@@ -169,7 +169,7 @@ impl Kernel {
             changed: Vec::new(),
             ports: ports::Ports::default(),
             pipes: BTreeMap::new(),
-            latencies: Draws::new(seed, draw::Domain::Latency),
+            latencies: KeyedRng::new(seed, draw::Domain::Latency),
             network: Network::default(),
             journal: Journal::default(),
             clocks: BTreeMap::new(),
@@ -178,7 +178,7 @@ impl Kernel {
     }
 
     pub(crate) fn reseed(&mut self, seed: u64) {
-        self.latencies = Draws::new(seed, draw::Domain::Latency);
+        self.latencies = KeyedRng::new(seed, draw::Domain::Latency);
     }
 
     /// Records that the file of a Unix socket or a FIFO has been replaced by a copy.

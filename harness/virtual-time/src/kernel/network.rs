@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::{Address, Kernel, ObjectId, Packet, Time};
-use crate::draw::Draws;
+use crate::draw::KeyedRng;
 use crate::hosts::{Host, Lateness, LinkTraffic, NOWHERE};
 
 /// The host that sends, and the host that receives.
@@ -127,13 +127,13 @@ impl Network {
     }
 
     /// Returns whether a packet resets its connection. `key` identifies the packet's random decisions.
-    pub(super) fn breaks(&self, link: LinkEnds, draws: Draws, key: u64) -> bool {
+    pub(super) fn breaks(&self, link: LinkEnds, draws: KeyedRng, key: u64) -> bool {
         let broken_ppm = u64::from(self.lateness.broken_ppm);
         ![link.0, link.1].contains(&NOWHERE) && broken_ppm > draws.below(1_000_000, key, 5)
     }
 
     /// Returns the delay of each copy of a datagram that arrives: none if it is lost, and two if it is duplicated.
-    pub(super) fn copies(&mut self, link: LinkEnds, draws: Draws, key: u64) -> Vec<Time> {
+    pub(super) fn copies(&mut self, link: LinkEnds, draws: KeyedRng, key: u64) -> Vec<Time> {
         if link.0 == link.1 {
             return vec![0];
         }
@@ -153,7 +153,7 @@ impl Network {
     }
 
     /// Returns how much a packet is delayed. `key` identifies the packet's random decisions.
-    pub(super) fn delay(&self, link: LinkEnds, draws: Draws, key: u64) -> Time {
+    pub(super) fn delay(&self, link: LinkEnds, draws: KeyedRng, key: u64) -> Time {
         let Lateness {
             lost_ppm,
             overtaken_ppm,

@@ -114,9 +114,9 @@ impl Kernel {
         }
     }
 
-    pub(crate) fn change_pipe(&mut self, pipe: PipeId, is_meant: impl Fn(PipeEnd) -> bool) {
+    pub(crate) fn change_pipe(&mut self, pipe: PipeId, is_selected: impl Fn(PipeEnd) -> bool) {
         for end in self.pipe(pipe).ends.clone() {
-            if self.pipe_end(end).is_some_and(&is_meant) {
+            if self.pipe_end(end).is_some_and(&is_selected) {
                 self.change(end);
             }
         }

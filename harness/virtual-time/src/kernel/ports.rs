@@ -127,7 +127,7 @@ impl Kernel {
     }
 
     /// Returns whether another socket keeps a bound socket from listening.
-    pub(super) fn has_rival(&self, id: ObjectId) -> bool {
+    pub(super) fn has_peer_thread(&self, id: ObjectId) -> bool {
         let bound = self.socket(id).ok().and_then(|it| it.bound.as_ref());
         let place = self.ports.places.get(&id).zip(bound);
         place.is_some_and(|(place, address)| self.is_taken(id, place, address))

@@ -1,4 +1,4 @@
-//! How a thread continues after a call: with a result, with the kernel making the call, or by waiting.
+//! Resumes a thread after a call: with a result, with the kernel making the call, or by waiting.
 
 use std::io::Write;
 
@@ -138,7 +138,7 @@ impl Supervisor {
 
         let (number, arguments) = match mask {
             // This returns at once. The kernel runs the handler under the call's mask, and then restores the thread's.
-            Some((mask, address)) if SignalSets::of(call.thread).is_let_in_by(mask) => {
+            Some((mask, address)) if SignalSets::read(call.thread).is_let_in_by(mask) => {
                 (libc::SYS_rt_sigsuspend as u64, [address, 8, 0, 0, 0, 0])
             }
             // There is no call with this number. The kernel notices the signal when it returns to the program, and runs
@@ -244,7 +244,7 @@ impl Supervisor {
             }
             After::Received(arrival) => {
                 result = self
-                    .take_over(&call, *arrival)
+                    .finish_delivery(&call, *arrival)
                     .unwrap_or_else(|error| -(error as i64));
                 registers.set_result(result);
             }

@@ -11,13 +11,13 @@ use std::time::Duration;
 use super::{Awaited, Stopped, Supervisor, Thread, Wait};
 use crate::FOLDER;
 use crate::arch::{NO_CALL, Registers};
-use crate::draw::{Domain, Draws};
+use crate::draw::{Domain, KeyedRng};
 use crate::folder::NOTE_FILE;
 use crate::kernel::{NEVER, Time};
 use crate::world::Change;
 
 /// How long a branch waits for the world to settle. A thread that was paused in the middle of a `fork` never does.
-const PATIENCE: Time = 100_000_000;
+const SETTLE_TIMEOUT: Time = 100_000_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Branches {
@@ -34,8 +34,8 @@ pub(super) struct Branches {
 impl Supervisor {
     /// Makes all later decisions depend on another seed.
     fn reseed(&mut self, seed: u64) {
-        self.schedule = Draws::new(seed, Domain::Schedule);
-        self.randomness = Draws::new(seed, Domain::Random);
+        self.schedule = KeyedRng::new(seed, Domain::Schedule);
+        self.randomness = KeyedRng::new(seed, Domain::Random);
         self.kernel.reseed(seed);
         self.nodes.reseed(seed);
     }
@@ -52,7 +52,7 @@ impl Supervisor {
         self.branches.waiting = is_pending.then_some(thread);
         is_pending.then_some(Wait {
             what: Awaited::Time,
-            until: began + PATIENCE,
+            until: began + SETTLE_TIMEOUT,
         })
     }
 
@@ -67,7 +67,8 @@ impl Supervisor {
                 return false;
             };
             let due = began.saturating_add(u64::try_from(after.as_nanos()).unwrap_or(NEVER));
-            if self.kernel.now < due || self.kernel.now - due < PATIENCE && !self.is_settled() {
+            if self.kernel.now < due || self.kernel.now - due < SETTLE_TIMEOUT && !self.is_settled()
+            {
                 return false;
             }
             if self.branches.hold == Some(after) {

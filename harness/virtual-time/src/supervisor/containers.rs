@@ -21,7 +21,7 @@ use super::{Supervisor, system};
 use crate::arch::{SECCOMP_ARCH, legacy};
 use crate::calls::{Call, errno, users};
 use crate::containers::{ContainerOrder, Identity, Mount};
-use crate::draw::{Digest, Domain, Draws};
+use crate::draw::{Digest, Domain, KeyedRng};
 
 const NOTHING: Option<&str> = None;
 
@@ -146,7 +146,7 @@ impl Containers {
 
 impl Supervisor {
     /// Carries out an order that a process has given.
-    pub(crate) fn obey_containers(&mut self, order: ContainerOrder) -> Result<(), Errno> {
+    pub(crate) fn handle_container_order(&mut self, order: ContainerOrder) -> Result<(), Errno> {
         match order {
             ContainerOrder::Mount(at, content) => {
                 mount_at(&at, &content).map_err(errno)?;
@@ -187,6 +187,6 @@ impl Supervisor {
         let requests = self.containers.requests.entry(seed).or_default();
         *requests += 1;
         let (request, branches) = (*requests, self.containers.branches.0);
-        Some(Draws::new(seed, Domain::Random).bytes(count, branches, request))
+        Some(KeyedRng::new(seed, Domain::Random).bytes(count, branches, request))
     }
 }

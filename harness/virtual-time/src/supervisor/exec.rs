@@ -71,7 +71,7 @@ impl Supervisor {
                 }
                 status => {
                     self.stopped(process, status);
-                    self.wake_heirs();
+                    self.wake_robust_waiters();
                     return Ok(true);
                 }
             }

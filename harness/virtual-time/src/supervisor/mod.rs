@@ -50,12 +50,12 @@ use disks::DiskServer;
 use crate::arch::instructions::Processor;
 use crate::calls::Inotify;
 use crate::calls::status::FileStatus;
-use crate::draw::{Digest, Domain, Draws};
+use crate::draw::{Digest, Domain, KeyedRng};
 use crate::kernel::{Futexes, Kernel, NEVER, ObjectId, Time};
 use crate::{Ending, World};
 
 /// How much time passes if a thread yields and no other thread can run.
-const VAIN_YIELD: Time = 20_000;
+const IDLE_YIELD: Time = 20_000;
 
 /// How long the threads that are ready keep their order.
 const ORDER_LASTS: Time = 1_000_000;
@@ -70,7 +70,7 @@ pub(crate) struct Supervisor {
     pub(crate) threads: BTreeMap<i32, Thread>,
     pub(crate) processes: BTreeMap<i32, Process>,
     pub(crate) digest: Digest,
-    pub(crate) randomness: Draws,
+    pub(crate) randomness: KeyedRng,
     pub(crate) file_status: FileStatus,
     pub(crate) inotify: BTreeMap<ObjectId, Inotify>,
     /// A line for each kind of call that was refused.
@@ -88,7 +88,7 @@ pub(crate) struct Supervisor {
     last_turn: (i32, Turn),
     clock: ClockPage,
     disks: Option<DiskServer>,
-    schedule: Draws,
+    schedule: KeyedRng,
     trace: Option<File>,
     calls: u64,
     /// The process that was started first. The world ends when it does.
@@ -99,14 +99,14 @@ pub(crate) struct Supervisor {
     limit: Time,
     patience_s: u64,
     /// Threads that had already stopped when the watchdog stopped them. They will stop once more, without a reason.
-    stops_for_nothing: BTreeSet<i32>,
+    spurious_stops: BTreeSet<i32>,
     waits: waits::Waits,
     nodes: nodes::Nodes,
     containers: containers::Containers,
     debugger: Option<Box<debugger::Debugger>>,
 }
 
-/// What a thread did in its turn.
+/// The result of a thread's turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Turn {
     Ran,
@@ -132,7 +132,7 @@ impl Supervisor {
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
             digest: Digest::default(),
-            randomness: Draws::new(world.seed, Domain::Random),
+            randomness: KeyedRng::new(world.seed, Domain::Random),
             file_status: FileStatus::new(started),
             inotify: BTreeMap::new(),
             refused: BTreeSet::new(),
@@ -145,7 +145,7 @@ impl Supervisor {
             last_turn: (first, Turn::Ran),
             clock,
             disks: None,
-            schedule: Draws::new(world.seed, Domain::Schedule),
+            schedule: KeyedRng::new(world.seed, Domain::Schedule),
             trace,
             calls: 0,
             first,
@@ -153,7 +153,7 @@ impl Supervisor {
             ending: None,
             limit: u64::try_from(world.limit.as_nanos()).unwrap_or(NEVER),
             patience_s: world.patience.as_secs().max(1),
-            stops_for_nothing: BTreeSet::new(),
+            spurious_stops: BTreeSet::new(),
             waits: waits::Waits::default(),
             nodes: nodes::Nodes::new(world),
             containers: containers::Containers::default(),
@@ -183,7 +183,7 @@ impl Supervisor {
                     // No other thread can run. Without this, a loop of `sched_yield` that waits for a certain time
                     // would take a million turns.
                     if turn == Turn::Yielded && next == current {
-                        self.kernel.now += VAIN_YIELD;
+                        self.kernel.now += IDLE_YIELD;
                     }
                     self.last_turn = (next, self.give_turn(next));
                 }
@@ -203,7 +203,7 @@ impl Supervisor {
     fn let_time_pass(&mut self) {
         self.collect_file_events();
         for alarm in self.kernel.advance() {
-            self.ring(alarm);
+            self.fire_alarm(alarm);
         }
         self.wake_due();
     }

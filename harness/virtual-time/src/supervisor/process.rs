@@ -1,4 +1,4 @@
-//! What the supervisor knows of processes and their threads.
+//! The supervisor's state for processes and their threads.
 
 use std::collections::BTreeMap;
 use std::os::fd::RawFd;
@@ -25,11 +25,11 @@ pub(crate) struct Thread {
     /// The address of a word that the kernel sets to 0 when the thread ends. The kernel then also wakes the threads
     /// that wait there.
     pub(crate) clears: u64,
-    /// How many times in a row it polled without waiting and found nothing.
+    /// The number of consecutive non-blocking polls that found nothing.
     pub(crate) empty_polls: u32,
     /// The call that a signal interrupted, and until when it waited. If no handler ran, it keeps waiting until then.
     pub(crate) resumes: Option<(u64, u64, Time)>,
-    /// How many bytes its current call has moved before it had to wait.
+    /// The number of bytes that its current call has moved before it had to wait.
     pub(crate) progress: usize,
     /// The signal mask that its current call wants while it waits, and the mask's address.
     pub(crate) temporary_mask: Option<(u64, u64)>,
@@ -70,7 +70,7 @@ pub(crate) enum Stopped {
     InKernel(After, Call, Box<Registers>),
 }
 
-/// What the supervisor does after the kernel has made a call.
+/// The work that remains after the kernel has made a call.
 #[derive(Clone, Debug)]
 pub(crate) enum After {
     /// The bytes that were written become durable.
@@ -113,7 +113,7 @@ pub(crate) enum After {
     Nothing,
 }
 
-/// What a thread waits for, and for how long at most. The call is looked at again afterwards.
+/// The event that a thread waits for, and its deadline. The handler runs again afterwards.
 #[derive(Clone, Debug)]
 pub(crate) struct Wait {
     pub(crate) what: Awaited,
@@ -132,13 +132,13 @@ pub(crate) enum Awaited {
     /// The end of a child process.
     Child,
     /// The child that uses its memory, until the child starts a program or ends.
-    Borrower(i32),
+    VforkChild(i32),
     /// The end of a delay that it does not notice: a slow disk, or a pre-emption.
     Held,
 }
 
 impl Wait {
-    pub(crate) fn for_ever(what: Awaited) -> Self {
+    pub(crate) fn forever(what: Awaited) -> Self {
         Self { what, until: NEVER }
     }
 }
@@ -165,7 +165,7 @@ impl Thread {
     }
 }
 
-/// What a descriptor stands for, if the kernel does not handle it.
+/// A descriptor that refers to a simulated object.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Descriptor {
     pub(crate) object: ObjectId,

@@ -26,7 +26,7 @@ impl Supervisor {
             libc::SIGSTOP => self.processes.entry(process).or_default().is_paused = true,
             _ => {
                 self.processes.entry(process).or_default().is_paused = false;
-                let sets = SignalSets::of(process);
+                let sets = SignalSets::read(process);
                 if (sets.handled | sets.blocked) & signal_bit(libc::SIGCONT) != 0 {
                     let _ = kill(Pid::from_raw(process), Signal::SIGCONT);
                     self.interrupt_process(process);
@@ -80,7 +80,7 @@ impl Supervisor {
         self.processes.entry(process).or_default().has_signals = true;
         match thread.wait().map(|wait| &wait.what) {
             // `vfork` is not interrupted: the parent waits until its child no longer uses the memory.
-            None | Some(Awaited::Borrower(_) | Awaited::Held) => {}
+            None | Some(Awaited::VforkChild(_) | Awaited::Held) => {}
             Some(Awaited::Signal | Awaited::Memory) => self.end_wait(id),
             // 1. A thread waits in `read`, and gets SIGTERM.
             // 2. It continues, and its call ends as interrupted.
@@ -119,7 +119,7 @@ impl Supervisor {
     }
 
     pub(crate) fn takes_signal(&self, thread: i32) -> bool {
-        let sets = SignalSets::of(thread);
+        let sets = SignalSets::read(thread);
         let thread = self.threads.get(&thread);
         let mask = thread.and_then(|thread| thread.temporary_mask);
         let mut blocked = mask.map_or(sets.blocked, |(mask, _)| mask);
@@ -136,7 +136,7 @@ impl Supervisor {
 
     /// Returns the signals that the kernel keeps for a thread or its process, one bit each.
     pub(crate) fn pending_signals(&self, thread: i32) -> u64 {
-        SignalSets::of(thread).pending
+        SignalSets::read(thread).pending
     }
 
     /// Sends the signal of an alarm.
@@ -167,7 +167,7 @@ impl SignalSets {
         self.pending & self.blocked & !mask != 0
     }
 
-    pub(super) fn of(thread: i32) -> Self {
+    pub(super) fn read(thread: i32) -> Self {
         let text = fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();
         let mut sets = Self::default();
         for line in text.lines() {

@@ -26,10 +26,10 @@ use crate::memory;
 /// The most steps of a loop that waits.
 const MOST_STEPS: usize = 10_000;
 
-/// How long a waiting thread pauses before it looks again. The later pauses are longer and longer.
+/// The first pause of a spinning thread. Later pauses grow.
 const FIRST_PAUSE: Time = 10_000;
 
-/// What a thread that makes no system call is doing.
+/// The state of a thread that makes no system call.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Found {
     /// It repeats itself after this many steps.
@@ -115,7 +115,7 @@ impl Supervisor {
         let status = system::wait_for(id)?;
         if status != Status::Signal(libc::SIGSTOP) {
             // The thread stopped for its own reason in the meantime, and will still receive the signal.
-            self.stops_for_nothing.insert(id);
+            self.spurious_stops.insert(id);
             return Ok(Found::Stopped(status));
         }
         look(id, MOST_STEPS)

@@ -54,8 +54,8 @@ pub(super) fn start_stopping_at(command: &mut Command, calls: &[i64]) -> io::Res
 /// Returns two filters: some calls succeed without being made, and threads stop at all other calls except those that
 /// the kernel makes. They always stop at the calls in `stops`.
 fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
-    let filter = |is_meant: fn(&Row) -> bool, more: Option<_>, meant, others| {
-        let rows = table::rows().filter(|(_, row)| is_meant(row));
+    let filter = |is_selected: fn(&Row) -> bool, more: Option<_>, meant, others| {
+        let rows = table::rows().filter(|(_, row)| is_selected(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
         let rules = rules.filter(|(number, _)| !stops.contains(number));
         let filter = SeccompFilter::new(rules.chain(more).collect(), others, meant, SECCOMP_ARCH);
@@ -88,7 +88,7 @@ fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
 
 /// Prepares what a new program finds on its stack: random bytes, and the functions by which it reads the clock. Returns
 /// its stack pointer.
-pub(super) fn settle(id: i32, random: &[u8]) -> io::Result<u64> {
+pub(super) fn prepare_program(id: i32, random: &[u8]) -> io::Result<u64> {
     let stack = Registers::read(id)?.stack_pointer();
     // The stack has the number of arguments, the arguments and the environment, and a zero after each list.
     let count = Ptr::<u64>::new(id, stack);

@@ -96,7 +96,7 @@ impl Supervisor {
             // After a handler, the program itself decides what it does next.
             thread
                 .resumes
-                .take_if(|_| SignalSets::of(id).handled & signal_bit(signal) != 0);
+                .take_if(|_| SignalSets::read(id).handled & signal_bit(signal) != 0);
         }
     }
 
@@ -183,14 +183,14 @@ impl Supervisor {
         self.processes.insert(child, born);
         self.add_thread(child, Thread::new(child, clears));
         if event == libc::PTRACE_EVENT_VFORK {
-            self.begin_wait(id, Wait::for_ever(Awaited::Borrower(child)));
+            self.begin_wait(id, Wait::forever(Awaited::VforkChild(child)));
         }
     }
 
     /// Prepares a process that has started another program, before the program's first instruction.
     pub(super) fn started_program(&mut self, id: i32) {
         let random = self.randomness.bytes(16, id as u64, self.kernel.now);
-        let Ok(stack) = start::settle(id, &random) else {
+        let Ok(stack) = start::prepare_program(id, &random) else {
             return;
         };
         self.files.extend(start::mapped_files(id));
@@ -204,12 +204,12 @@ impl Supervisor {
         for (_, descriptor) in closed {
             self.kernel.release(descriptor.object);
         }
-        self.give_back_memory(process);
+        self.resume_vfork_parent(process);
     }
 
     /// Lets a parent continue whose memory a process has used.
-    fn give_back_memory(&mut self, process: i32) {
-        self.end_waits(&|_, what| *what == Awaited::Borrower(process));
+    fn resume_vfork_parent(&mut self, process: i32) {
+        self.end_waits(&|_, what| *what == Awaited::VforkChild(process));
     }
 
     /// Records that a thread is about to end, alone or with its process.
@@ -252,7 +252,7 @@ impl Supervisor {
             };
             self.wake(&by, 1);
         }
-        self.wake_heirs();
+        self.wake_robust_waiters();
     }
 
     /// Ends the process of a thread that ended without announcing it, because it was killed.
@@ -320,14 +320,14 @@ impl Supervisor {
         for context in std::mem::take(&mut known.contexts).into_values() {
             self.kernel.release(context.signal);
         }
-        self.give_back_memory(process);
+        self.resume_vfork_parent(process);
         self.debug_end(process, code, signal);
         let exited = (process == self.first).then_some(crate::Ending::Exited { code, signal });
         if let Some(ending) = self.explain_failure(process, code, signal).or(exited) {
             self.ending = Some(ending);
             return;
         }
-        self.wake_heirs();
+        self.wake_robust_waiters();
         self.orphan_children(process);
 
         self.end_waits(&|thread, what| thread.process == parent && *what == Awaited::Child);

@@ -92,11 +92,11 @@ impl Supervisor {
     }
 
     /// Ends the waits of the threads for which a condition holds.
-    pub(super) fn end_waits(&mut self, is_meant: &dyn Fn(&Thread, &Awaited) -> bool) {
+    pub(super) fn end_waits(&mut self, is_selected: &dyn Fn(&Thread, &Awaited) -> bool) {
         let meant = self.threads.iter().filter(|(_, thread)| {
             thread
                 .wait()
-                .is_some_and(|wait| is_meant(thread, &wait.what))
+                .is_some_and(|wait| is_selected(thread, &wait.what))
         });
         for id in meant.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.end_wait(id);

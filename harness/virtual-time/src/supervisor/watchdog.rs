@@ -39,7 +39,7 @@ impl Supervisor {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 // The thread was asked to stop for an examination, but stopped for a call at the same moment. This is
                 // the late stop.
-                Ok(Status::Signal(libc::SIGSTOP)) if self.stops_for_nothing.remove(&id) => {
+                Ok(Status::Signal(libc::SIGSTOP)) if self.spurious_stops.remove(&id) => {
                     self.resume_watched(id)?;
                     continue;
                 }
@@ -114,9 +114,10 @@ impl Supervisor {
 
     /// Lets a thread continue that the watchdog has stopped.
     fn resume_watched(&mut self, id: i32) -> io::Result<()> {
-        let until = match self.is_in_code(id) {
-            true => Until::NextStop,
-            false => Until::EndOfCall,
+        let until = if self.is_in_code(id) {
+            Until::NextStop
+        } else {
+            Until::EndOfCall
         };
         self.resume(id, until, 0)
     }

@@ -16,7 +16,7 @@ use crate::memory;
 /// The address of the data page. Programs never use addresses this low.
 pub(crate) const ADDRESS: u64 = 0x10000;
 
-/// How long the first reading in a turn takes, so that a loop which waits for a certain time ends. Each further one takes
+/// The duration of the first reading in a turn, so that a loop which waits for a certain time ends. Each further one takes
 /// this much longer, up to a limit. For example, .NET doubles some work until it takes a microsecond between two readings.
 pub(crate) const READING: Time = 40;
 pub(crate) const LONGEST_READING: Time = 2000;

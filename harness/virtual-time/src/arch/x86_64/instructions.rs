@@ -21,7 +21,7 @@ const CPUID: &[u8] = &[0x0f, 0xa2];
 const RDTSC: &[u8] = &[0x0f, 0x31];
 const RDTSCP: &[u8] = &[0x0f, 0x01, 0xf9];
 
-/// How long it takes to read the counter.
+/// The duration of a read of the counter.
 const READING: Time = 50;
 
 /// If a thread has stopped at an instruction that reads the counter, executes it.

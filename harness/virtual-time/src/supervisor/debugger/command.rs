@@ -84,7 +84,7 @@ impl Debugger {
         supervisor.add_thread(process, Thread::new(process, 0));
         supervisor.started_program(process);
         // This order cannot fail.
-        let _ = supervisor.obey_nodes(NodeOrder::Calm);
+        let _ = supervisor.handle_node_order(NodeOrder::Calm);
         supervisor.limit = NEVER;
 
         self.command = Some(RunningCommand {

@@ -89,7 +89,7 @@ impl Supervisor {
         let time = self.test_time();
         let debugger = self.debugger.as_mut().filter(|it| !it.is_reached)?;
         (debugger.inspection.name_of)(host)?;
-        let At::Line(is_meant) = &mut debugger.inspection.at else {
+        let At::Line(is_selected) = &mut debugger.inspection.at else {
             return None;
         };
 
@@ -100,7 +100,7 @@ impl Supervisor {
                 let line = std::mem::take(unfinished);
                 let line = String::from_utf8_lossy(&line);
                 let text = line.trim_end_matches(['\r', '\n']);
-                if is_meant(host, time, text) {
+                if is_selected(host, time, text) {
                     return Some(Cause {
                         thread: call.thread,
                         text: format!("logs: {text}"),
@@ -151,7 +151,7 @@ impl Supervisor {
     pub(in crate::supervisor) fn debug_signal(&mut self, thread: i32, signal: i32) {
         if self.debugger.is_none()
             || !FAULTS.contains(&signal)
-            || SignalSets::of(thread).handled & signal_bit(signal) != 0
+            || SignalSets::read(thread).handled & signal_bit(signal) != 0
         {
             return;
         }

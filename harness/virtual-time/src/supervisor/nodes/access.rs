@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
-use crate::calls::{Buffers, Call, aio, seen_by};
+use crate::calls::{Buffers, Call, aio, resolve_path};
 use crate::nodes::SyncScope;
 use crate::supervisor::{Supervisor, system};
 
@@ -71,7 +71,7 @@ impl Access {
 /// Returns the path in an argument, with the links in its folder resolved.
 pub(super) fn named(call: &Call, folder: u64, path: u64) -> Option<PathBuf> {
     let text = call.pointer(path).read_string().ok()?;
-    let path = seen_by(call, folder as RawFd, &text);
+    let path = resolve_path(call, folder as RawFd, &text);
     Some(
         fs::canonicalize(path.parent()?)
             .ok()?

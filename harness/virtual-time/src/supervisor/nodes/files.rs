@@ -176,7 +176,7 @@ impl Supervisor {
         };
         let place = self.place_of(call, &access);
         let covers = place.map(|place| self.nodes.begin_access(&access, place));
-        self.tell_disks(call, &access, place, covers.unwrap_or_default())
+        self.notify_disks(call, &access, place, covers.unwrap_or_default())
     }
 
     /// Syncs a write that has just been made.
@@ -187,7 +187,7 @@ impl Supervisor {
     }
 
     /// Tells the disks of an access that is made now. After an error, it fails.
-    pub(super) fn tell_disks(
+    pub(super) fn notify_disks(
         &mut self,
         call: &Call,
         access: &Access,
@@ -200,10 +200,10 @@ impl Supervisor {
         } else if let Some(place) = place {
             self.nodes.nodes[place.node].changes += 1;
             if self.nodes.disk(place).is_some() {
-                late = self.tell_change(call, access, Some(place))?;
+                late = self.notify_change(call, access, Some(place))?;
             }
         } else if self.nodes.sharing(&access.name).next().is_some() {
-            self.tell_change(call, access, None)?;
+            self.notify_change(call, access, None)?;
         } else {
             self.note_change_outside(call, access);
         }
@@ -214,7 +214,7 @@ impl Supervisor {
         Ok(late)
     }
 
-    fn tell_change(
+    fn notify_change(
         &mut self,
         call: &Call,
         access: &Access,
@@ -230,7 +230,7 @@ impl Supervisor {
         let Some((change, is_durable)) = change_of(call, access, &paths) else {
             return Ok(None);
         };
-        let can_follow = self.tell_others(&access.name, change, place);
+        let can_follow = self.notify_others(&access.name, change, place);
         let Some(place) = place.filter(|_| can_follow) else {
             return Ok(None);
         };
@@ -255,7 +255,7 @@ impl Supervisor {
     }
 
     /// Tells the other nodes' disks of a change in the shared folder. Returns whether its writer's disk may follow it.
-    fn tell_others(&mut self, name: &Path, change: DiskCall<'_>, writer: Option<Place>) -> bool {
+    fn notify_others(&mut self, name: &Path, change: DiskCall<'_>, writer: Option<Place>) -> bool {
         let is_other = |other: &Place| writer.is_none_or(|writer| writer.node != other.node);
         let mut can_follow = true;
         for other in Vec::from_iter(self.nodes.sharing(name).filter(is_other)) {

@@ -1,6 +1,6 @@
 //! Looks at the calls of [nodes](crate::nodes) before they are answered.
 //!
-//! For example, a node calls `fsync`. At the first look, no trap springs, and the thread is held for the 3 ms that the
+//! For example, a node calls `fsync`. At the first look, no trap fires, and the thread is held for the 3 ms that the
 //! sync takes. At the second look, the disk learns that the sync is complete, and the call is answered as usual.
 //!
 //! | module | job |
@@ -20,7 +20,6 @@ mod preemption;
 mod traps;
 
 use std::fs;
-use std::io;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -35,8 +34,8 @@ use self::preemption::Preemption;
 use self::traps::Traps;
 use super::{Awaited, Supervisor, Wait};
 use crate::World;
-use crate::calls::Call;
-use crate::draw::{Domain, Draws};
+use crate::calls::{Call, errno};
+use crate::draw::{Domain, KeyedRng};
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Time};
 use crate::nodes::{
@@ -63,10 +62,10 @@ pub(crate) struct Nodes {
     begun: Option<(Time, ObjectId)>,
     timing: Timing,
     sees_call_sites: bool,
-    draws: Draws,
+    draws: KeyedRng,
     held: Vec<HeldCall>,
-    /// The traps that spring at the next call of a thread.
-    springing: Vec<(i32, Hit)>,
+    /// The traps that fire at the next call of a thread.
+    pending_hits: Vec<(i32, Hit)>,
     shapes: Shapes,
     traps: Traps,
     preemption: Preemption,
@@ -92,7 +91,7 @@ struct Activity {
     /// The first thread that has sent a message. Until then, the node is starting.
     sender: Option<i32>,
     /// True if another thread has made a call since then.
-    has_rivals: bool,
+    is_concurrent: bool,
 }
 
 /// A call that was looked at once.
@@ -112,9 +111,9 @@ impl Nodes {
             begun: None,
             timing: preemption::timing_without_nodes(world),
             sees_call_sites: sees_call_sites(world.seed),
-            draws: Draws::new(world.seed, Domain::Nodes),
+            draws: KeyedRng::new(world.seed, Domain::Nodes),
             held: Vec::new(),
-            springing: Vec::new(),
+            pending_hits: Vec::new(),
             shapes: Shapes::default(),
             traps: Traps::default(),
             preemption: Preemption::default(),
@@ -122,7 +121,7 @@ impl Nodes {
     }
 
     pub(super) fn reseed(&mut self, seed: u64) {
-        self.draws = Draws::new(seed, Domain::Nodes);
+        self.draws = KeyedRng::new(seed, Domain::Nodes);
     }
 
     fn add(&mut self, node: Node) -> Result<(), Errno> {
@@ -148,13 +147,9 @@ impl Nodes {
     }
 }
 
-fn errno(error: io::Error) -> Errno {
-    Errno::try_from(error).unwrap_or(Errno::EIO)
-}
-
 impl Supervisor {
     /// Carries out an order that a process has given.
-    pub(crate) fn obey_nodes(&mut self, order: NodeOrder) -> Result<(), Errno> {
+    pub(crate) fn handle_node_order(&mut self, order: NodeOrder) -> Result<(), Errno> {
         match order {
             NodeOrder::Add(node) => self.nodes.add(node)?,
             NodeOrder::Begin(timing, hits) => {
@@ -166,7 +161,7 @@ impl Supervisor {
             NodeOrder::Arm(trap) => self.nodes.traps.arm(trap, self.kernel.now),
             NodeOrder::Calm => {
                 self.nodes.traps.disarm();
-                self.nodes.springing.clear();
+                self.nodes.pending_hits.clear();
                 self.nodes.timing.preemption_every = 0;
             }
             NodeOrder::Signal(host, signal) => {
@@ -293,13 +288,13 @@ impl Supervisor {
         match access {
             // The disks learn of asynchronous requests one by one, as they are carried out.
             Some(access) if call.canonical != libc::SYS_io_submit => self
-                .tell_disks(call, &access, place, covers)
+                .notify_disks(call, &access, place, covers)
                 .map_or_else(Intercept::Fail, Intercept::Answer),
             _ => Intercept::Answer(None),
         }
     }
 
-    /// Lets traps spring and sets breakpoints. Returns how long the thread is held.
+    /// Lets traps fire and sets breakpoints. Returns how long the thread is held.
     fn first_look(&mut self, call: &Call, number: u64, placed: Option<(&Access, Place)>) -> Time {
         let host = self
             .processes
@@ -317,8 +312,10 @@ impl Supervisor {
             return delay;
         };
 
-        let springing = &mut self.nodes.springing;
-        let mut hits: Vec<_> = springing.extract_if(.., |it| it.0 == call.thread).collect();
+        let pending_hits = &mut self.nodes.pending_hits;
+        let mut hits: Vec<_> = pending_hits
+            .extract_if(.., |it| it.0 == call.thread)
+            .collect();
         let point = match placed.filter(|(_, place)| place.node == index) {
             Some((access, place)) => {
                 delay = delay.saturating_add(self.nodes.duration_of(access, place));
@@ -333,7 +330,7 @@ impl Supervisor {
                 hit.name = format!("calling `{}`", call.name());
             }
             let list = if hit.trap.is_after {
-                &mut self.nodes.springing
+                &mut self.nodes.pending_hits
             } else {
                 &mut hits
             };
@@ -342,7 +339,7 @@ impl Supervisor {
 
         for (_, hit) in hits {
             delay = delay.saturating_add(hit.trap.thread_us * MICROSECOND);
-            self.tell_hit(&hit);
+            self.report_hit(&hit);
         }
         delay
     }
@@ -362,14 +359,14 @@ impl Supervisor {
         if logs || !self.nodes.sees_call_sites {
             return None;
         }
-        activity.has_rivals |= activity.sender? != call.thread;
+        activity.is_concurrent |= activity.sender? != call.thread;
         let stack = self.processes.get(&call.process)?.stack;
         activity
-            .has_rivals
+            .is_concurrent
             .then(|| Point::of_call_site(call, stack))
     }
 
-    /// Records that a host has reached a point. If a trap springs, holds the message's connection.
+    /// Records that a host has reached a point. If a trap fires, holds the message's connection.
     fn reach(&mut self, host: Host, point: &Point, now_us: u64) -> Option<Hit> {
         let (now, nodes) = (self.kernel.now, &mut self.nodes);
         let hit = nodes.traps.reach(host, point, (now, now_us), nodes.draws)?;
@@ -380,7 +377,7 @@ impl Supervisor {
         Some(hit)
     }
 
-    fn tell_hit(&mut self, hit: &Hit) {
+    fn report_hit(&mut self, hit: &Hit) {
         let mut line = serde_json::to_vec(hit).unwrap_or_default();
         line.push(b'\n');
         if let Some((_, pipe)) = self.nodes.begun {

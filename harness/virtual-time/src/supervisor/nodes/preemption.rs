@@ -77,11 +77,11 @@ impl Supervisor {
                 .get(process)
                 .is_some_and(|it| it.host == host)
         };
-        let has_rival = self
+        let has_peer_thread = self
             .threads
             .iter()
             .any(|(other, thread)| *other != id && is_here(&thread.process));
-        if is_blocked || !has_rival {
+        if is_blocked || !has_peer_thread {
             return;
         }
 

@@ -1,4 +1,4 @@
-//! Decides at which calls [traps](Trap) spring, and remembers which points were reached.
+//! Decides at which calls [traps](Trap) fire, and remembers which points were reached.
 //!
 //! For example, a node sends a heartbeat every 50 ms and renames a file every 2 s. Under [`Rule::Any`], the chance of a
 //! call is in proportion to the time since the last one at its point. So each rename is 40 times as likely to be hit as
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::MICROSECOND;
 use super::points::Point;
-use crate::draw::{Digest, Draws};
+use crate::draw::{Digest, KeyedRng};
 use crate::hosts::Host;
 use crate::kernel::{SECOND, Time};
 use crate::nodes::{Hit, OTHER, PEER, Rule, Trap};
@@ -49,13 +49,13 @@ struct Armed {
     competing: u64,
     /// The kinds of messages that the spared host had sent shortly before.
     role: Vec<u64>,
-    /// The host whose burst has begun, and the count of its calls at which the trap springs.
+    /// The host whose burst has begun, and the count of its calls at which the trap fires.
     burst: Option<(Host, u64)>,
 }
 
 impl Armed {
-    /// Returns whether the trap springs at a point that was not reached for `gap_us`.
-    fn springs(&mut self, at: &Seen, (gap_us, now_us): (u64, u64), draws: Draws) -> bool {
+    /// Returns whether the trap fires at a point that was not reached for `gap_us`.
+    fn fires(&mut self, at: &Seen, (gap_us, now_us): (u64, u64), draws: KeyedRng) -> bool {
         if at.host == self.trap.spares {
             return false;
         }
@@ -134,13 +134,13 @@ impl Traps {
             .collect()
     }
 
-    /// Records that a host has reached a point, at this time of the world and of the test. Returns the trap that springs.
+    /// Records that a host has reached a point, at this time of the world and of the test. Returns the trap that fires.
     pub(super) fn reach(
         &mut self,
         host: Host,
         point: &Point,
         (now, now_us): (Time, u64),
-        draws: Draws,
+        draws: KeyedRng,
     ) -> Option<Hit> {
         let key = (point.id, host);
         let seen = self.seen.entry(key).or_insert(Seen {
@@ -164,9 +164,9 @@ impl Traps {
             self.note_order(host, point, gap_us, now_us);
         }
 
-        let springs = |armed: &mut Armed| armed.springs(&before, (gap_us, now_us), draws);
-        let sprung = self.armed.iter_mut().position(springs)?;
-        let trap = self.armed.remove(sprung).trap;
+        let fires = |armed: &mut Armed| armed.fires(&before, (gap_us, now_us), draws);
+        let fired = self.armed.iter_mut().position(fires)?;
+        let trap = self.armed.remove(fired).trap;
         self.seen.entry(key).and_modify(|seen| seen.hits += 1);
         Some(Hit {
             trap,
@@ -227,7 +227,7 @@ mod tests {
             let (index, now_us) = (usize::from(step % 40 == 0), step * 10_000);
             let times = (now_us * MICROSECOND, now_us);
             if traps
-                .reach(1, &points[index], times, Draws::new(0, Domain::Nodes))
+                .reach(1, &points[index], times, KeyedRng::new(0, Domain::Nodes))
                 .is_some()
             {
                 hits[index] += 1;

@@ -277,7 +277,7 @@ pub(super) fn create_children(
                 batch.run(id)?;
             }
             system::set_signal_mask(id, u64::MAX)?;
-            start::settle(id, &[0; 16])?;
+            start::prepare_program(id, &[0; 16])?;
         }
         if child.session == id {
             Batch::one(id, Sysno::setsid, &[])?;

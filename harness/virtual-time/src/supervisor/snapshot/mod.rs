@@ -233,7 +233,7 @@ impl Supervisor {
             )?);
         }
         image::add_founders(&mut processes);
-        self.stops_for_nothing.clear();
+        self.spurious_stops.clear();
         let last_id = fs::read_to_string(LAST_ID)?;
         Ok(Image {
             trees,
