@@ -12,6 +12,7 @@ mod etcd;
 #[doc(hidden)]
 pub mod explore;
 mod first_reads;
+mod isolation;
 mod linearizability;
 mod meanings;
 pub mod model;

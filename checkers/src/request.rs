@@ -3,8 +3,8 @@
 use serde::Serialize;
 use tribunal_histories::{History, Operation, Value};
 
+use crate::isolation::{Isolation, Precedence, RequiredLevels};
 use crate::model::{FailedCas, Misfit, NilRead, Semantics, Shape};
-use crate::transactions::level::{Isolation, Precedence, RequiredLevels};
 use crate::verdict::Verdict;
 
 /// The limits of a search. They count states and bytes, not time, so the answer is the same on every machine.

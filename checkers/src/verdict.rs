@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, Value};
 
-use crate::transactions::level::{Isolation, Level};
+use crate::isolation::{Isolation, Level};
 
 /// The three possible answers, worst last. After a limit or a panic, or if nothing was checked, the answer is never
 /// `Valid`.

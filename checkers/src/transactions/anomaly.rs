@@ -2,7 +2,7 @@
 
 use tribunal_histories::Value;
 
-use super::level::Level;
+use crate::isolation::Level;
 use crate::verdict::{Counterexample, Dependency, DependencyKind};
 
 pub(super) const LOST_UPDATE: &str = "lost-update";

@@ -8,11 +8,11 @@
 //! that was found there mostly fits between the others, and otherwise it is a better first guess.
 
 use super::graph::TxnId;
-use super::level::Level;
 use super::precedence::Point;
 use super::serial::SerialOrder;
 use super::store::CommittedStore;
 use super::verification::respects_real_time;
+use crate::isolation::Level;
 
 /// The number of transactions that are kept before and after one that did not find what it read.
 const AROUND: usize = 64;

@@ -8,9 +8,9 @@ use tribunal_histories::{History, Value};
 
 use super::anomaly::{Explained, LOST_UPDATE, name_of_cycles};
 use super::graph::{Edge, TxnId, Why};
-use super::level::Level;
 use super::store::{CommittedStore, Source, Txn};
 use super::strong::{Cases, Layout};
+use crate::isolation::Level;
 use crate::verdict::{Dependency, DependencyKind};
 use crate::wording::{listed, short};
 

@@ -14,7 +14,6 @@ mod excerpt;
 mod explanation;
 mod graph;
 mod guesses;
-pub mod level;
 mod objects;
 pub(crate) mod plain;
 mod precedence;
@@ -35,6 +34,11 @@ use objects::{LIST_OPERATIONS, Objects, REGISTER_OPERATIONS};
 pub use objects::{LISTS, REGISTERS};
 pub(crate) use register_order::order_of_registers;
 use report::check;
+
+/// Isolation levels: their names, which level implies which, and the order of transactions that must be kept.
+pub mod level {
+    pub use crate::isolation::*;
+}
 
 pub(crate) const OVER_LISTS: CheckerEntry = CheckerEntry::plain(
     LISTS,

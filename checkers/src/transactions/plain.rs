@@ -9,11 +9,11 @@ mod search;
 
 use tribunal_histories::History;
 
-use super::level::{Isolation, Precedence, RequiredLevels};
 use super::objects::Objects;
 use super::report;
 use super::report::judge;
 use super::store::{self, NotJudged};
+use crate::isolation::{Isolation, Precedence, RequiredLevels};
 use crate::model::any::AnyModel;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::Verdict;

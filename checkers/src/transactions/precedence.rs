@@ -7,8 +7,8 @@
 use rustc_hash::FxHashMap;
 
 use super::graph::{TxnId, Why};
-use super::level::{Level, Precedence};
 use super::store::CommittedStore;
+use crate::isolation::{Level, Precedence};
 
 /// A node of the graph: the start or the commit of a transaction, or a moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,10 +12,10 @@
 
 use super::graph::{Edge, Graph, PathSearch, TxnId, Why};
 use super::guesses::{Guesses, Solved, guess_of};
-use super::level::Level;
 use super::precedence::{Point, PrecedenceEdges};
 use super::reach::{Reachability, SOURCES};
 use super::store::{CommittedStore, KeyWriters, Source};
+use crate::isolation::Level;
 use crate::request::Stop;
 
 /// From how many cycles of a component to learn at once.

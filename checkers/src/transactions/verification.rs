@@ -4,9 +4,9 @@
 //! Under snapshot isolation they may not both write x, because T2 would overwrite a version that it did not see.
 
 use super::graph::TxnId;
-use super::level::Level;
 use super::precedence::Point;
 use super::store::CommittedStore;
+use crate::isolation::Level;
 
 /// For each key, its last writer, and how many commits there had been by then.
 type Keys = Vec<Option<(TxnId, u32)>>;

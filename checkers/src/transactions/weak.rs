@@ -13,12 +13,12 @@ use rustc_hash::FxHashMap;
 
 use super::graph::TxnId;
 use super::graph::{Edge, Graph, PathSearch, Why};
-use super::level::Level;
 use super::objects::Objects;
 use super::precedence::{Point, PrecedenceEdges};
 use super::reach::{Reachability, SOURCES, Sources};
 use super::store::{CommittedStore, KeyWriters, Source};
 use super::strong::LevelOutcome;
+use crate::isolation::Level;
 use crate::request::Stop;
 
 /// How many demands are stored.

@@ -10,9 +10,9 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 use tribunal_histories::{History, Outcome, Process, ValueId};
 
+use crate::isolation::{Isolation, Precedence};
 use crate::model::any::{AnyModel, AnyOp, AnyState};
 use crate::request::{CheckError, CheckRequest, Stop};
-use crate::transactions::level::{Isolation, Precedence};
 use crate::verdict::{Counterexample, Evidence, Judgement, Statistics, Verdict};
 use crate::wording::all;
 

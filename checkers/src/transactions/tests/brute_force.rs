@@ -12,7 +12,7 @@
 use tribunal_histories::Outcome;
 
 use super::random::{Found, Step, Transaction};
-use crate::transactions::level::{LEVELS, Level, Precedence};
+use crate::isolation::{LEVELS, Level, Precedence};
 use crate::transactions::objects::Objects;
 use crate::transactions::weak::Guarantee;
 

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use tribunal_histories::synthetic::ANOMALIES;
 use tribunal_histories::{History, Invalid, Synthesis, SyntheticModel, Value};
 
-use super::level::{LEVELS, Precedence};
 use super::report::Levels;
 use super::weak::Guarantee;
 use super::{Objects, REGISTERS, store};
+use crate::isolation::{LEVELS, Precedence};
 use random::Random;
 
 /// Returns how many histories are tried. `TRANSACTIONS` in the environment asks for more.
@@ -59,7 +59,7 @@ fn agrees(objects: Objects) {
         for (place_of, ((guarantee, name), expected)) in expected.enumerate() {
             // Guarantees are only about committed transactions.
             if !levels
-                .holds(Precedence::None, super::level::Level::ReadCommitted)
+                .holds(Precedence::None, crate::isolation::Level::ReadCommitted)
                 .unwrap_or(false)
             {
                 continue;
