@@ -27,7 +27,6 @@ use rustc_hash::FxHashMap;
 use super::automaton::{Class, StateId};
 use super::configuration::{COMPARED_PER_STATE, Slots, Usages};
 use super::prepared::{Outcome, Search};
-use crate::linearizability::monitors::sort_few;
 
 /// The name of this method in reports.
 pub(crate) const NAME: &str = "wing-gong-lowe";
@@ -290,9 +289,7 @@ impl<'s, 'a> WingGongLowe<'s, 'a> {
 
         let calls = &self.search.calls;
         let returned = |choice: &NextCall| calls[choice.call as usize].returned();
-        sort_few(&mut self.choices[first..], |choice| {
-            std::cmp::Reverse(returned(choice))
-        });
+        self.choices[first..].sort_by_key(|choice| std::cmp::Reverse(returned(choice)));
         let returning = self.choices.len();
         for (class, crashed) in &self.crashed {
             if self.tried[*class as usize] == step {

@@ -10,7 +10,6 @@ use super::branching::{self, Branching, Effort, InFlight, Likelihoods, Orders, S
 use crate::linearizability::exact::automaton::{Class, StateId};
 use crate::linearizability::exact::configuration::Usages;
 use crate::linearizability::exact::prepared::{Search, Start};
-use crate::linearizability::monitors::sort_few;
 use crate::model::Calls;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::request::{Limits, Stop};
@@ -137,9 +136,7 @@ impl Branching for LikelySearch<'_> {
         let mut writers: Vec<(Class, Vec<u32>)> = Vec::new();
         let (mut observing, mut reads) = (Vec::new(), 0);
         let mut by_return = in_flight.calls.to_vec();
-        sort_few(&mut by_return, |call| {
-            calls[*call as usize].returned_or_never()
-        });
+        by_return.sort_by_key(|call| calls[*call as usize].returned_or_never());
         for call in by_return {
             let class = calls[call as usize].op;
             if observers[class as usize] {

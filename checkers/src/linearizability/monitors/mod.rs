@@ -34,7 +34,7 @@ pub(crate) use bounds::{Bounds, EarlyBounds};
 pub(crate) use growing::GrowingSetMonitor;
 pub(crate) use impossible_sums::ImpossibleSums;
 pub(crate) use one_register::{ZonesOfParts, ZonesOfUnique};
-pub(crate) use ordering::{by_key, sort_few};
+pub(crate) use ordering::by_key;
 pub(crate) use record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 use super::evidence::earliest_conflict::last_return;

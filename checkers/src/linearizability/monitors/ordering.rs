@@ -49,17 +49,6 @@ pub(super) fn by_positions<const N: usize>(
     orders
 }
 
-/// Sorts a few items by insertion, which needs little code and no memory. Equal ones keep their order.
-pub(crate) fn sort_few<T, K: Ord>(items: &mut [T], mut key: impl FnMut(&T) -> K) {
-    for next in 1..items.len() {
-        let (own, mut at) = (key(&items[next]), next);
-        while at > 0 && key(&items[at - 1]) > own {
-            items.swap(at - 1, at);
-            at -= 1;
-        }
-    }
-}
-
 /// Sorts the numbers from 0 to `len - 1` by their keys; equal ones keep their order. This is a radix sort with digits
 /// of eleven bits, which stops where all keys agree.
 pub(crate) fn by_key(len: usize, key: impl Fn(usize) -> u32) -> Vec<u32> {

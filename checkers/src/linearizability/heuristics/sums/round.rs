@@ -9,7 +9,6 @@ use super::super::branching::{self, Effort, InFlight, Likelihoods, Orders, Slots
 use super::branch::Branch;
 use super::calls::{Class, Effect, Sums};
 use super::descent::Difference;
-use crate::linearizability::monitors::sort_few;
 
 /// How many branches are kept at first.
 const WIDTH: usize = 16;
@@ -83,7 +82,7 @@ impl<'a> Round<'a> {
         lookups: &'a mut u64,
     ) -> Self {
         let mut calls = in_flight.calls.to_vec();
-        sort_few(&mut calls, |call| sums.times(*call).returned_or_never());
+        calls.sort_by_key(|call| sums.times(*call).returned_or_never());
         let mut flying: Vec<(Class, Vec<u32>)> = Vec::new();
         let mut found: Vec<(u64, Slots)> = Vec::new();
         let mut reads = 0;
@@ -466,7 +465,7 @@ impl Default for Hops {
 
 impl Hops {
     fn add(&mut self, mut flying: Vec<Class>, crashed: Vec<Class>) {
-        sort_few(&mut flying, |class| *class);
+        flying.sort_unstable();
         self.least = self.least.min(flying.len() + crashed.len());
         self.all.push((flying, crashed));
     }

@@ -29,7 +29,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::linearizability::heuristics::pairing::apart;
 use crate::linearizability::monitors::Question;
-use crate::linearizability::monitors::sort_few;
 use crate::linearizability::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
 
 /// How many choices are tried: this many, plus some for each operation.
@@ -287,7 +286,7 @@ impl Pairing {
                 pairs.push(((2, middle(put)), pair));
             }
         }
-        sort_few(&mut pairs, |(likely, _)| std::cmp::Reverse(*likely));
+        pairs.sort_by_key(|(likely, _)| std::cmp::Reverse(*likely));
         pairs.into_iter().map(|(_, pair)| pair).collect()
     }
 

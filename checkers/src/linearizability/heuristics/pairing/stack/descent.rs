@@ -11,7 +11,6 @@ use rustc_hash::FxHashSet;
 
 use super::progress::{Choice, Operations, Progress};
 use crate::linearizability::heuristics::pairing::apart;
-use crate::linearizability::monitors::sort_few;
 
 /// After how many steps without progress some of the last ones are dropped.
 const PATIENCE: usize = 200;
@@ -147,7 +146,7 @@ impl Descent<'_> {
         for choice in &mut choices {
             choice.unlikely += self.noise.next();
         }
-        sort_few(&mut choices, |choice| Reverse(choice.unlikely));
+        choices.sort_by_key(|choice| Reverse(choice.unlikely));
         choices.drain(..choices.len().saturating_sub(CHOICES_MAX));
 
         self.steps.push(Step {
