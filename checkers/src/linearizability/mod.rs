@@ -2,7 +2,11 @@
 //!
 //! Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects*, TOPLAS 12(3), 1990. Every key
 //! is judged on its own, by the first of the [`methods`] that decides: [`monitors`] take polynomial time, [`exact`]
-//! searches can take exponential time, and [`heuristics`] only find orders. Every verdict has [`evidence`].
+//! searches can take exponential time, and [`heuristics`] only find orders. Every order passes [`verification`],
+//! and every refutation has [`evidence`].
+//!
+//! The methods share the layers below them: [`partition`] splits a history by key into compact [`record`]s, and
+//! [`object`] presents one partition to a method.
 
 #[cfg(feature = "cross-check")]
 pub mod cross_check;
@@ -15,10 +19,15 @@ mod heuristics;
 mod methods;
 mod monitors;
 mod numbers;
+mod object;
 mod parallel;
 mod partition;
 mod parts;
+mod radix_sort;
+mod record;
 pub(crate) mod states;
+mod sums;
+mod verification;
 
 pub(crate) use drained::judge_drained;
 pub(crate) use evidence::explanation::{Describe, describe};

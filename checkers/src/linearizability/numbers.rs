@@ -8,7 +8,8 @@ use std::ops::Range;
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Value};
 
-use super::monitors::{NEVER, OpRecord, by_key};
+use super::radix_sort::by_key;
+use super::record::{NEVER, OpRecord};
 
 /// The first number of small integers, which keep their order; see [`ValueId`](tribunal_histories::ValueId).
 const INTEGERS: u32 = 1 << 31;
@@ -272,7 +273,7 @@ impl DenseNumbers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::linearizability::monitors::RecordKind;
+    use crate::linearizability::record::RecordKind;
 
     fn reads(values: &[u32]) -> Vec<OpRecord> {
         let read = |(index, value): (usize, &u32)| {

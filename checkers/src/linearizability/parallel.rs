@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::Duration;
 
-use super::evidence::verification::{Claim, Verified, Verifier};
+use super::verification::{Claim, Verified, Verifier};
 use super::{Judge, Judged};
 
 /// With fewer operations, starting a thread takes longer than judging.

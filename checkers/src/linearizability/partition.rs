@@ -8,8 +8,8 @@ use std::ops::Range;
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Operation, Outcome, Process, Value, ValueId};
 
-use super::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
 use super::numbers::Numbers;
+use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, CompactOp, Misfit, ObjectKind, OpKind};
 use crate::request::CheckError;

@@ -9,8 +9,8 @@ use rustc_hash::FxHashMap;
 use tribunal_histories::Value;
 
 use super::Found;
-use super::methods::{Method, Object};
-use super::monitors::by_key;
+use super::object::{Method, Object};
+use super::radix_sort::by_key;
 use crate::model::Calls;
 use crate::model::any::{AnyModel, AnyOp};
 

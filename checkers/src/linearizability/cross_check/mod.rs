@@ -8,13 +8,14 @@ use tribunal_histories::{History, SortedSet};
 
 use super::evidence::brute_force::{EveryOrder, try_every_order};
 use super::evidence::explanation;
-use super::evidence::verification::Verifier;
 use super::exact::prepared::{CrashedCalls, Search, Start};
 use super::exact::windows::Windows;
 use super::exact::{Outcome, search};
-use super::methods::{METHODS, Method, Object};
+use super::methods::METHODS;
 use super::monitors::{Bounds, bounds};
+use super::object::{Method, Object};
 use super::partition::{known_at, unreturned};
+use super::verification::Verifier;
 use super::{Found, Judge, Stuck, judge_by};
 use crate::entry::CheckerEntry;
 use crate::model::Calls;
@@ -124,7 +125,7 @@ impl CrossCheck {
     /// Checks what one method finds, and returns whether that is a refutation.
     fn run(&self, judge: &Judge<'_>, all: &Calls<AnyOp>, method: &dyn Method, work: u64) -> bool {
         let partition = &judge.split.partitions[0];
-        match method.decide(&mut Object::new(judge, partition), work) {
+        match method.decide(&mut Object::new(judge, partition, METHODS), work) {
             Some(Found::Order(order)) => verify(judge, &order),
             Some(Found::Stuck(position, reason)) => {
                 let stuck = Stuck {

@@ -14,12 +14,11 @@ use crate::linearizability::heuristics::pairing;
 use crate::linearizability::heuristics::sums;
 use crate::linearizability::monitors::growing;
 use crate::linearizability::monitors::impossible_sums::WrongSum;
-use crate::linearizability::monitors::{
-    Conflict, MonitorAnswer, NEVER, OpRecords, Question, RecordKind,
-};
+use crate::linearizability::monitors::{Conflict, MonitorAnswer, Question};
 use crate::linearizability::partition::{
     Partition, calls, calls_at, known_at, position_of, unreturned,
 };
+use crate::linearizability::record::{NEVER, OpRecords, RecordKind};
 use crate::linearizability::{Judge, Reason, Stuck};
 use crate::model::any::AnyOp;
 use crate::model::{Call, Calls};

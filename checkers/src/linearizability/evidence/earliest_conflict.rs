@@ -6,10 +6,9 @@
 
 use crate::linearizability::Judge;
 use crate::linearizability::heuristics::pairing;
-use crate::linearizability::monitors::{
-    self, Conflict, MonitorAnswer, NEVER, OpRecord, OpRecords, Question, RecordKind,
-};
+use crate::linearizability::monitors::{self, Conflict, MonitorAnswer, Question};
 use crate::linearizability::partition::Partition;
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 use crate::model::ObjectKind;
 
 impl Judge<'_> {
@@ -47,7 +46,7 @@ impl Judge<'_> {
     ) -> ((u32, Conflict), bool) {
         let all = self.split.records(partition);
         let Some(discipline) = &self.discipline else {
-            return ((last_return(all, &conflict), conflict), false);
+            return ((conflict.last_return(all), conflict), false);
         };
 
         let from = conflict.operations.first().copied().unwrap_or(0);
@@ -128,7 +127,7 @@ fn first(
     let mut is_exact = true;
 
     // The earliest conflict usually ends with the last return of its own operations. So the strides begin there.
-    let mut ask_before = last_return(all, &conflict) + 1;
+    let mut ask_before = conflict.last_return(all) + 1;
     let mut stride = 1;
     while none < last {
         let records = OpRecords {
@@ -155,22 +154,6 @@ fn first(
         }
     }
     ((last, conflict), is_exact)
-}
-
-/// Returns the last return of these operations.
-pub(crate) fn last_return(records: OpRecords<'_>, conflict: &Conflict) -> u32 {
-    let returned = |operation: &u32| {
-        let index = records
-            .op_records
-            .binary_search_by_key(operation, |op_record| op_record.invoked);
-        index.map_or(0, |index| records.op_records[index].returned)
-    };
-    let finite = conflict
-        .operations
-        .iter()
-        .map(returned)
-        .filter(|at| *at < records.end);
-    finite.max().unwrap_or(0)
 }
 
 #[cfg(test)]

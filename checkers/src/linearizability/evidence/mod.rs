@@ -1,5 +1,5 @@
-//! The evidence of a verdict, which is checked by code apart from the methods: an order by [`verification`], and the core
-//! of a refutation by [`brute_force`].
+//! Counterexamples: finds a small set of operations without a linearization, confirms it by [`brute_force`], and
+//! explains it.
 
 pub(crate) mod aborted;
 pub(crate) mod brute_force;
@@ -7,4 +7,3 @@ mod counterexample;
 pub(crate) mod earliest_conflict;
 pub(crate) mod explanation;
 pub(crate) mod minimal;
-pub(crate) mod verification;

@@ -38,8 +38,8 @@ mod run;
 pub(crate) mod windows;
 pub(crate) mod wing_gong_lowe;
 
-use super::methods::{Method, Object};
 use super::monitors::growing;
+use super::object::{Method, Object};
 use super::{Found as Finding, Reason};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};

@@ -3,7 +3,7 @@
 use tribunal_histories::SortedSet;
 
 use super::automaton::{Automaton, Class, StateId};
-use crate::linearizability::monitors::by_key;
+use crate::linearizability::radix_sort::by_key;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};
 use crate::request::{Limits, Stop};

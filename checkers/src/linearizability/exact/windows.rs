@@ -15,7 +15,7 @@ use rustc_hash::FxHashSet;
 use tribunal_histories::History;
 
 use super::{Outcome, search};
-use crate::linearizability::methods::{Method, Object};
+use crate::linearizability::object::{Method, Object};
 use crate::linearizability::partition::{calls, known_at};
 use crate::linearizability::{Found, Reason};
 use crate::model::any::{AnyModel, AnyOp};

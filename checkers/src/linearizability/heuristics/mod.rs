@@ -12,9 +12,9 @@ pub(crate) mod sums;
 use tribunal_histories::Value;
 
 use super::Found;
-use super::evidence::verification::Verifier;
-use super::methods::{Method, Object};
+use super::object::{Method, Object};
 use super::partition::position_of;
+use super::verification::Verifier;
 use crate::model::{Call, ObjectKind};
 use crate::transactions;
 
@@ -42,7 +42,7 @@ pub(super) struct SumBranches;
 
 impl Method for SumBranches {
     fn name(&self) -> &'static str {
-        sums::NAME
+        super::sums::METHOD_NAME
     }
 
     fn decide(&self, object: &mut Object<'_>, work_max: u64) -> Option<Found> {

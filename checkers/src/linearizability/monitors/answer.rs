@@ -1,6 +1,6 @@
 //! The interface of monitors: what they are asked, and what they answer.
 
-use super::record::NEVER;
+use crate::linearizability::record::{NEVER, OpRecords};
 
 /// What a monitor is asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +46,16 @@ impl Conflict {
             operations,
             helpers,
         }
+    }
+
+    /// Returns the position at which the last of the operations returned.
+    pub(crate) fn last_return(&self, records: OpRecords<'_>) -> u32 {
+        let returns = self.operations.iter().filter_map(|operation| {
+            let all = records.op_records;
+            let index = all.binary_search_by_key(operation, |record| record.invoked);
+            Some(all[index.ok()?].returned)
+        });
+        returns.filter(|at| *at < records.end).max().unwrap_or(0)
     }
 
     /// Returns the operations and their helpers, sorted.

@@ -12,8 +12,8 @@ use rustc_hash::FxHashSet;
 use tribunal_histories::SortedMap;
 
 use super::answer::{Conflict, MonitorAnswer};
-use super::ordering::by_key;
-use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
+use crate::linearizability::radix_sort::by_key;
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 /// An element. It was put in before [`put_returned`](Self::put_returned) and taken out after
 /// [`take_invoked`](Self::take_invoked). If the first comes before the second, the element was certainly there in

@@ -17,7 +17,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 use tribunal_histories::Value;
 
-use crate::linearizability::methods::{Method, Object};
+use crate::linearizability::object::{Method, Object};
 use crate::linearizability::{Found, Reason};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, GrowingSetOp};

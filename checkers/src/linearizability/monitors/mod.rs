@@ -20,12 +20,10 @@ mod contents;
 pub(crate) mod growing;
 pub(crate) mod impossible_sums;
 mod one_register;
-mod ordering;
 mod pool;
 pub(crate) mod priority_queue;
 mod queue;
 mod ready;
-mod record;
 mod register;
 mod stack;
 
@@ -34,11 +32,9 @@ pub(crate) use bounds::{Bounds, EarlyBounds};
 pub(crate) use growing::GrowingSetMonitor;
 pub(crate) use impossible_sums::ImpossibleSums;
 pub(crate) use one_register::{ZonesOfParts, ZonesOfUnique};
-pub(crate) use ordering::by_key;
-pub(crate) use record::{NEVER, OpRecord, OpRecords, RecordKind};
 
-use super::evidence::earliest_conflict::last_return;
-use super::methods::{Method, Object};
+use super::object::{Method, Object};
+use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
 use super::{Found, Reason};
 use crate::model::ObjectKind;
 
@@ -56,7 +52,7 @@ impl Method for Monitor {
         match ask(kind, records, Question::Order) {
             MonitorAnswer::Order(order) => Some(Found::Order(order)),
             MonitorAnswer::Conflict(conflict) => {
-                let position = last_return(records, &conflict) as usize;
+                let position = conflict.last_return(records) as usize;
                 Some(Found::Stuck(position, Reason::Conflict(conflict)))
             }
             MonitorAnswer::Undecided(_) => None,

@@ -10,9 +10,10 @@
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Value};
 
-use super::{Conflict, MonitorAnswer, NEVER, OpRecord, OpRecords, Question, RecordKind};
-use crate::linearizability::methods::{Method, Object};
+use super::{Conflict, MonitorAnswer, Question};
+use crate::linearizability::object::{Method, Object};
 use crate::linearizability::partition::{calls, position_of};
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 use crate::linearizability::{Found, Reason};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Calls, ObjectKind, RegistersOp};

@@ -11,7 +11,7 @@
 
 use super::answer::Question;
 use super::contents::{Conflicts, Contents, ElementConflict, ElementTimes, cover};
-use super::record::NEVER;
+use crate::linearizability::record::NEVER;
 
 /// The moments at which no smaller element is certainly there. Each moment comes right after an event.
 pub(crate) struct Free {
@@ -250,9 +250,9 @@ pub(crate) fn by_moment(placed: &[(u32, u32)], moments: usize) -> Vec<u32> {
 mod tests {
     use std::cell::Cell;
 
-    use super::super::record::{NEVER, OpRecord, OpRecords, RecordKind};
     use super::super::{MonitorAnswer, contents};
     use super::*;
+    use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
     #[test]
     fn an_element_that_blocks_all_removals_is_not_named_for_each() {

@@ -14,9 +14,9 @@
 
 use super::answer::Question;
 use super::contents::{Conflicts, Contents, ElementConflict, ElementTimes};
-use super::ordering::by_positions;
 use super::ready::BitSet;
-use super::record::NEVER;
+use crate::linearizability::radix_sort::by_positions;
+use crate::linearizability::record::NEVER;
 
 /// Returns whether an element has to leave before another one: it certainly came before it.
 pub(super) fn leaves_before(element: &ElementTimes, other: &ElementTimes) -> bool {

@@ -19,8 +19,8 @@
 //! else. After Gibbons and Korach 1997, theorems 4.7 (read and write) and 4.13 (read-modify-write).
 
 use super::answer::{Conflict, MonitorAnswer, Question};
-use super::ordering::by_key;
-use super::record::{NEVER, OpRecord, OpRecords, RecordKind};
+use crate::linearizability::radix_sort::by_key;
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 /// The position of an event plus one, so that there is a time before all events.
 type Time = u32;

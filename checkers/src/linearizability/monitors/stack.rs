@@ -17,8 +17,8 @@
 
 use super::answer::Question;
 use super::contents::{Conflicts, Contents, ElementConflict, ElementTimes, cover};
-use super::ordering::by_positions;
-use super::record::NEVER;
+use crate::linearizability::radix_sort::by_positions;
+use crate::linearizability::record::NEVER;
 
 /// An operation with its moment. At one moment, first come ends, then elements that come and go at once, then
 /// beginnings.

@@ -23,8 +23,8 @@ mod sums;
 #[cfg(test)]
 mod tests;
 
-use super::sums::{Change, Effect, Sums};
-use crate::linearizability::monitors::{OpRecords, RecordKind};
+use crate::linearizability::record::{OpRecords, RecordKind};
+use crate::linearizability::sums::{Change, Effect, Sums};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls};
 use crate::request::Stop;

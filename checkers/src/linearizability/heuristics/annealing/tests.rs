@@ -8,9 +8,9 @@ use super::object::Span;
 use super::search::{anneal, first_order};
 use super::sums::{Accounts, Step};
 use super::{of_registers, of_stack};
-use crate::linearizability::evidence::verification::Verifier;
 use crate::linearizability::model_of;
 use crate::linearizability::partition::{calls, split};
+use crate::linearizability::verification::Verifier;
 use crate::model::{CasRegister, LinearizableSet, Model, Stack};
 use crate::request::CheckRequest;
 

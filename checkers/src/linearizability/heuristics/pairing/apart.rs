@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::linearizability::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 /// When a crashed removal "returns", once it is decided which element it took: after all events.
 const LAST: u32 = NEVER - 1;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::queue::digest;
-use crate::linearizability::monitors::{NEVER, OpRecord, RecordKind};
+use crate::linearizability::record::{NEVER, OpRecord, RecordKind};
 use crate::model::ObjectKind;
 
 /// Returns what a few clients did to a queue or a stack. Every twentieth operation crashes, and half of these take effect. Also

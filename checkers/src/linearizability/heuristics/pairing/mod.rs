@@ -11,8 +11,9 @@ mod queue;
 mod stack;
 
 use crate::linearizability::Found;
-use crate::linearizability::methods::{Method, Object};
-use crate::linearizability::monitors::{self, LONG, MonitorAnswer, NEVER, OpRecords, Question};
+use crate::linearizability::monitors::{self, LONG, MonitorAnswer, Question};
+use crate::linearizability::object::{Method, Object};
+use crate::linearizability::record::{NEVER, OpRecords};
 use crate::model::ObjectKind;
 
 /// The pairing for one kind of container.

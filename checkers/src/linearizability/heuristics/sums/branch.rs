@@ -1,7 +1,7 @@
 //! What the history so far can have led to.
 
 use super::super::branching::{self, Orders, Slots};
-use super::calls::Class;
+use crate::linearizability::sums::Class;
 
 /// A state of the object, and the operations that took effect.
 #[derive(Clone, Debug)]

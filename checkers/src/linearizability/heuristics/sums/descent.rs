@@ -6,7 +6,7 @@
 //! Crashed updates that never took effect pile up. So late in a history nearly every difference can be made up, but
 //! often not from the one or two updates that a lookup finds.
 
-use super::calls::{Class, Sums};
+use crate::linearizability::sums::{Class, Sums};
 
 /// The number of crashed updates after which the search for a sum gives up.
 const STEPS_MAX: usize = 12;
@@ -97,8 +97,8 @@ impl<'a> Difference<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::calls::Change;
     use super::*;
+    use crate::linearizability::sums::Change;
 
     /// Makes up a difference of three accounts from transfers, each given as from, to and amount.
     fn made_up(to: [i64; 3], transfers: &[(usize, usize, i64)]) -> Option<Vec<Class>> {

@@ -19,22 +19,17 @@
 //! exact updates, so these are distinguished by their effects and not by their digests.
 
 mod branch;
-mod calls;
 mod descent;
 mod round;
 
 use super::branching::{self, Branching, Effort, InFlight, Orders, Slots};
+use crate::linearizability::sums::{Effect, Sums};
 use crate::model::Calls;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::request::Stop;
 
 use branch::Branch;
 use round::Round;
-
-pub(crate) use calls::{Change, Effect, Sums};
-
-/// The name of this method in reports.
-pub(crate) const NAME: &str = "sums";
 
 struct Search<'a> {
     sums: Sums,

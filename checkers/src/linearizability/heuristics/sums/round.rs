@@ -7,8 +7,8 @@ use rustc_hash::FxHashMap;
 
 use super::super::branching::{self, Effort, InFlight, Likelihoods, Orders, Slots};
 use super::branch::Branch;
-use super::calls::{Class, Effect, Sums};
 use super::descent::Difference;
+use crate::linearizability::sums::{Class, Effect, Sums};
 
 /// How many branches are kept at first.
 const WIDTH: usize = 16;

@@ -9,9 +9,9 @@ mod containers;
 mod registers;
 mod sums;
 
-use super::by_key;
-use crate::linearizability::methods::{Method, Object};
+use crate::linearizability::object::{Method, Object};
 use crate::linearizability::partition::position_of;
+use crate::linearizability::radix_sort::by_key;
 use crate::linearizability::{Found, Reason};
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, ObjectKind};

@@ -9,7 +9,7 @@
 use rustc_hash::FxHashMap;
 
 use super::super::object::Span;
-use crate::linearizability::heuristics::sums::{Effect, Sums};
+use crate::linearizability::sums::{Effect, Sums};
 
 /// Merges reads into later ones, and shortens the spans of these. Returns for each call the earlier read that was merged
 /// into it, if there is one.

@@ -24,7 +24,7 @@ use tribunal_histories::SortedMap;
 
 use crate::linearizability::monitors::Question;
 use crate::linearizability::monitors::priority_queue::{Free, by_moment};
-use crate::linearizability::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 use line::Delay;
 
 /// How many events are looked at in all rounds.

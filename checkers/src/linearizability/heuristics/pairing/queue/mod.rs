@@ -29,7 +29,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::linearizability::heuristics::pairing::apart;
 use crate::linearizability::monitors::Question;
-use crate::linearizability::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 /// How many choices are tried: this many, plus some for each operation.
 const TRIED: usize = 1 << 16;

@@ -141,7 +141,7 @@ mod tests {
     use super::*;
     use crate::linearizability::heuristics::pairing::crashing::crashing;
     use crate::linearizability::monitors::{MonitorAnswer, Question, ask};
-    use crate::linearizability::monitors::{NEVER, OpRecords};
+    use crate::linearizability::record::{NEVER, OpRecords};
     use crate::model::ObjectKind;
 
     #[test]

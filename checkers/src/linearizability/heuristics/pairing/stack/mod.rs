@@ -21,8 +21,8 @@ mod descent;
 mod progress;
 
 use crate::linearizability::heuristics::pairing::apart;
-use crate::linearizability::monitors::OpRecords;
 use crate::linearizability::monitors::Question;
+use crate::linearizability::record::OpRecords;
 use progress::Operations;
 
 /// How many steps are tried: this many, plus some for each operation. Where these do not suffice, annealing is faster.

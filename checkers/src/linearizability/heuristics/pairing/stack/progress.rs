@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 
 use crate::linearizability::heuristics::pairing::apart;
-use crate::linearizability::monitors::{NEVER, OpRecord, OpRecords, RecordKind};
+use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
 
 /// When likely elements are sorted, one whose push or pop crashed counts as if this many events lay between the two.
 const CRASHED: u64 = 60;

@@ -9,6 +9,9 @@ use tribunal_histories::Value;
 use crate::model::any::{AnyModel, AnyOp};
 use crate::model::{Call, Calls, SumOp};
 
+/// The name in verdicts of the methods that work on sums.
+pub(crate) const METHOD_NAME: &str = "sums";
+
 /// A bound for the total of all updates, so that nothing overflows.
 const GREATEST: u64 = 1 << 60;
 
@@ -20,7 +23,7 @@ pub(crate) type Class = u16;
 pub(crate) struct Change {
     /// What it adds to each account.
     pub(crate) by: Vec<(usize, i64)>,
-    pub(super) digest: u64,
+    pub(crate) digest: u64,
 }
 
 /// What a call does.
@@ -36,7 +39,7 @@ pub(crate) struct Sums {
     pub(crate) calls: Vec<(Call, Effect)>,
     pub(crate) changes: Vec<Change>,
     /// For each change, its crashed calls, sorted by invocation.
-    pub(super) crashed: Vec<Vec<u32>>,
+    pub(crate) crashed: Vec<Vec<u32>>,
     /// For each account, the smallest sum that it may have.
     pub(crate) least: Vec<Option<i64>>,
     /// The states that reads found, by digest.
@@ -134,11 +137,11 @@ impl Sums {
         crashed
     }
 
-    pub(super) fn times(&self, call: u32) -> Call {
+    pub(crate) fn times(&self, call: u32) -> Call {
         self.calls[call as usize].0
     }
 
-    pub(super) fn effect(&self, call: u32) -> Effect {
+    pub(crate) fn effect(&self, call: u32) -> Effect {
         self.calls[call as usize].1
     }
 
@@ -153,7 +156,7 @@ impl Sums {
 
     /// Sorts updates so that no account is ever overdrawn. Takes the first possible one each time, and returns `None`
     /// if that does not work out.
-    pub(super) fn ordered(&self, state: &[i64], mut updates: Vec<Class>) -> Option<Vec<Class>> {
+    pub(crate) fn ordered(&self, state: &[i64], mut updates: Vec<Class>) -> Option<Vec<Class>> {
         let mut state = state.to_vec();
         for done in 0..updates.len() {
             let next = (done..updates.len()).find(|next| {
@@ -169,7 +172,7 @@ impl Sums {
         Some(updates)
     }
 
-    pub(super) fn add(&self, state: &mut [i64], class: Class) {
+    pub(crate) fn add(&self, state: &mut [i64], class: Class) {
         for (account, by) in &self.changes[class as usize].by {
             state[*account] += by;
         }

@@ -9,8 +9,8 @@ use std::collections::{BinaryHeap, VecDeque};
 use rustc_hash::FxHashMap;
 use tribunal_histories::{History, Operation, Outcome, ValueId};
 
-use crate::linearizability::monitors::{NEVER, OpRecord, RecordKind};
-use crate::linearizability::partition::{Interpretations, Verbs, position_of};
+use super::partition::{Interpretations, Verbs, position_of};
+use super::record::{NEVER, OpRecord, RecordKind};
 use crate::model::ObjectKind;
 use crate::model::any::{AnyModel, AnyOp, AnyState};
 
