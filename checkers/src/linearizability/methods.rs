@@ -27,21 +27,21 @@ const fn row(method: &'static dyn Method, calls_min: usize, work: u64, work_per_
     }
 }
 
-/// More calls than a search always decides at once.
-pub(crate) const SOME: usize = 41;
+/// With fewer calls than this, the exact search is always fast.
+pub(crate) const NONTRIVIAL: usize = 41;
 
 /// Cheap methods come first, and refutations before long attempts to find an order.
 #[rustfmt::skip]
 pub(crate) static METHODS: &[Row] = &[
     row(&Monitor,                          0,           0,      0),
     row(&GrowingSetMonitor,                0,           0,      0),
-    row(&ImpossibleSums,                SOME,           0,      0),
-    row(&ZonesOfParts,                  SOME,           0,      0),
-    row(&EarlyBounds,                   SOME,      20_000,      0),
+    row(&ImpossibleSums,          NONTRIVIAL,           0,      0),
+    row(&ZonesOfParts,            NONTRIVIAL,           0,      0),
+    row(&EarlyBounds,             NONTRIVIAL,      20_000,      0),
     row(&Pairing(ObjectKind::Fifo),        0,           0,      0),
     row(&Pairing(ObjectKind::Lifo),        0,           0,      0),
     row(&Pairing(ObjectKind::Priority),    0,           0,      0),
-    row(&SumBranches,                   SOME,     500_000,     50),
+    row(&SumBranches,             NONTRIVIAL,     500_000,     50),
     row(&Parts,                            0,           0,      0),
     row(&ZonesOfUnique::IfCrashed,    20_000,           0,      0),
     row(&Frontier,                         0,      60_000,     28),

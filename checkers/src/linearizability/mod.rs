@@ -166,7 +166,7 @@ fn judge_by<T>(
 ) -> Result<T, CheckError> {
     let split = split(model, history)?;
     let judge = Judge {
-        discipline: model.discipline(),
+        object_kind: model.discipline(),
         model: model.clone(),
         history,
         split: &split,
@@ -179,7 +179,7 @@ fn judge_by<T>(
 /// A history that is being judged, with its model and limits.
 pub(crate) struct Judge<'a> {
     model: AnyModel,
-    discipline: Option<ObjectKind>,
+    object_kind: Option<ObjectKind>,
     history: &'a History,
     split: &'a Split,
     request: &'a CheckRequest,

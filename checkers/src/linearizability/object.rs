@@ -119,7 +119,7 @@ impl<'a> Object<'a> {
     pub(super) fn records(&self) -> Option<(&'a ObjectKind, OpRecords<'a>)> {
         let kind = self
             .judge
-            .discipline
+            .object_kind
             .as_ref()
             .filter(|_| self.part.is_none())?;
         Some((kind, self.judge.split.records(self.partition)))

@@ -56,7 +56,7 @@ impl Judge<'_> {
 
         let Self {
             model,
-            discipline,
+            object_kind,
             history,
             split,
             request,
@@ -68,7 +68,7 @@ impl Judge<'_> {
         let worker = || {
             let judge = Judge {
                 model: model.clone(),
-                discipline: discipline.clone(),
+                object_kind: object_kind.clone(),
                 history,
                 split,
                 request,

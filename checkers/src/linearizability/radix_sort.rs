@@ -1,4 +1,4 @@
-//! Sorts operations by their positions, fast.
+//! Sorts operations by their positions in linear time.
 
 use std::array;
 
@@ -70,17 +70,17 @@ fn indices_by_key(mut sorted: Vec<(u32, u32)>) -> Vec<u32> {
     let mut other = vec![(0, 0); len];
     for pass in 0..(u32::BITS - greatest.leading_zeros()).div_ceil(BITS) {
         let digit = |key: u32| (key >> (pass * BITS)) as usize % DIGITS;
-        let mut places = [0_usize; DIGITS];
+        let mut offsets = [0_usize; DIGITS];
         for (key, _) in &sorted {
-            places[digit(*key)] += 1;
+            offsets[digit(*key)] += 1;
         }
         // Turns the counts into the index at which the numbers of each digit begin.
         let mut sum = 0;
-        for position in &mut places {
+        for position in &mut offsets {
             sum += std::mem::replace(position, sum);
         }
         for item in &sorted {
-            let position = &mut places[digit(item.0)];
+            let position = &mut offsets[digit(item.0)];
             other[*position] = *item;
             *position += 1;
         }

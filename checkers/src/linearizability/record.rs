@@ -5,7 +5,7 @@ use tribunal_histories::ValueId;
 /// The position of an event that never comes.
 pub(crate) const NEVER: u32 = u32::MAX;
 
-/// What an operation does. Its values are in its [`OpRecord`].
+/// The kind of an operation. Its values are in its [`OpRecord`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RecordKind {
     Read,
@@ -41,33 +41,33 @@ pub(crate) struct OpRecord {
     /// Its value; for a compare-and-set, the value that it found.
     pub(crate) value: u32,
     /// For a compare-and-set: the value that it stored. For other operations: their kind, as a number that is no value.
-    record: u32,
+    stored_or_kind: u32,
 }
 
 const _: () = assert!(RecordKind::PLAIN.len() < ValueId::SPARE as usize);
 
 impl OpRecord {
     /// The first number that means a kind and not a value.
-    const ACTS: u32 = u32::MAX - ValueId::SPARE + 1;
+    const FIRST_KIND: u32 = u32::MAX - ValueId::SPARE + 1;
 
     /// A placeholder for no operation.
     pub(crate) const NOTHING: Self = Self::new(RecordKind::Other, NEVER);
 
     /// Makes a record of an operation other than compare-and-set, without positions.
     #[inline]
-    pub(crate) const fn new(record_kind: RecordKind, value: u32) -> Self {
+    pub(crate) const fn new(kind: RecordKind, value: u32) -> Self {
         Self {
             invoked: NEVER,
             returned: NEVER,
             value,
-            record: Self::ACTS + record_kind as u32,
+            stored_or_kind: Self::FIRST_KIND + kind as u32,
         }
     }
 
     /// Makes a record of a compare-and-set.
     pub(crate) const fn cas(found: u32, stored: u32) -> Self {
         Self {
-            record: stored,
+            stored_or_kind: stored,
             ..Self::new(RecordKind::Other, found)
         }
     }
@@ -85,31 +85,31 @@ impl OpRecord {
 
     /// Returns what the operation does.
     #[inline]
-    pub(crate) fn record_kind(&self) -> RecordKind {
-        let number = self.record.checked_sub(Self::ACTS);
+    pub(crate) fn kind(&self) -> RecordKind {
+        let number = self.stored_or_kind.checked_sub(Self::FIRST_KIND);
         let plain = number.and_then(|number| RecordKind::PLAIN.get(number as usize));
         plain.copied().unwrap_or(RecordKind::Cas)
     }
 
     /// Returns whether the operation is of this kind.
     #[inline]
-    pub(crate) fn is(&self, record_kind: RecordKind) -> bool {
-        match record_kind {
-            RecordKind::Cas => self.record < Self::ACTS,
-            plain => self.record == Self::ACTS + plain as u32,
+    pub(crate) fn is(&self, kind: RecordKind) -> bool {
+        match kind {
+            RecordKind::Cas => self.stored_or_kind < Self::FIRST_KIND,
+            plain => self.stored_or_kind == Self::FIRST_KIND + plain as u32,
         }
     }
 
     /// Returns the value that a compare-and-set stored.
     #[inline]
     pub(crate) fn stored(&self) -> Option<u32> {
-        self.is(RecordKind::Cas).then_some(self.record)
+        self.is(RecordKind::Cas).then_some(self.stored_or_kind)
     }
 
     /// Returns the values, so that they can be renumbered.
     #[inline]
     pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut u32> {
-        let stored = Some(&mut self.record).filter(|record| **record < Self::ACTS);
+        let stored = Some(&mut self.stored_or_kind).filter(|record| **record < Self::FIRST_KIND);
         let value = Some(&mut self.value).filter(|value| **value != NEVER);
         value.into_iter().chain(stored)
     }
@@ -134,34 +134,34 @@ impl<'a> OpRecords<'a> {
         let begun = self
             .op_records
             .iter()
-            .take_while(move |op_record| op_record.invoked < end);
-        begun.filter_map(move |op_record| {
-            if op_record.returned < end {
-                return Some(*op_record);
+            .take_while(move |record| record.invoked < end);
+        begun.filter_map(move |record| {
+            if record.returned < end {
+                return Some(*record);
             }
             // It returns later, and its result is not known yet: a read tells nothing, and a dequeue may remove any
             // element.
-            let unreturned = match op_record.record_kind() {
+            let pending = match record.kind() {
                 RecordKind::Read => return None,
                 RecordKind::Take | RecordKind::TakeNone => {
                     OpRecord::new(RecordKind::TakeSome, NEVER)
                 }
-                _ => *op_record,
+                _ => *record,
             };
-            Some(unreturned.between(op_record.invoked, NEVER))
+            Some(pending.between(record.invoked, NEVER))
         })
     }
 
     /// Returns the position of the last return.
     pub(crate) fn last_return(self) -> u32 {
-        let returns = self.op_records.iter().map(|op_record| op_record.returned);
+        let returns = self.op_records.iter().map(|record| record.returned);
         returns.filter(|at| *at < self.end).max().unwrap_or(0)
     }
 
     /// Returns the operation that returned at a position, named by its invocation.
     pub(crate) fn returning_at(self, position: u32) -> Option<u32> {
         let mut op_records = self.op_records.iter();
-        let found = op_records.find(|op_record| op_record.returned == position);
-        found.map(|op_record| op_record.invoked)
+        let found = op_records.find(|record| record.returned == position);
+        found.map(|record| record.invoked)
     }
 }

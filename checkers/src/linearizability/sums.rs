@@ -13,7 +13,7 @@ use crate::model::{Call, Calls, SumOp};
 pub(crate) const METHOD_NAME: &str = "sums";
 
 /// A bound for the total of all updates, so that nothing overflows.
-const GREATEST: u64 = 1 << 60;
+const TOTAL_MAX: u64 = 1 << 60;
 
 /// The number of a distinct update.
 pub(crate) type Class = u16;
@@ -21,16 +21,16 @@ pub(crate) type Class = u16;
 /// A distinct update.
 #[derive(Debug)]
 pub(crate) struct Change {
-    /// What it adds to each account.
+    /// The amount that it adds to each account.
     pub(crate) by: Vec<(usize, i64)>,
     pub(crate) digest: u64,
 }
 
-/// What a call does.
+/// The effect of a call.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Effect {
     Update(Class),
-    /// It finds the state with this digest.
+    /// A read of the state with this digest.
     Read(u64),
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct Sums {
 
 impl Sums {
     /// Represents these calls as updates and reads of sums. Returns `None` if one of them is something else.
-    pub(crate) fn of(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<Self> {
+    pub(crate) fn from_calls(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<Self> {
         if !model.has_sums() {
             return None;
         }
@@ -82,7 +82,7 @@ impl Sums {
             if is_update {
                 total = total.saturating_add(size);
             }
-            if size.max(total) > GREATEST {
+            if size.max(total) > TOTAL_MAX {
                 return None;
             }
 

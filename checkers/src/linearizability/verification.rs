@@ -14,17 +14,17 @@ use super::record::{NEVER, OpRecord, RecordKind};
 use crate::model::ObjectKind;
 use crate::model::any::{AnyModel, AnyOp, AnyState};
 
-/// Why an order is not a linearization.
+/// The reason why an order is not a linearization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NotLinearized {
+pub(crate) enum VerificationError {
     #[error("the operation at position {0} is repeated, or is not in the history")]
     NotACall(u32),
     #[error("the operation at position {0} took effect, but is missing")]
     Missing(u32),
     #[error("the operation at position {0} is placed before one that completed before it began")]
-    OutOfTime(u32),
+    RealTimeOrder(u32),
     #[error("the operation at position {0} is illegal at its place")]
-    Impossible(u32),
+    Illegal(u32),
 }
 
 /// Verifies orders of the operations of a history.
@@ -42,7 +42,7 @@ pub(crate) struct Verifier<'a> {
 pub(crate) type Claim<'a> = (&'a [OpRecord], &'a [u32]);
 
 /// True if an order is a linearization.
-pub(crate) type Verified = Result<(), NotLinearized>;
+pub(crate) type Verified = Result<(), VerificationError>;
 
 impl<'a> Verifier<'a> {
     pub(crate) fn new(model: &'a AnyModel, history: &'a History) -> Self {
@@ -114,7 +114,7 @@ struct OrderWalker<'a, Object> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum WalkStopped {
     /// The order is wrong.
-    Refused(NotLinearized),
+    Refused(VerificationError),
     /// Only the model can tell whether the next operation is possible.
     Unknown,
 }
@@ -174,7 +174,7 @@ fn walk<Object: Clone, Op>(
             let unheard = walker
                 .rest
                 .first()
-                .map(|at| WalkStopped::Refused(NotLinearized::NotACall(*at)));
+                .map(|at| WalkStopped::Refused(VerificationError::NotACall(*at)));
             let stopped = walker.stopped.or(unheard);
             if stopped.is_none() && op_records.len() == order.len() {
                 // The order has as many operations as there are, none of them twice. So it has them all.
@@ -202,7 +202,7 @@ fn left(history: &History, missing: &mut [u64], op_records: &[OpRecord]) -> Veri
             left_out = left_out.or(is_required.then_some(op_record.invoked));
         }
     }
-    left_out.map_or(Ok(()), |position| Err(NotLinearized::Missing(position)))
+    left_out.map_or(Ok(()), |position| Err(VerificationError::Missing(position)))
 }
 
 impl<Object> OrderWalker<'_, Object> {
@@ -240,18 +240,18 @@ impl<Object> OrderWalker<'_, Object> {
                 let (word, bit) = place(*position);
                 let is_missing = missing.get(word).is_some_and(|word| word & bit != 0);
                 let Some((returned, op)) = known.filter(|_| is_missing) else {
-                    return Err(WalkStopped::Refused(NotLinearized::NotACall(*position)));
+                    return Err(WalkStopped::Refused(VerificationError::NotACall(*position)));
                 };
                 missing[word] ^= bit;
                 self.latest_invocation = self.latest_invocation.max(*position);
                 // An earlier operation of the order began after this one had returned.
                 if returned < self.latest_invocation {
-                    let refused = NotLinearized::OutOfTime(self.latest_invocation);
+                    let refused = VerificationError::RealTimeOrder(self.latest_invocation);
                     return Err(WalkStopped::Refused(refused));
                 }
                 let happens = op.and_then(|op| happens(&mut self.object, op));
                 if !happens.ok_or(WalkStopped::Unknown)? {
-                    return Err(WalkStopped::Refused(NotLinearized::Impossible(*position)));
+                    return Err(WalkStopped::Refused(VerificationError::Illegal(*position)));
                 }
             }
         }
@@ -388,10 +388,13 @@ mod tests {
             verifier.verify_all(&[(op_records[0], one), (op_records[1], other)])
         };
         assert_eq!(verify(&[0], &[1]), [Ok(()), Ok(())]);
-        let [one, other] = [0, 1].map(|at| Err(NotLinearized::NotACall(at)));
+        let [one, other] = [0, 1].map(|at| Err(VerificationError::NotACall(at)));
         assert_eq!(verify(&[1], &[0]), [other, one]);
         assert_eq!(verify(&[0, 1], &[1]), [other, Ok(())]);
-        assert_eq!(verify(&[0], &[]), [Ok(()), Err(NotLinearized::Missing(1))]);
+        assert_eq!(
+            verify(&[0], &[]),
+            [Ok(()), Err(VerificationError::Missing(1))]
+        );
     }
 
     #[test]
@@ -422,10 +425,10 @@ mod tests {
         let mut verify = |order: &[u32]| verifier.verify(op_records, order);
         assert_eq!(verify(&[0, 3, 1]), Ok(()));
         assert_eq!(verify(&[0, 3, 1, 6]), Ok(()));
-        assert_eq!(verify(&[0, 3]), Err(NotLinearized::Missing(1)));
-        assert_eq!(verify(&[0, 3, 3]), Err(NotLinearized::NotACall(3)));
-        assert_eq!(verify(&[9]), Err(NotLinearized::NotACall(9)));
-        assert_eq!(verify(&[0, 1, 3]), Err(NotLinearized::Impossible(3)));
-        assert_eq!(verify(&[1, 6, 0]), Err(NotLinearized::OutOfTime(6)));
+        assert_eq!(verify(&[0, 3]), Err(VerificationError::Missing(1)));
+        assert_eq!(verify(&[0, 3, 3]), Err(VerificationError::NotACall(3)));
+        assert_eq!(verify(&[9]), Err(VerificationError::NotACall(9)));
+        assert_eq!(verify(&[0, 1, 3]), Err(VerificationError::Illegal(3)));
+        assert_eq!(verify(&[1, 6, 0]), Err(VerificationError::RealTimeOrder(6)));
     }
 }

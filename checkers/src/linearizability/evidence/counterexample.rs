@@ -90,12 +90,12 @@ impl Judge<'_> {
 
     /// Returns whether a partition fails within the events before a position, or `None` if that cannot be found out.
     fn fails_before(&self, partition: &Partition, end: usize, states: &mut u64) -> Option<bool> {
-        if let Some(discipline) = &self.discipline {
+        if let Some(object_kind) = &self.object_kind {
             let records = OpRecords {
                 end: position_of(end),
                 ..self.split.records(partition)
             };
-            match pairing::ask(discipline, records, Question::Existence) {
+            match pairing::ask(object_kind, records, Question::Existence) {
                 MonitorAnswer::Order(_) => return Some(false),
                 MonitorAnswer::Conflict(_) => return Some(true),
                 MonitorAnswer::Undecided(_) => {}

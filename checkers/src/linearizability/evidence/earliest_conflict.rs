@@ -30,7 +30,7 @@ impl Judge<'_> {
             let ask = || pairing::ask(&ObjectKind::Fifo, before, Question::Order);
             let is_short = before.op_records.len() <= monitors::LONG;
             is_short
-                && self.discipline == Some(ObjectKind::Fifo)
+                && self.object_kind == Some(ObjectKind::Fifo)
                 && monitors::of_single_values(before).is_some()
                 && matches!(ask(), MonitorAnswer::Order(_))
         };
@@ -45,7 +45,7 @@ impl Judge<'_> {
         conflict: Conflict,
     ) -> ((u32, Conflict), bool) {
         let all = self.split.records(partition);
-        let Some(discipline) = &self.discipline else {
+        let Some(object_kind) = &self.object_kind else {
             return ((conflict.last_return(all), conflict), false);
         };
 
@@ -53,7 +53,7 @@ impl Judge<'_> {
 
         // A conflict at event 90,000 is mostly about values that were written shortly before it.
         let Some((op_records, values)) = recent(all, from) else {
-            return first(discipline, all, conflict);
+            return first(object_kind, all, conflict);
         };
 
         let few = OpRecords {
@@ -62,7 +62,7 @@ impl Judge<'_> {
             ..all
         };
 
-        let (found, _) = first(discipline, few, conflict.clone());
+        let (found, _) = first(object_kind, few, conflict.clone());
         let before = OpRecords {
             end: found.0,
             ..all
@@ -70,10 +70,10 @@ impl Judge<'_> {
 
         // With few values, the conflict may be noticed only at a later return. So the monitor is asked whether all
         // values together have an order just before it.
-        match pairing::ask(discipline, before, Question::Existence) {
+        match pairing::ask(object_kind, before, Question::Existence) {
             MonitorAnswer::Order(_) => (found, true),
             MonitorAnswer::Undecided(_) => (found, false),
-            MonitorAnswer::Conflict(_) => first(discipline, all, conflict),
+            MonitorAnswer::Conflict(_) => first(object_kind, all, conflict),
         }
     }
 }
@@ -117,7 +117,7 @@ fn recent(all: OpRecords<'_>, from: u32) -> Option<(Vec<OpRecord>, usize)> {
 /// Returns the return at which a monitor first finds a conflict in these operations, that conflict, and whether it is
 /// known to be the earliest.
 fn first(
-    discipline: &ObjectKind,
+    object_kind: &ObjectKind,
     all: OpRecords<'_>,
     mut conflict: Conflict,
 ) -> ((u32, Conflict), bool) {
@@ -134,7 +134,7 @@ fn first(
             end: ask_before,
             ..all
         };
-        let answer = pairing::ask(discipline, records, Question::Existence);
+        let answer = pairing::ask(object_kind, records, Question::Existence);
         if !matches!(answer, MonitorAnswer::Conflict(_)) {
             is_exact = matches!(answer, MonitorAnswer::Order(_));
         }
@@ -180,15 +180,15 @@ mod tests {
         };
         let history = synthesis.history();
         let split = split(&model, &history).unwrap();
-        let discipline = model.discipline().unwrap();
+        let object_kind = model.discipline().unwrap();
         let partition = &split.partitions[0];
         let all = split.records(partition);
-        let MonitorAnswer::Conflict(conflict) = pairing::ask(&discipline, all, Question::Order)
+        let MonitorAnswer::Conflict(conflict) = pairing::ask(&object_kind, all, Question::Order)
         else {
             return false;
         };
         let judge = Judge {
-            discipline: Some(discipline.clone()),
+            object_kind: Some(object_kind.clone()),
             model,
             history: &history,
             split: &split,
@@ -200,10 +200,10 @@ mod tests {
         let ((end, _), is_exact) = judge.earliest(partition, conflict.clone());
         if is_exact {
             // Asked about all operations, the monitor may be undecided.
-            let ((expected, _), is_known) = first(&discipline, all, conflict);
+            let ((expected, _), is_known) = first(&object_kind, all, conflict);
             assert!(end <= expected, "{} {seed}", M::NAME);
             assert!(end == expected || !is_known, "{} {seed}", M::NAME);
-            let before = pairing::ask(&discipline, OpRecords { end, ..all }, Question::Order);
+            let before = pairing::ask(&object_kind, OpRecords { end, ..all }, Question::Order);
             assert!(
                 matches!(before, MonitorAnswer::Order(_)),
                 "{} {seed}",
@@ -215,7 +215,7 @@ mod tests {
             end: end + 1,
             ..all
         };
-        let by = pairing::ask(&discipline, by, Question::Existence);
+        let by = pairing::ask(&object_kind, by, Question::Existence);
         assert!(!matches!(by, MonitorAnswer::Order(_)), "{} {seed}", M::NAME);
         is_compared && is_exact
     }

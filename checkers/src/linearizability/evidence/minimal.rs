@@ -13,7 +13,7 @@ use tribunal_histories::{History, Value};
 
 use super::brute_force::{EveryOrder, try_every_order};
 use crate::linearizability::exact::{Found, Outcome, search, search_from_any};
-use crate::linearizability::methods::SOME;
+use crate::linearizability::methods::NONTRIVIAL;
 use crate::linearizability::monitors::bounds;
 use crate::linearizability::partition::known_at;
 use crate::model::any::{AnyModel, AnyOp};
@@ -193,7 +193,8 @@ impl<'a> Minimizer<'a> {
             self.narrow(&calls, end)
         };
         let mut calls = narrowed.unwrap_or_else(|| {
-            self.by_bounds |= calls.len() >= SOME && bounds::violated(self.model, &calls).is_some();
+            self.by_bounds |=
+                calls.len() >= NONTRIVIAL && bounds::violated(self.model, &calls).is_some();
             calls
         });
 

@@ -213,7 +213,7 @@ impl Follower {
     fn new(model: AnyModel, request: &CheckRequest, process_reuse: ProcessReuse) -> Self {
         let is_container = model
             .discipline()
-            .is_some_and(|discipline| !matches!(discipline, ObjectKind::Register(_)));
+            .is_some_and(|object_kind| !matches!(object_kind, ObjectKind::Register(_)));
         let whole = is_container.then(|| Whole::new(model.clone(), request, process_reuse));
         Self {
             model,

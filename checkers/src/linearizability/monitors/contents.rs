@@ -400,7 +400,7 @@ fn collect(records: OpRecords<'_>) -> Result<(Contents, Vec<u32>), MonitorAnswer
     // A conflict counts only if no value is put in twice.
     let mut taken = Ok(());
     for op_record in records.iter() {
-        match op_record.record_kind() {
+        match op_record.kind() {
             RecordKind::Put => contents.put(&op_record, &mut places[op_record.value as usize])?,
             RecordKind::Take => match places[op_record.value as usize] {
                 NEVER => early.push(op_record),
@@ -436,7 +436,7 @@ const OVERDRAWN_MAX: usize = 32;
 /// Finds a value that was taken out more often than it can have been put in. Returns the operations on it, if they are
 /// few.
 fn overdrawn(records: OpRecords<'_>) -> Option<MonitorAnswer> {
-    let in_turn = |op_record: &OpRecord| match op_record.record_kind() {
+    let in_turn = |op_record: &OpRecord| match op_record.kind() {
         RecordKind::Put => Some((op_record.invoked, *op_record)),
         RecordKind::Take => Some((op_record.returned, *op_record)),
         _ => None,
@@ -453,7 +453,7 @@ fn overdrawn(records: OpRecords<'_>) -> Option<MonitorAnswer> {
     let mut there = vec![0_usize; records.values];
     let short = moments.iter().position(|(_, op_record)| {
         let there = &mut there[op_record.value as usize];
-        let left = match op_record.record_kind() {
+        let left = match op_record.kind() {
             RecordKind::Put => Some(*there + 1),
             _ => there.checked_sub(1),
         };

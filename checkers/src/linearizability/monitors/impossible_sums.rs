@@ -50,7 +50,7 @@ impl Method for ImpossibleSums {
 
 /// Finds the first read that no order explains. Returns `None` if there is none, or if the object has no sums.
 fn find(model: &AnyModel, calls: &Calls<AnyOp>) -> Option<WrongSum> {
-    let sums = Sums::of(model, calls)?;
+    let sums = Sums::from_calls(model, calls)?;
     let mut reads: Vec<_> = sums
         .calls
         .iter()

@@ -64,8 +64,8 @@ impl Method for Monitor {
 pub(crate) const LONG: usize = 20_000;
 
 /// Returns the name of the method by which a monitor decides.
-pub(crate) fn method(discipline: &ObjectKind) -> &'static str {
-    match discipline {
+pub(crate) fn method(object_kind: &ObjectKind) -> &'static str {
+    match object_kind {
         ObjectKind::Register(_) => "zones",
         ObjectKind::Fifo => "queue-monitor",
         ObjectKind::Lifo => "stack-monitor",
@@ -76,11 +76,11 @@ pub(crate) fn method(discipline: &ObjectKind) -> &'static str {
 
 /// Asks the monitor for a kind of object. For a register, the initial value must be number 0.
 pub(crate) fn ask(
-    discipline: &ObjectKind,
+    object_kind: &ObjectKind,
     records: OpRecords<'_>,
     question: Question,
 ) -> MonitorAnswer {
-    let judge = |records: OpRecords<'_>| match discipline {
+    let judge = |records: OpRecords<'_>| match object_kind {
         ObjectKind::Register(_) => register::judge(records, question),
         ObjectKind::Fifo => contents::judge(records, queue::leaves_before, |all| {
             queue::arrange(all, question)
@@ -120,7 +120,7 @@ pub(crate) fn ask(
 pub(crate) fn of_single_values(records: OpRecords<'_>) -> Option<Vec<OpRecord>> {
     let mut times = vec![0_u8; records.values];
     for op_record in records.iter() {
-        match op_record.record_kind() {
+        match op_record.kind() {
             RecordKind::Put => {
                 let times = &mut times[op_record.value as usize];
                 // Only whether it is one or more matters.
@@ -134,7 +134,7 @@ pub(crate) fn of_single_values(records: OpRecords<'_>) -> Option<Vec<OpRecord>> 
         return None;
     }
 
-    let is_single = |op_record: &OpRecord| match op_record.record_kind() {
+    let is_single = |op_record: &OpRecord| match op_record.kind() {
         RecordKind::Put | RecordKind::Take => times[op_record.value as usize] <= 1,
         _ => true,
     };

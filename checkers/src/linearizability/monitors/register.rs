@@ -180,7 +180,7 @@ impl<'a> RegisterMonitor<'a> {
 
     fn note(&mut self, op_record: &OpRecord) -> Result<(), MonitorAnswer> {
         let value = op_record.value as usize;
-        match op_record.record_kind() {
+        match op_record.kind() {
             RecordKind::Read => {
                 let slot = &mut self.slots[value];
                 slot.first_return = slot.first_return.min(op_record.returned);

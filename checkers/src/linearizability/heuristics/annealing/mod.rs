@@ -65,7 +65,7 @@ pub(crate) fn of_sums(
     work_max: u64,
     stop: Stop<'_>,
 ) -> Option<Vec<u32>> {
-    let sums = Sums::of(model, calls)?;
+    let sums = Sums::from_calls(model, calls)?;
     // A transfer from an account to itself needs money that its sum does not show.
     let is_to_itself =
         |change: &Change| matches!(change.by[..], [(from, _), (to, _)] if from == to);
@@ -116,7 +116,7 @@ fn try_sums(sums: &Sums, effort: &mut Effort, stop: Stop<'_>) -> Option<Vec<u32>
 pub(crate) fn of_stack(records: OpRecords<'_>, work_max: u64, stop: Stop<'_>) -> Option<Vec<u32>> {
     let (mut spans, mut brackets) = (Vec::new(), Vec::new());
     for record in records.iter() {
-        let (is_push, value) = match record.record_kind() {
+        let (is_push, value) = match record.kind() {
             RecordKind::Put => (true, record.value),
             RecordKind::Take => (false, record.value),
             RecordKind::TakeNone => (false, EMPTY),

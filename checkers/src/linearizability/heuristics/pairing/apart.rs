@@ -24,7 +24,7 @@ pub(super) fn told_apart(records: OpRecords<'_>, taken: &[Element]) -> (Vec<OpRe
     for op_record in records.iter() {
         let known = values.remove(&op_record.invoked);
         let has_crashed = op_record.returned == NEVER;
-        let (kind, value) = match (op_record.record_kind(), known) {
+        let (kind, value) = match (op_record.kind(), known) {
             (RecordKind::TakeNone, _) => (RecordKind::TakeNone, NEVER),
             (RecordKind::Put, Some(value)) => (RecordKind::Put, value),
             (_, Some(value)) => {

@@ -47,7 +47,7 @@ pub(crate) fn search(
     lookups_max: u64,
     stop: Stop<'_>,
 ) -> Option<Vec<u32>> {
-    let sums = Sums::of(model, calls)?;
+    let sums = Sums::from_calls(model, calls)?;
     let times: Vec<_> = sums.calls.iter().map(|(times, _)| *times).collect();
     let first = Branch::new(sums.least.len());
     let mut search = Search {

@@ -87,7 +87,7 @@ fn order_with(records: OpRecords<'_>, question: Question, delaying: Delaying) ->
         } = one;
         let from = free.moment(invoked);
         let span = (from, free.moment(returned), invoked);
-        match one.record_kind() {
+        match one.kind() {
             RecordKind::Put if returned == NEVER => {
                 let of_value = values.entry(one.value).or_default();
                 of_value.crashed_insertions.push((from, invoked));

@@ -33,7 +33,7 @@ impl Operations {
             let has_crashed = record.returned == NEVER;
             all.has_crashed |= has_crashed;
 
-            match record.record_kind() {
+            match record.kind() {
                 RecordKind::Put if has_crashed => {
                     match last_crashed.insert(record.value, record.invoked) {
                         Some(last) => _ = all.next_crashed.insert(last, record),
