@@ -12,14 +12,13 @@
     reason = "a benchmark is a program that prints times"
 )]
 
+use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 use tribunal_histories::format::{edn, jsonl, read_history};
-use tribunal_histories::{
-    BuildOptions, History, HistoryBuilder, SortedMap, Synthesis, SyntheticModel,
-};
+use tribunal_histories::{BuildOptions, History, HistoryBuilder, Synthesis, SyntheticModel};
 
 const OPERATIONS: u64 = 1_000_000;
 
@@ -136,7 +135,7 @@ fn other_forms(history: &History, json_lines: &[u8]) -> [(&'static str, String);
 
     let (mut log, mut objects) = (String::new(), String::new());
     let mut table = "process,f,value,start,end\n".to_owned();
-    let mut began = SortedMap::new();
+    let mut began = BTreeMap::new();
     for record in history.records() {
         let (process, f, value) = (record.process, &record.function, &record.value);
         log += &format!(

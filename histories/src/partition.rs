@@ -1,12 +1,12 @@
 //! Decides which object an operation is about: by the key of its events, or by a function that a user provides.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use crate::SortedMap;
 use crate::event::{EventRecord, Kind, Process};
 use crate::history::History;
 use crate::value::Value;
@@ -180,7 +180,7 @@ impl PartitionBy {
 pub struct Partitioner<F> {
     by: F,
     /// The keys of the operations in flight.
-    open: SortedMap<Process, Value>,
+    open: BTreeMap<Process, Value>,
 }
 
 impl<E, F: FnMut(&mut EventRecord) -> Result<(), E>> Partitioner<F> {
@@ -189,7 +189,7 @@ impl<E, F: FnMut(&mut EventRecord) -> Result<(), E>> Partitioner<F> {
     pub fn new(by: F) -> Self {
         Self {
             by,
-            open: SortedMap::new(),
+            open: BTreeMap::new(),
         }
     }
 

@@ -1,9 +1,8 @@
 //! Maps and sets stored as sorted vectors, with the methods of [`BTreeMap`](std::collections::BTreeMap).
 //!
 //! They are for collections that are small or grow at their end: the votes of a term, the sessions of clients, what a
-//! property remembers. For these, they are faster to copy and compare than trees. They also need only a tenth of the
-//! generated code for each type, which matters in a workspace with about a hundred types of maps. Inserting into the
-//! middle moves everything after it, so a large collection that is not filled in order belongs in a tree.
+//! property remembers. For these, they are faster to copy and compare than trees. Inserting into the middle takes
+//! linear time, so use a tree wherever the input decides the size.
 
 use std::borrow::Borrow;
 use std::fmt;

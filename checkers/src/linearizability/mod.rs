@@ -32,7 +32,9 @@ mod verification;
 pub(crate) use drained::judge_drained;
 pub(crate) use evidence::explanation::{Describe, describe};
 
-use tribunal_histories::{History, SortedMap, Value};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{History, Value};
 
 use crate::model::any::AnyModel;
 use crate::model::{Model, ObjectKind};
@@ -237,7 +239,7 @@ impl Judge<'_> {
             partitions: self.split.partitions.len() as u64,
             states: 0,
         };
-        let mut methods: SortedMap<&'static str, u64> = SortedMap::new();
+        let mut methods: BTreeMap<&'static str, u64> = BTreeMap::new();
         let mut orders = Vec::new();
         let mut undecided = Undecided::default();
         let mut stuck = Vec::new();

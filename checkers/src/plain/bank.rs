@@ -12,7 +12,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use tribunal_histories::{History, Operation, Outcome, SortedMap, Value};
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::linearizability;
@@ -37,7 +37,7 @@ const OPERATIONS: &[Shape] = BANK_OPERATIONS;
 /// A bank while its history is processed.
 #[derive(Debug, Default)]
 struct Books {
-    accounts: SortedMap<Value, Counter>,
+    accounts: BTreeMap<Value, Counter>,
     /// The accounts in the first read.
     shown: Option<Vec<Value>>,
     reads: usize,

@@ -1,6 +1,8 @@
 //! The common part of plain checkers: passes operations to them, and judges each key by itself.
 
-use tribunal_histories::{History, Operation, SortedMap, Value, ValueId};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{History, Operation, Value, ValueId};
 
 use crate::model::{Misfit, Shape};
 use crate::request::{CheckError, Stop, stopped};
@@ -45,7 +47,7 @@ pub(crate) fn by_key<T: Default>(
     record: impl Fn(&mut T, Operation) -> Result<(), Misfit>,
     judge: impl Fn(&Value, T) -> Verdict,
 ) -> Result<Verdict, CheckError> {
-    let mut objects: SortedMap<ValueId, T> = SortedMap::new();
+    let mut objects: BTreeMap<ValueId, T> = BTreeMap::new();
     let stopped = walk(checker, history, stop, |operation| {
         record(objects.entry(operation.key).or_default(), operation)?;
         Ok(None)

@@ -6,7 +6,9 @@
 //! sum of all additions that certainly count and of the negative ones that may count. The upper limit includes the
 //! positive ones instead.
 
-use tribunal_histories::{History, Operation, Outcome, SortedMap, Value, ValueId};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{History, Operation, Outcome, Value, ValueId};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Change, Misfit, Recorded, ReportedSum, Shape, change, first};
@@ -40,7 +42,7 @@ struct CounterSums {
 pub(crate) struct Counter {
     now: CounterSums,
     /// For each read in flight, by the position of its invocation: the sums when it began.
-    began: SortedMap<usize, CounterSums>,
+    began: BTreeMap<usize, CounterSums>,
     reads: usize,
 }
 
@@ -85,7 +87,7 @@ pub(crate) fn by_turns<T: Default>(
     turn: impl Fn(&mut T, &Operation, bool) -> Result<Option<Verdict>, Misfit>,
     judge: impl Fn(&[&T]) -> Verdict,
 ) -> Result<Verdict, CheckError> {
-    let mut objects: SortedMap<ValueId, T> = SortedMap::new();
+    let mut objects: BTreeMap<ValueId, T> = BTreeMap::new();
     let mut statistics = Statistics::default();
     for position in 0..history.len() {
         if let Some(verdict) = stopped(checker.0, position, stop) {

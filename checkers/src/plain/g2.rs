@@ -4,7 +4,9 @@
 //! searches both tables, and gives up if it finds a row with the key. So one of `insert 5 [1 nil]` and `insert 5 [nil
 //! 2]` must fail. If both succeed, neither has seen the other, which no order explains (Adya's G2).
 
-use tribunal_histories::{History, Operation, Outcome, SortedMap, Value};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape};
@@ -36,7 +38,7 @@ fn check(
     _request: &CheckRequest,
     stop: Stop<'_>,
 ) -> Result<Verdict, CheckError> {
-    let mut keys: SortedMap<Value, Inserts> = SortedMap::new();
+    let mut keys: BTreeMap<Value, Inserts> = BTreeMap::new();
     let mut statistics = Statistics::default();
     let ended = walk((NAME, OPERATIONS), history, stop, |operation| {
         statistics.operations += 1;

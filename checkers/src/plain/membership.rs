@@ -5,7 +5,9 @@
 //! both return its number. These numbers show which of two operations at different nodes came last. Nobody listens to a
 //! node that was removed, so a change that it acknowledged may be lost.
 
-use tribunal_histories::{History, Operation, Outcome, SortedMap, SortedSet, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape};
@@ -37,7 +39,7 @@ type Entry = (i64, Value);
 #[derive(Clone, Debug)]
 struct MemberTable {
     node: Value,
-    members: SortedMap<Value, Entry>,
+    members: BTreeMap<Value, Entry>,
     slots: Vec<(Value, i64)>,
     read: Operation,
 }
@@ -117,14 +119,14 @@ fn name(value: &Value) -> String {
 #[derive(Debug, Default)]
 struct MembershipChanges {
     /// For each member, its latest life that a client has begun.
-    joined: SortedMap<Value, i64>,
+    joined: BTreeMap<Value, i64>,
     /// The lives that clients have ended.
-    removed: SortedSet<(Value, i64)>,
+    removed: BTreeSet<(Value, i64)>,
     /// Members that may have been removed. If a request was sent twice, it may have ended two lives, but its client
     /// knows only of one.
-    perhaps_removed: SortedSet<Value>,
+    perhaps_removed: BTreeSet<Value>,
     /// For each slot, the highest epoch that a client knows of.
-    taken: SortedMap<Value, i64>,
+    taken: BTreeMap<Value, i64>,
     /// The position of the last change.
     last: Option<usize>,
     /// All tables that were returned, in order.
@@ -139,7 +141,7 @@ impl MembershipChanges {
         let output = history.value(operation.output);
         let happened = operation.outcome == Outcome::Ok;
         let number = || output.as_int().ok_or(Misfit::Output);
-        let raise = |known: &mut SortedMap<Value, i64>, number: i64| {
+        let raise = |known: &mut BTreeMap<Value, i64>, number: i64| {
             let known = known.entry(key.clone()).or_insert(number);
             *known = number.max(*known);
         };
@@ -171,7 +173,7 @@ impl MembershipChanges {
 
     /// For each node, returns its last table after the last change.
     fn last_tables(&self) -> Vec<MemberTable> {
-        let mut last: SortedMap<&Value, &MemberTable> = SortedMap::new();
+        let mut last: BTreeMap<&Value, &MemberTable> = BTreeMap::new();
         let after = self
             .tables
             .iter()

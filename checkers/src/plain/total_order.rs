@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value};
+use tribunal_histories::{History, Operation, Outcome, Process, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged, items};
@@ -43,7 +43,7 @@ struct Channel {
     broadcasts: BTreeMap<Value, Operation>,
     delivered: Vec<Delivered>,
     /// For each process, the position at which its last read began.
-    last_reads: SortedMap<Process, usize>,
+    last_reads: BTreeMap<Process, usize>,
 }
 
 /// What is wrong with the reads of a channel: the headline, the reason, and the counterexample.
@@ -184,7 +184,7 @@ impl Channel {
 
     /// Finds a process whose read has fewer messages than an earlier one.
     fn growth(&self, key: &Value) -> Option<Wrong> {
-        let mut latest: SortedMap<Process, &Delivered> = SortedMap::new();
+        let mut latest: BTreeMap<Process, &Delivered> = BTreeMap::new();
         for now in &self.delivered {
             let before = latest.insert(now.read.process, now);
             if let Some(before) = before

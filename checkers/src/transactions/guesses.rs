@@ -9,11 +9,10 @@
 //! their writers committed.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 
 use batsat::{BasicSolver, Lit, SolverInterface, Var, lbool};
 use rustc_hash::FxHashMap;
-use tribunal_histories::SortedMap;
 
 use super::graph::{Edge, TxnId, Why};
 
@@ -131,7 +130,7 @@ impl<'a> Guesses<'a> {
     /// Sorts the writers of a key by the solver's values, and by rank where there are none. If these values contradict
     /// each other, returns them as an error.
     fn sorted(&self, key: u32, writers: &[TxnId]) -> Result<Vec<TxnId>, Vec<Guess>> {
-        let mut after: SortedMap<TxnId, Vec<TxnId>> = SortedMap::new();
+        let mut after: BTreeMap<TxnId, Vec<TxnId>> = BTreeMap::new();
         let mut missing: FxHashMap<TxnId, u32> = FxHashMap::default();
         for (first, second, variable) in &self.pairs[&key] {
             let (first, second) = match self.solver.value_var(*variable) == lbool::FALSE {

@@ -4,7 +4,9 @@
 
 mod simulation;
 
-use tribunal_histories::{History, SortedSet};
+use std::collections::BTreeSet;
+
+use tribunal_histories::History;
 
 use super::evidence::brute_force::{EveryOrder, try_every_order};
 use super::evidence::explanation;
@@ -79,7 +81,7 @@ impl CrossCheck {
             }
 
             // From above, more is allowed than happened, and from below less. So only one verdict of each is certain.
-            for stage in [CrashedCalls::Counting(SortedSet::new()), CrashedCalls::Beam] {
+            for stage in [CrashedCalls::Counting(BTreeSet::new()), CrashedCalls::Beam] {
                 let (calls, limits) = (all.clone(), Limits::default());
                 let mut search =
                     Search::new(&self.model, calls, limits, WORK, judge.stop, Start::Initial);

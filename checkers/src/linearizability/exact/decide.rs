@@ -12,11 +12,9 @@
 //!
 //! Each round counts at least one more class exactly. Once all are counted, the search is exact.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use rustc_hash::FxHashMap;
-
-use tribunal_histories::SortedSet;
 
 use super::automaton::Class;
 use super::paths::PathStep;
@@ -55,11 +53,11 @@ impl Search<'_> {
     /// Completes an order. A path has only the calls that change something; the others take effect as soon as they can,
     /// as they did in the search. Fails if the path uses more crashed calls of a class than there are, and returns
     /// these classes.
-    fn order(&mut self, path: &[PathStep]) -> Result<Vec<u32>, SortedSet<Class>> {
+    fn order(&mut self, path: &[PathStep]) -> Result<Vec<u32>, BTreeSet<Class>> {
         let mut order = Vec::with_capacity(self.calls.len());
         let mut waiting: Vec<u32> = Vec::new();
         let mut crashed: FxHashMap<Class, VecDeque<u32>> = FxHashMap::default();
-        let mut overdrawn = SortedSet::new();
+        let mut overdrawn = BTreeSet::new();
         let mut state = self.start[0];
         let mut steps = path.iter().peekable();
         for (position, event) in CallEvents::new(&self.calls, &self.returns) {
@@ -128,7 +126,7 @@ impl Search<'_> {
         }
 
         let crashed = self.calls.iter().filter(|call| call.returned().is_none());
-        let crashed: SortedSet<_> = crashed.map(|call| call.op).collect();
+        let crashed: BTreeSet<_> = crashed.map(|call| call.op).collect();
         let all = self.limits.states_max;
         // Nearly always, crashed calls are what makes a history hard. Without any, one exact search does it.
         if crashed.is_empty() {
@@ -143,7 +141,7 @@ impl Search<'_> {
         }
 
         let from_above = FROM_ABOVE_STATES + FROM_ABOVE_STATES_PER_CALL * self.calls.len() as u64;
-        let mut counted = SortedSet::new();
+        let mut counted = BTreeSet::new();
         let mut is_beam_tried = false;
         while counted.len() < crashed.len() && !self.is_spent() {
             let outcome = self.run(&CrashedCalls::Counting(counted.clone()), from_above);

@@ -1,6 +1,6 @@
 //! Prepares the calls of a search: with their classes and the automaton of the model.
 
-use tribunal_histories::SortedSet;
+use std::collections::BTreeSet;
 
 use super::automaton::{Automaton, Class, StateId};
 use crate::linearizability::radix_sort::by_key;
@@ -54,7 +54,7 @@ pub(crate) enum CrashedCalls {
     /// is kept.
     Beam,
     /// Those of these classes once, and all others any number of times.
-    Counting(SortedSet<Class>),
+    Counting(BTreeSet<Class>),
 }
 
 /// The name of the exact search in reports.
@@ -80,7 +80,7 @@ pub(crate) struct Search<'a> {
     pub(crate) returns: Vec<u32>,
     pub(crate) start: Vec<StateId>,
     /// The classes of which the last order used more crashed calls than there are.
-    pub(crate) overdrawn: SortedSet<Class>,
+    pub(crate) overdrawn: BTreeSet<Class>,
     pub(crate) states: u64,
     pub(crate) limits: Limits,
     pub(crate) stop: Stop<'a>,
@@ -137,7 +137,7 @@ impl<'a> Search<'a> {
             calls,
             returns,
             start,
-            overdrawn: SortedSet::new(),
+            overdrawn: BTreeSet::new(),
             states: 0,
             limits,
             stop,

@@ -8,8 +8,9 @@
 //! because 1 should have come out first. So the crashed dequeue is assigned the 1, and the queue is judged again. This
 //! repeats until there is no conflict, or until the crashed dequeues cannot have removed all such elements in time.
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashSet;
-use tribunal_histories::SortedMap;
 
 use super::answer::{Conflict, MonitorAnswer};
 use crate::linearizability::radix_sort::by_key;
@@ -90,7 +91,7 @@ pub(super) fn judge(
     };
     let mut takers = UnknownRemovals {
         deadlines: match unknown.is_empty() {
-            true => SortedMap::new(),
+            true => BTreeMap::new(),
             false => contents.deadlines(leaves_before),
         },
         invoked: unknown,
@@ -138,11 +139,11 @@ impl Contents {
     fn deadlines(
         &self,
         leaves_before: fn(&ElementTimes, &ElementTimes) -> bool,
-    ) -> SortedMap<u32, u32> {
+    ) -> BTreeMap<u32, u32> {
         const COMPARED_MAX: usize = 20_000_000;
         let unseen = self.elements.iter().filter(|element| element.take == NEVER);
         if unseen.clone().count().saturating_mul(self.elements.len()) > COMPARED_MAX {
-            return SortedMap::new();
+            return BTreeMap::new();
         }
         let due = unseen.filter_map(|element| {
             let others = self.elements.iter().filter(|other| other.take != NEVER);
@@ -252,7 +253,7 @@ struct UnknownRemovals {
     /// Their invocations, sorted.
     invoked: Vec<u32>,
     /// The elements that they have to remove, each with the event before which that has to happen.
-    deadlines: SortedMap<u32, u32>,
+    deadlines: BTreeMap<u32, u32>,
 }
 
 impl UnknownRemovals {

@@ -3,7 +3,7 @@
 //! For example, a read at revision 9 finds `a = "x"` with the modification revision 4. Then revision 4 put that value,
 //! and none of the revisions 5 to 9 changed `a`. A search that knows this need not try the other lost requests there.
 
-use tribunal_histories::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::requests::{Content, EtcdRequest, EtcdResponse, EtcdResult, EtcdStep, KeyRange};
 use super::store::EtcdState;
@@ -18,13 +18,13 @@ pub(super) struct Facts {
     /// The last revision that any operation mentions.
     last: i64,
     /// The revisions that answered requests have made.
-    taken: SortedSet<i64>,
+    taken: BTreeSet<i64>,
     /// For a revision, a key that it put, with the value if that is known.
-    puts: SortedMap<i64, (String, Option<Content>)>,
+    puts: BTreeMap<i64, (String, Option<Content>)>,
     /// For each key and each revision that changed it, up to which revision it certainly stayed like that.
-    stable: SortedMap<String, SortedMap<i64, i64>>,
+    stable: BTreeMap<String, BTreeMap<i64, i64>>,
     /// For each key, the revisions of its entries that some operation can tell from others.
-    observed: SortedMap<String, SortedSet<i64>>,
+    observed: BTreeMap<String, BTreeSet<i64>>,
 }
 
 impl Facts {

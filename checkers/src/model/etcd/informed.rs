@@ -1,8 +1,9 @@
 //! The model of etcd for one history. It also knows what the history says about each revision.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tribunal_histories::{SortedMap, Value};
+use tribunal_histories::Value;
 
 use super::facts::Facts;
 use super::requests::{EtcdRequest, EtcdResponse, EtcdResult, KeyRange};
@@ -21,7 +22,7 @@ pub(crate) struct PastRead {
 /// What describes a revision after the store has left it: reads of earlier revisions, and watches.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Witnesses {
-    pub(super) reads: SortedMap<i64, Vec<PastRead>>,
+    pub(super) reads: BTreeMap<i64, Vec<PastRead>>,
     pub(crate) watches: Vec<Watch>,
 }
 

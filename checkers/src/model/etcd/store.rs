@@ -16,7 +16,7 @@ pub(super) struct EtcdKey {
     pub(super) lease: i64,
 }
 
-/// The state of the store.
+/// The state of the store. The search copies and hashes it at each step, so its maps are flat.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EtcdState {
     pub(super) revision: i64,

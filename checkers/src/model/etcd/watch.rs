@@ -4,9 +4,10 @@
 //! revisions must have made exactly those changes, and the revisions 2, 4 and 5 must have changed no key that begins
 //! with `a`.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use tribunal_histories::{SortedSet, Value};
+use tribunal_histories::Value;
 
 use super::requests::{Content, content, field, is_set, items, number, text};
 use super::store::{EtcdKey, EtcdState};
@@ -82,7 +83,7 @@ impl Watch {
         };
         let mut first = Some(number(request, "Revision")).filter(|revision| *revision > 0);
         let mut progress = 0;
-        let mut delivered = SortedSet::new();
+        let mut delivered = BTreeSet::new();
 
         for response in items(watch, "Responses") {
             let before = parsed.events.last().map(|event| event.revision);

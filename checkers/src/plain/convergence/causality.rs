@@ -4,12 +4,15 @@
 //! when writing it (Ahamad et al., *Causal memory*, 1995: program order and reads-from). If several changes wrote the
 //! same value, its author is unknown.
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
 use tribunal_histories::{Process, SortedMap, Value};
 
 use super::{ConvergenceOp, Op};
 
-/// The changes that are known: for each process, the position of the latest one.
+/// The changes that are known: for each process, the position of the latest one. Each operation has a copy
+/// of this vector clock, so it is a flat map.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Past(SortedMap<Process, usize>);
 
@@ -37,7 +40,7 @@ impl Past {
 
 /// For each operation, finds out what its process knew when it began. For a compare-and-set, this includes what it
 /// found.
-pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> SortedMap<usize, Past> {
+pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> BTreeMap<usize, Past> {
     let mut moments: Vec<(usize, &Op)> = Vec::new();
     for op in ops.clone() {
         moments.push((op.operation.invoked, op));
@@ -46,8 +49,8 @@ pub(super) fn pasts<'a>(ops: impl Iterator<Item = &'a Op> + Clone) -> SortedMap<
 
     moments.sort_by_key(|(position, _)| *position);
     let authors = authors(ops);
-    let mut known: SortedMap<Process, Past> = SortedMap::new();
-    let mut pasts: SortedMap<usize, Past> = SortedMap::new();
+    let mut known: BTreeMap<Process, Past> = BTreeMap::new();
+    let mut pasts: BTreeMap<usize, Past> = BTreeMap::new();
     for (position, op) in moments {
         let (process, invoked) = (op.operation.process, op.operation.invoked);
         // A compare-and-set knows what it found when it takes effect. A read knows its result only when it returns.

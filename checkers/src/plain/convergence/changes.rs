@@ -3,8 +3,10 @@
 //! A process never forgets what it knows. So of all visible changes of a process, it is enough to ask the last one
 //! whether it has overwritten another change.
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
-use tribunal_histories::{Process, SortedMap, Value};
+use tribunal_histories::{Process, Value};
 
 use super::causality::Past;
 use super::{Op, knew};
@@ -13,7 +15,7 @@ use super::{Op, knew};
 #[derive(Debug, Default)]
 pub(super) struct RegisterChanges<'a> {
     by_value: FxHashMap<&'a Value, Vec<&'a Op>>,
-    by_process: SortedMap<Process, Vec<&'a Op>>,
+    by_process: BTreeMap<Process, Vec<&'a Op>>,
 }
 
 impl<'a> RegisterChanges<'a> {
@@ -46,7 +48,7 @@ impl<'a> RegisterChanges<'a> {
         read: &Op,
         value: &Value,
         visible: &[&Op],
-        pasts: &SortedMap<usize, Past>,
+        pasts: &BTreeMap<usize, Past>,
     ) -> bool {
         let sources = self.by_value.get(value).into_iter().flatten();
         // Later changes are less likely to be overwritten, so they are tried first.

@@ -11,7 +11,7 @@ mod changes;
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
-use tribunal_histories::{History, Operation, Outcome, SortedMap, Value, ValueId};
+use tribunal_histories::{History, Operation, Outcome, Value, ValueId};
 
 use crate::entry::CheckerEntry;
 use crate::model::{Misfit, Shape, acknowledged};
@@ -178,7 +178,7 @@ fn op(
     }))
 }
 
-fn judge(is_counter: bool, key: &Value, ops: &[&Op], pasts: &SortedMap<usize, Past>) -> Verdict {
+fn judge(is_counter: bool, key: &Value, ops: &[&Op], pasts: &BTreeMap<usize, Past>) -> Verdict {
     let named = match (is_counter, key.is_nil()) {
         (true, true) => "the counter".to_owned(),
         (true, false) => format!("counter {key}"),
@@ -215,7 +215,7 @@ fn judge(is_counter: bool, key: &Value, ops: &[&Op], pasts: &SortedMap<usize, Pa
 }
 
 /// Describes acknowledged changes of a register that are lost, although nobody has knowingly overwritten them.
-fn lost(ops: &[&Op], finals: &[&Op], pasts: &SortedMap<usize, Past>) -> String {
+fn lost(ops: &[&Op], finals: &[&Op], pasts: &BTreeMap<usize, Past>) -> String {
     let Some(ConvergenceOp::Read(value)) = finals.first().map(|op| &op.what) else {
         return String::new();
     };
@@ -261,7 +261,7 @@ fn disagreement(named: &str, finals: &[&Op]) -> Option<Contradiction> {
 }
 
 /// Returns whether the author of a change knew of another change.
-fn knew(pasts: &SortedMap<usize, Past>, change: &Op, other: &Op) -> bool {
+fn knew(pasts: &BTreeMap<usize, Past>, change: &Op, other: &Op) -> bool {
     change.operation.invoked != other.operation.invoked
         && pasts
             .get(&change.operation.invoked)
@@ -273,7 +273,7 @@ fn wrong_final(
     named: &str,
     ops: &[&Op],
     finals: &[&Op],
-    pasts: &SortedMap<usize, Past>,
+    pasts: &BTreeMap<usize, Past>,
 ) -> Option<Contradiction> {
     let all = RegisterChanges::of(ops);
     finals.iter().find_map(|read| {

@@ -1,7 +1,9 @@
 //! The anomalies of logs, with Jepsen's names.
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
-use tribunal_histories::{Outcome, Process, SortedMap, Value};
+use tribunal_histories::{Outcome, Process, Value};
 
 use super::LogHistory;
 use super::reading::{KafkaOp, KafkaOpKind, SentMessage};
@@ -259,7 +261,7 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
     if logs.are_shared {
         return None;
     }
-    let mut last: SortedMap<Process, FxHashMap<&Value, (i64, &KafkaOp)>> = SortedMap::new();
+    let mut last: BTreeMap<Process, FxHashMap<&Value, (i64, &KafkaOp)>> = BTreeMap::new();
 
     for op in &logs.ops {
         let last = last.entry(op.process).or_default();
@@ -351,14 +353,14 @@ fn unseen(logs: &LogHistory) -> Option<LogAnomaly> {
 
     // For each log, the last poll that found nothing.
     let mut ends: FxHashMap<&Value, &KafkaOp> = FxHashMap::default();
-    let mut assigned: SortedMap<Process, &Vec<Value>> = SortedMap::new();
+    let mut assigned: BTreeMap<Process, &Vec<Value>> = BTreeMap::new();
     for op in logs.ops.iter().filter(|op| op.outcome == Outcome::Ok) {
         match &op.what {
             KafkaOpKind::Assigned { keys, .. } => drop(assigned.insert(op.process, keys)),
             KafkaOpKind::Exchanged(exchange) if exchange.polls && (!are_named || is_final(op)) => {
                 let asked = exchange.asked.as_ref();
                 let asked = asked.or_else(|| assigned.get(&op.process).copied());
-                let is_empty = |key: &&Value| exchange.found.get(key).is_none_or(Vec::is_empty);
+                let is_empty = |key: &&Value| exchange.found.get(*key).is_none_or(Vec::is_empty);
                 let empty = asked.into_iter().flatten().filter(is_empty);
                 ends.extend(empty.map(|key| (key, op)));
             }

@@ -10,7 +10,7 @@ mod reading;
 
 use std::collections::BTreeMap;
 
-use tribunal_histories::{History, Outcome, SortedMap, Value};
+use tribunal_histories::{History, Outcome, Value};
 
 use crate::entry::CheckerEntry;
 use crate::model::Shape;
@@ -54,7 +54,7 @@ struct LogHistory {
     /// All operations, sorted by invocation.
     ops: Vec<KafkaOp>,
     /// For each log and offset, the messages that are there, each with the index of the first operation that says so.
-    placed: SortedMap<Value, BTreeMap<i64, SortedMap<Value, usize>>>,
+    placed: BTreeMap<Value, BTreeMap<i64, BTreeMap<Value, usize>>>,
     /// For each log and message, the index of the operation that sent it.
     sent: BTreeMap<(Value, Value), usize>,
     /// For each log and message, the index of the first successful operation that received it.
@@ -69,7 +69,7 @@ impl LogHistory {
         let ops = operations.map(|operation| read(history, &operation));
         let mut logs = Self {
             ops: ops.collect::<Result<_, _>>()?,
-            placed: SortedMap::new(),
+            placed: BTreeMap::new(),
             sent: BTreeMap::new(),
             polled: BTreeMap::new(),
             are_shared: false,

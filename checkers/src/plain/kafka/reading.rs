@@ -4,7 +4,9 @@
 //! `[:poll]` as `[:poll {k [[offset v] …]}]`. A transaction may have several of both. `assign [k …]` and `subscribe [k
 //! …]` determine which logs a process polls from then on.
 
-use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, Value};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{History, Operation, Outcome, Process, Value};
 
 use crate::model::Misfit;
 use crate::plain::final_reads::is_marked;
@@ -57,7 +59,7 @@ pub(super) struct Exchange {
     /// True if it polled.
     pub(super) polls: bool,
     /// The messages that it received. Logs without new messages may be missing.
-    pub(super) found: SortedMap<Value, Messages>,
+    pub(super) found: BTreeMap<Value, Messages>,
     /// The polled logs, if the invocation names them.
     pub(super) asked: Option<Vec<Value>>,
     /// The logs that were reassigned in the meantime. Their messages may begin anywhere.

@@ -10,8 +10,9 @@
 //! violation.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
-use tribunal_histories::{SortedMap, Value};
+use tribunal_histories::Value;
 
 use super::seen::{NAME, Seen, order, refuted};
 use crate::verdict::Verdict;
@@ -74,7 +75,7 @@ impl Precedence {
 pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
     let place = of_key(key);
     let mut graph = Precedence::default();
-    let mut by_counter: SortedMap<Value, Vec<(Value, usize)>> = SortedMap::new();
+    let mut by_counter: BTreeMap<Value, Vec<(Value, usize)>> = BTreeMap::new();
     for one in &seen.answered {
         let node = graph.node();
         let Value::Map(counters) = &one.value else {

@@ -4,8 +4,9 @@
 //! time never has a smaller value.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
-use tribunal_histories::{Process, SortedMap, Value};
+use tribunal_histories::{Process, Value};
 
 use super::seen::{NAME, Observation, Seen, order, refuted};
 use crate::verdict::Verdict;
@@ -20,7 +21,7 @@ fn moment(one: &Observation) -> Option<(&Value, &Value)> {
 
 pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
     let place = of_key(key);
-    let mut last: SortedMap<Process, &Observation> = SortedMap::new();
+    let mut last: BTreeMap<Process, &Observation> = BTreeMap::new();
     for one in seen.answered.iter().filter(|one| one.function != "read-at") {
         let before = last.insert(one.operation.process, one);
         let (Some(before), Some((time, value))) = (before, moment(one)) else {

@@ -8,8 +8,10 @@
 //! a few sessions). A transaction that only reads is executed as soon as possible. This does not affect the others, so
 //! nothing else has to be tried there. If no order is found, there may still be one.
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashSet;
-use tribunal_histories::{Process, SortedMap};
+use tribunal_histories::Process;
 
 use super::Executor;
 use crate::transactions::graph::TxnId;
@@ -30,7 +32,7 @@ struct SessionProgress {
 
 impl SessionProgress {
     fn new(store: &CommittedStore) -> Self {
-        let mut sessions: SortedMap<Process, Vec<TxnId>> = SortedMap::new();
+        let mut sessions: BTreeMap<Process, Vec<TxnId>> = BTreeMap::new();
         for (txn, entry) in (0..).zip(&store.txns) {
             sessions.entry(entry.process).or_default().push(txn);
         }

@@ -20,8 +20,6 @@ mod line;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_histories::SortedMap;
-
 use crate::linearizability::monitors::Question;
 use crate::linearizability::monitors::priority_queue::{Free, by_moment};
 use crate::linearizability::record::{NEVER, OpRecord, OpRecords, RecordKind};
@@ -59,7 +57,7 @@ enum Delaying {
 }
 
 /// The moments at which elements of each value are there.
-type Presence = SortedMap<u32, Vec<(u32, u32)>>;
+type Presence = BTreeMap<u32, Vec<(u32, u32)>>;
 
 /// Returns the operations in a legal order, if one is found.
 pub(super) fn order(records: OpRecords<'_>, question: Question) -> Option<Vec<u32>> {
@@ -110,7 +108,7 @@ fn order_with(records: OpRecords<'_>, question: Question, delaying: Delaying) ->
             free: all(),
             placed: Vec::new(),
             puts: Vec::new(),
-            presence: SortedMap::new(),
+            presence: BTreeMap::new(),
             shortage: None,
             delaying,
             looked_left: &mut looked_left,
