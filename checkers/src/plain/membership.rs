@@ -330,9 +330,7 @@ fn wrong_about(
     };
     let asked = changes.joined.keys();
     let removed = changes.removed.iter().map(|(member, _)| member);
-    let mut members: Vec<_> = seen.members.keys().chain(asked).chain(removed).collect();
-    members.sort();
-    members.dedup();
+    let members: BTreeSet<_> = seen.members.keys().chain(asked).chain(removed).collect();
 
     let wrong = |member: &Value, headline: &str, because: String| WrongTable {
         headline: format!("{} {headline}", name(member)),

@@ -184,8 +184,7 @@ impl CounterHistory {
     fn in_the_end(&self, initial: i128) -> PossibleSums {
         let sure = initial + self.sum();
         let pending: Vec<_> = self.with_outcome(Outcome::Info).collect();
-        let mut each = BTreeSet::new();
-        each.insert(sure);
+        let mut each = BTreeSet::from([sure]);
         let mut are_all = true;
         for amount in &pending {
             let more: Vec<_> = each.iter().map(|sum| sum + amount).collect();

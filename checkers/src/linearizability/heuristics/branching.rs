@@ -8,8 +8,7 @@
 //! Each kind of object defines its own branches and how they pass a return: see [`likely`](super::likely) and
 //! [`sums`](super::sums). An order that is found is verified like any other. If none is found, the search is undecided.
 
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
@@ -94,8 +93,8 @@ pub(crate) fn complete<R: Round>(
     reads: Slots,
     width: usize,
 ) -> Vec<R::Branch> {
-    // The cost and the index of each branch that is still to be extended: the cheapest first, and of these the oldest.
-    let (mut open, mut waiting) = (BinaryHeap::new(), Vec::new());
+    // The branches that are still to be extended: the cheapest first, and of these the oldest.
+    let mut open = BTreeMap::new();
     let mut met = FxHashSet::default();
     let mut done: Vec<(u32, R::Branch)> = Vec::new();
     let mut next = branches;
@@ -105,8 +104,7 @@ pub(crate) fn complete<R: Round>(
             if met.insert(branch.key()) {
                 let cost = round.cost(&branch);
                 if *branch.placed() & returning == 0 {
-                    open.push(Reverse((cost, waiting.len())));
-                    waiting.push(Some(branch));
+                    open.insert((cost, met.len()), branch);
                 } else {
                     done.push((cost, branch));
                 }
@@ -117,7 +115,7 @@ pub(crate) fn complete<R: Round>(
         if looked > 20 * width || done.len() > 6 * width {
             break;
         }
-        let Some(branch) = open.pop().and_then(|Reverse((_, at))| waiting[at].take()) else {
+        let Some((_, branch)) = open.pop_first() else {
             break;
         };
         next = round.extend(&branch);
