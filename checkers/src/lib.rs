@@ -12,6 +12,8 @@ mod etcd;
 #[doc(hidden)]
 pub mod explore;
 mod first_reads;
+#[doc(hidden)]
+pub mod graph;
 mod isolation;
 mod linearizability;
 mod meanings;

@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 
+use crate::graph::cyclic_components;
+
 /// The index of a committed transaction.
 pub(super) type TxnId = u32;
 
@@ -146,73 +148,11 @@ impl<E: Directed> Graph<E> {
         (order.len() == self.len()).then_some(order)
     }
 
-    /// Returns the strongly connected components that contain a cycle, each with sorted nodes (Tarjan, 1972).
+    /// Returns the strongly connected components that contain a cycle, each with sorted nodes.
     pub(super) fn components(&self) -> Vec<Vec<u32>> {
-        const NEW: u32 = u32::MAX;
-        let mut index = vec![NEW; self.len()];
-        let mut low = vec![0_u32; self.len()];
-        let mut is_open = vec![false; self.len()];
-        let (mut open, mut found, mut next) = (Vec::new(), Vec::new(), 0);
-
-        // Tarjan's algorithm with an explicit stack, because a cycle may be as long as the history.
-        let mut path: Vec<(u32, usize)> = Vec::new();
-        for root in 0..u32::try_from(self.len()).unwrap_or(NEW) {
-            if index[root as usize] != NEW {
-                continue;
-            }
-            path.push((root, 0));
-            while let Some((node, at)) = path.last_mut() {
-                let node = *node;
-                let here = node as usize;
-                if *at == 0 && index[here] == NEW {
-                    index[here] = next;
-                    low[here] = next;
-                    next += 1;
-                    open.push(node);
-                    is_open[here] = true;
-                }
-
-                if let Some(edge) = self.from(node).get(*at) {
-                    *at += 1;
-                    let to = edge.ends().1 as usize;
-                    if index[to] == NEW {
-                        path.push((edge.ends().1, 0));
-                    } else if is_open[to] {
-                        low[here] = low[here].min(index[to]);
-                    }
-                    continue;
-                }
-
-                path.pop();
-                if let Some((parent, _)) = path.last() {
-                    let parent = *parent as usize;
-                    low[parent] = low[parent].min(low[here]);
-                }
-
-                // No edge leads from here to an earlier open node. So all nodes that were opened since then form a
-                // component.
-                if low[here] == index[here] {
-                    // Nearly every node is alone in its component, and needs no list.
-                    if open.last() == Some(&node)
-                        && self.from(node).iter().all(|edge| edge.ends().1 != node)
-                    {
-                        open.pop();
-                        is_open[here] = false;
-                        continue;
-                    }
-
-                    let begin = open.iter().rposition(|other| *other == node).unwrap_or(0);
-                    let mut members = open.split_off(begin);
-                    members
-                        .iter()
-                        .for_each(|member| is_open[*member as usize] = false);
-                    members.sort_unstable();
-                    found.push(members);
-                }
-            }
-        }
-        found.sort();
-        found
+        cyclic_components(self.len(), (0..).take(self.len()), |node| {
+            self.from(node).iter().map(|edge| edge.ends().1)
+        })
     }
 }
 

@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 
+use tribunal_checkers::graph::cyclic_components;
+
 /// A set of classes.
 pub(super) type Classes = u128;
 
@@ -32,35 +34,40 @@ pub(super) struct Lasso {
     pub(super) cycle: Vec<Edge>,
 }
 
-const UNSEEN: usize = usize::MAX;
+fn contains(component: &[u32], node: usize) -> bool {
+    component.binary_search(&(node as u32)).is_ok()
+}
+
+/// Returns whether a tour of a whole component is fair.
+fn is_fair(graph: &[Node], component: &[u32]) -> bool {
+    let mut unsatisfied = Classes::MAX;
+    for node in component.iter().map(|node| &graph[*node as usize]) {
+        unsatisfied &= node.enabled;
+        for edge in &node.edges {
+            if contains(component, edge.to) {
+                unsatisfied &= !edge.class;
+            }
+        }
+    }
+    unsatisfied == 0
+}
 
 /// Returns a lasso to the fair component with the lowest node, if node 0 leads to one.
 pub(super) fn fair_lasso(graph: &[Node]) -> Option<Lasso> {
-    let component = components(graph);
-    // For each component: whether it has a cycle, and the classes that no tour of it satisfies.
-    let mut tours = vec![(false, Classes::MAX); graph.len()];
-    for (node, own) in graph
+    let components = cyclic_components(graph.len(), [0], |node| {
+        graph[node as usize].edges.iter().map(|edge| edge.to as u32)
+    });
+    let component = components
         .iter()
-        .zip(&component)
-        .filter(|(_, own)| **own != UNSEEN)
-    {
-        let (has_cycle, unsatisfied) = &mut tours[*own];
-        *unsatisfied &= node.enabled;
-        for edge in node.edges.iter().filter(|edge| component[edge.to] == *own) {
-            *has_cycle = true;
-            *unsatisfied &= !edge.class;
-        }
-    }
-    let entry = component
-        .iter()
-        .position(|own| tours.get(*own) == Some(&(true, 0)))?;
+        .find(|component| is_fair(graph, component))?;
+    let entry = component[0] as usize;
 
     let stem = if entry == 0 {
         Vec::new()
     } else {
         path(graph, 0, &|_| true, &|edge| edge.to == entry)
     };
-    let is_inside = |node: usize| component[node] == component[entry];
+    let is_inside = |node: usize| contains(component, node);
     let satisfies = |edge: &Edge| edge.class | !graph[edge.to].enabled;
     let (mut cycle, mut at, mut unsatisfied) = (Vec::new(), entry, graph[entry].enabled);
     while unsatisfied != 0 || at != entry || cycle.is_empty() {
@@ -109,39 +116,6 @@ fn path(
         }
     }
     unreachable!("the goal is in a component that this node leads to")
-}
-
-/// Returns for each node a node that stands for its strongly connected component, or [`UNSEEN`] if node 0 does not lead
-/// to it (Tarjan's algorithm).
-fn components(graph: &[Node]) -> Vec<usize> {
-    let (mut order, mut lowest) = (vec![UNSEEN; graph.len()], vec![UNSEEN; graph.len()]);
-    let mut component = vec![UNSEEN; graph.len()];
-    let (mut open, mut seen) = (Vec::new(), 0);
-
-    // Each node on the current path, with the number of its edges that are done.
-    let mut calls = vec![(0, 0)];
-    while let Some((node, done)) = calls.pop() {
-        if order[node] == UNSEEN {
-            (order[node], lowest[node]) = (seen, seen);
-            seen += 1;
-            open.push(node);
-        }
-        match graph[node].edges.get(done) {
-            Some(edge) if order[edge.to] == UNSEEN => calls.extend([(node, done), (edge.to, 0)]),
-            Some(edge) => {
-                if component[edge.to] == UNSEEN {
-                    lowest[node] = lowest[node].min(lowest[edge.to]);
-                }
-                calls.push((node, done + 1));
-            }
-            None => {
-                while lowest[node] == order[node] && component[node] == UNSEEN {
-                    component[open.pop().expect("the node itself is open")] = node;
-                }
-            }
-        }
-    }
-    component
 }
 
 #[cfg(test)]
