@@ -7,6 +7,7 @@ use tribunal_histories::{Outcome, Process, Value};
 
 use super::LogHistory;
 use super::reading::{KafkaOp, KafkaOpKind, SentMessage};
+use crate::graph::find_cycle;
 
 /// Something that is wrong.
 #[derive(Clone, Debug)]
@@ -142,9 +143,8 @@ fn precommitted_read(logs: &LogHistory) -> Option<LogAnomaly> {
 
 /// Finds transactions that have received messages from each other in a cycle.
 fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
-    // For each operation, the ones that received its messages, and how many others it waits for.
+    // For each operation, the ones that received its messages.
     let mut readers: Vec<Vec<usize>> = vec![Vec::new(); logs.ops.len()];
-    let mut waits = vec![0_usize; logs.ops.len()];
     for (place, op) in logs
         .ops
         .iter()
@@ -161,38 +161,14 @@ fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
             let sender = logs.sent.get(&(key.clone(), message.clone()));
             if let Some(sender) = sender.filter(|sender| **sender != place) {
                 readers[*sender].push(place);
-                waits[place] += 1;
             }
         }
     }
 
-    let mut free: Vec<usize> = (0..logs.ops.len())
-        .filter(|place| waits[*place] == 0)
-        .collect();
-    while let Some(place) = free.pop() {
-        for reader in &readers[place] {
-            waits[*reader] -= 1;
-            if waits[*reader] == 0 {
-                free.push(*reader);
-            }
-        }
-    }
-
-    // An operation that waits for ever is in a cycle or depends on one. Going from sender to sender leads into the
-    // cycle.
-    let sender_of = |place: usize| {
-        (0..logs.ops.len()).find(|sender| waits[*sender] > 0 && readers[*sender].contains(&place))
-    };
-    let mut path = vec![waits.iter().position(|waits| *waits > 0)?];
-    let start = loop {
-        let sender = sender_of(*path.last()?)?;
-        if let Some(start) = path.iter().position(|place| *place == sender) {
-            break start;
-        }
-        path.push(sender);
-    };
-    let circle = &path[start..];
-    let processes: Vec<_> = circle
+    // Each transaction is listed before the one that it polled from.
+    let mut cycle = find_cycle(&readers)?;
+    cycle.reverse();
+    let processes: Vec<_> = cycle
         .iter()
         .map(|place| logs.ops[*place].process.to_string())
         .collect();
@@ -203,7 +179,7 @@ fn circular(logs: &LogHistory) -> Option<LogAnomaly> {
         ),
         because: "A message becomes visible when its transaction commits, so none of them can have committed first".to_owned(),
         key: Value::Nil,
-        operations: circle.iter().map(|place| logs.ops[*place].invoked).collect(),
+        operations: cycle.iter().map(|place| logs.ops[*place].invoked).collect(),
     })
 }
 

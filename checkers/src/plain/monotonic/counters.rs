@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use tribunal_histories::Value;
 
 use super::seen::{NAME, Seen, order, refuted};
+use crate::graph::find_cycle;
 use crate::verdict::Verdict;
 use crate::wording::{all, of_key};
 
@@ -33,42 +34,6 @@ impl Precedence {
 
     fn link(&mut self, from: usize, to: usize) {
         self.after[from].push(to);
-    }
-
-    /// Finds a cycle, if there is one.
-    fn circle(&self) -> Option<Vec<usize>> {
-        let mut waits = vec![0_usize; self.after.len()];
-        for node in self.after.iter().flatten() {
-            waits[*node] += 1;
-        }
-        let mut free: Vec<usize> = (0..waits.len()).filter(|node| waits[*node] == 0).collect();
-        while let Some(node) = free.pop() {
-            for next in &self.after[node] {
-                waits[*next] -= 1;
-                if waits[*next] == 0 {
-                    free.push(*next);
-                }
-            }
-        }
-
-        // A node that still waits is in a cycle or depends on one. Going backwards leads into the cycle.
-        let mut before = vec![usize::MAX; waits.len()];
-        for node in (0..waits.len()).filter(|node| waits[*node] > 0) {
-            for next in &self.after[node] {
-                before[*next] = node;
-            }
-        }
-        let mut place = vec![usize::MAX; waits.len()];
-        let mut path = Vec::new();
-        let mut node = waits.iter().position(|waits| *waits > 0)?;
-        while place[node] == usize::MAX {
-            place[node] = path.len();
-            path.push(node);
-            node = before[node];
-        }
-        let mut circle = path.split_off(place[node]);
-        circle.reverse();
-        Some(circle)
     }
 }
 
@@ -107,8 +72,8 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
     }
     in_real_time(seen, &mut graph);
 
-    if let Some(circle) = graph.circle() {
-        let mut answers: Vec<_> = { circle.into_iter() }
+    if let Some(cycle) = find_cycle(&graph.after) {
+        let mut answers: Vec<_> = { cycle.into_iter() }
             .filter_map(|node| seen.answered.get(node))
             .collect();
         answers.dedup_by_key(|one| one.operation.invoked);
