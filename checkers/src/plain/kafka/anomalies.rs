@@ -1,6 +1,6 @@
 //! The anomalies of logs, with Jepsen's names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 use tribunal_histories::{Outcome, Process, Value};
@@ -222,7 +222,7 @@ fn inside_a_poll(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
     logs.ops.iter().find_map(|op| {
         let exchange = op.exchange()?;
         let kept = exchange.found.iter();
-        let mut kept = kept.filter(|(key, _)| !exchange.rebalanced.contains(key));
+        let mut kept = kept.filter(|(key, _)| !exchange.rebalanced.contains(*key));
         kept.find_map(|(key, messages)| {
             messages.windows(2).find_map(|pair| {
                 let step = (pair[0].0, pair[1].0);
@@ -266,7 +266,7 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
             KafkaOpKind::Assigned {
                 keys, begins_anew, ..
             } if op.outcome != Outcome::Fail => {
-                last.retain(|key, _| !begins_anew && keys.contains(key));
+                last.retain(|key, _| !begins_anew && keys.contains(*key));
             }
             _ => {}
         }
@@ -276,11 +276,12 @@ fn between_polls(logs: &LogHistory, skips: bool) -> Option<LogAnomaly> {
 
 /// Finds messages that a log has in another order than a process sent them, within one operation or in two.
 fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
-    let mut last: FxHashMap<(Process, &Value), (i64, &Value, &KafkaOp)> = FxHashMap::default();
+    let mut last: BTreeMap<Process, BTreeMap<&Value, (i64, &Value, &KafkaOp)>> = BTreeMap::new();
     for op in logs.ops.iter().filter(|op| op.outcome != Outcome::Fail) {
+        let last = last.entry(op.process).or_default();
         if let KafkaOpKind::Assigned { keys, .. } = &op.what {
             // A process that loses a log and gets it again starts anew.
-            last.retain(|(process, key), _| *process != op.process || keys.contains(key));
+            last.retain(|key, _| keys.contains(*key));
         }
         for SentMessage {
             key,
@@ -294,7 +295,7 @@ fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
             let Some(offset) = offset.as_ref().filter(|_| op.is_committed) else {
                 continue;
             };
-            let before = last.insert((op.process, key), (*offset, message, op));
+            let before = last.insert(key, (*offset, message, op));
             let Some((before, earlier, first)) = before else {
                 continue;
             };
@@ -329,7 +330,7 @@ fn unseen(logs: &LogHistory) -> Option<LogAnomaly> {
 
     // For each log, the last poll that found nothing.
     let mut ends: FxHashMap<&Value, &KafkaOp> = FxHashMap::default();
-    let mut assigned: BTreeMap<Process, &Vec<Value>> = BTreeMap::new();
+    let mut assigned: BTreeMap<Process, &BTreeSet<Value>> = BTreeMap::new();
     for op in logs.ops.iter().filter(|op| op.outcome == Outcome::Ok) {
         match &op.what {
             KafkaOpKind::Assigned { keys, .. } => drop(assigned.insert(op.process, keys)),

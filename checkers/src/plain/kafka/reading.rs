@@ -4,7 +4,7 @@
 //! `[:poll]` as `[:poll {k [[offset v] …]}]`. A transaction may have several of both. `assign [k …]` and `subscribe [k
 //! …]` determine which logs a process polls from then on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_histories::{History, Operation, Outcome, Process, Value};
 
@@ -41,7 +41,7 @@ pub(super) enum KafkaOpKind {
     Exchanged(Exchange),
     /// Chose which logs the process polls from now on.
     Assigned {
-        keys: Vec<Value>,
+        keys: BTreeSet<Value>,
         /// True if other members of the group may get them instead.
         is_shared: bool,
         /// True if polls start with the first message of each log.
@@ -61,9 +61,9 @@ pub(super) struct Exchange {
     /// The messages that it received. Logs without new messages may be missing.
     pub(super) found: BTreeMap<Value, Messages>,
     /// The polled logs, if the invocation names them.
-    pub(super) asked: Option<Vec<Value>>,
+    pub(super) asked: Option<BTreeSet<Value>>,
     /// The logs that were reassigned in the meantime. Their messages may begin anywhere.
-    pub(super) rebalanced: Vec<Value>,
+    pub(super) rebalanced: BTreeSet<Value>,
     /// True if it is one of the final polls.
     pub(super) is_final: bool,
 }
@@ -152,13 +152,13 @@ pub(super) fn read(history: &History, operation: &Operation) -> Result<KafkaOp, 
 }
 
 /// Returns the logs that were reassigned during an operation.
-fn rebalanced(history: &History, operation: &Operation) -> Vec<Value> {
+fn rebalanced(history: &History, operation: &Operation) -> BTreeSet<Value> {
     let returned = operation.returned.unwrap_or(operation.invoked);
     let log = history.other_field(returned, REBALANCE_LOG);
     let events = log.as_ref().and_then(Value::as_items).unwrap_or_default();
     let keys_of = |event: &Value| {
         let Value::Map(fields) = event else {
-            return Vec::new();
+            return BTreeSet::new();
         };
         let mut fields = fields.iter();
         let found = fields.find(|(name, _)| name.as_name() == Some("keys"));
@@ -236,9 +236,14 @@ fn messages(found: &Value) -> Option<Vec<(Value, Messages)>> {
 }
 
 /// Returns the logs that a list or a map names.
-fn keys(value: &Value) -> Vec<Value> {
+fn keys(value: &Value) -> BTreeSet<Value> {
     match value {
         Value::Map(entries) => entries.iter().map(|(key, _)| key.clone()).collect(),
-        other => other.as_items().unwrap_or_default().to_vec(),
+        other => other
+            .as_items()
+            .unwrap_or_default()
+            .iter()
+            .cloned()
+            .collect(),
     }
 }

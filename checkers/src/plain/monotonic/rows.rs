@@ -4,6 +4,7 @@
 //! missing, and no failed one may be there.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use tribunal_histories::Value;
 
@@ -47,7 +48,8 @@ pub(super) fn judge(key: &Value, seen: &Seen) -> Verdict {
         return refuted(key, vec![at], headline, because);
     }
 
-    let has = |value: &Value| rows.iter().any(|(_, other)| other == value);
+    let values: BTreeSet<_> = rows.iter().map(|(_, value)| value).collect();
+    let has = |value: &Value| values.contains(value);
     let began_before = |one: &&super::Observation| one.operation.returned < Some(at);
     let added = { seen.answered.iter() }
         .filter(|one| one.function == "add")
