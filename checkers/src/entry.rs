@@ -1,10 +1,7 @@
 //! A checker of histories, as the registry lists it.
 
-#[cfg(feature = "full")]
-use tribunal_histories::ProcessReuse;
-use tribunal_histories::{Additions, History};
+use tribunal_histories::{Additions, History, ProcessReuse};
 
-#[cfg(feature = "full")]
 use crate::linearizability::follow::Follow;
 use crate::meanings::Meanings;
 use crate::model::Shape;
@@ -12,7 +9,6 @@ use crate::model::any::AnyModel;
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::verdict::{Answer, Verdict};
 
-#[cfg(feature = "full")]
 pub(crate) type NewFollower =
     fn(&CheckRequest, ProcessReuse) -> Result<Box<dyn Follow>, CheckError>;
 
@@ -46,7 +42,6 @@ pub struct CheckerEntry {
     pub(crate) check: Check,
     /// Finds only the answer, if that is faster than a verdict.
     pub(crate) answer: Option<FindAnswer>,
-    #[cfg(feature = "full")]
     pub(crate) follow: Option<NewFollower>,
     pub(crate) meanings: Option<CountMeanings>,
     pub(crate) model: Option<MakeObject>,
@@ -75,7 +70,6 @@ impl CheckerEntry {
             is_linearizability: false,
             check,
             answer: None,
-            #[cfg(feature = "full")]
             follow: None,
             meanings: None,
             model: None,

@@ -7,7 +7,6 @@
 pub mod check;
 mod compat;
 mod entry;
-#[cfg(feature = "full")]
 mod etcd;
 #[doc(hidden)]
 pub mod explore;
@@ -53,7 +52,6 @@ pub use verdict::{
     Answer, Core, Counterexample, Evidence, Judgement, Method, PartitionOrder, Statistics, Verdict,
     guarded,
 };
-#[cfg(feature = "full")]
 #[doc(hidden)]
 pub use {
     check::follower,

@@ -47,7 +47,6 @@ pub mod sorted;
 pub mod stats;
 #[doc(hidden)]
 pub mod symmetry;
-#[cfg(feature = "synthetic")]
 #[doc(hidden)]
 pub mod synthetic;
 #[doc(hidden)]
@@ -101,7 +100,6 @@ pub use sorted::{SortedMap, SortedSet};
 pub use stats::{OutcomeCounts, Statistics};
 #[doc(hidden)]
 pub use symmetry::{ByNode, Renaming, Unordered, fingerprint};
-#[cfg(feature = "synthetic")]
 #[doc(hidden)]
 pub use synthetic::{Invalid, Synthesis, SyntheticModel};
 #[doc(inline)]

@@ -20,7 +20,6 @@ pub type Draw = Box<dyn Fn(&Setup, &str, &[Step]) -> Option<String> + Send + Syn
 ///
 /// # Errors
 /// Fails if the protocol does not have an operation, or if a step of [`Budget::begin`] is not possible.
-#[inline] // so that the caller compiles the server, which need not be optimised
 pub fn serve(
     question: SearchConfig,
     address: std::net::SocketAddr,

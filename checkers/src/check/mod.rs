@@ -2,11 +2,8 @@
 
 mod registry;
 
-#[cfg(feature = "full")]
-use tribunal_histories::ProcessReuse;
-use tribunal_histories::{History, Outcome};
+use tribunal_histories::{History, Outcome, ProcessReuse};
 
-#[cfg(feature = "full")]
 use crate::linearizability::follow::Follow;
 use crate::linearizability::{self, Describe, describe};
 use crate::model::Model;
@@ -23,7 +20,6 @@ pub use registry::registry;
 ///
 /// # Errors
 /// If there is no such checker, if it can only judge complete histories, or if the initial value does not fit.
-#[cfg(feature = "full")]
 #[doc(hidden)]
 pub fn follower(
     request: &CheckRequest,

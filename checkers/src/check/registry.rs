@@ -3,26 +3,25 @@
 use tribunal_histories::{Format, History, Value};
 
 use crate::entry::{CheckerEntry, REGISTERED};
+use crate::etcd;
 use crate::linearizability;
+use crate::linearizability::follow::Follower;
 use crate::linearizability::{judge_drained, model_of};
 use crate::meanings;
 use crate::model::any::AnyModel;
 use crate::model::{
-    Bank, CasRegister, Consensus, Deque, FencedLock, FifoQueue, Kv, LinearizableCounter,
-    LinearizableSet, ListAppend, Log, Model, MultiRegister, Multiset, Mutex, PowerSet,
-    PriorityQueue, ReentrantLock, Register, Semaphore, Stack, UnorderedQueue, VersionedRegister,
+    Bank, CasRegister, Consensus, Deque, FencedLock, FifoQueue, InformedEtcd, Kv,
+    LinearizableCounter, LinearizableSet, ListAppend, Log, Model, MultiRegister, Multiset, Mutex,
+    PowerSet, PriorityQueue, ReentrantLock, Register, Semaphore, Stack, UnorderedQueue,
+    VersionedRegister,
 };
 use crate::plain::{
-    bank, convergence, counter, echo, long_fork, membership, pn_counter, set_full, total_order,
-    total_queue, unique_ids,
+    bank, causal_reverse, convergence, counter, echo, g2, kafka, long_fork, membership, monotonic,
+    pn_counter, set, set_full, total_order, total_queue, unique_ids,
 };
-#[cfg(feature = "full")]
-use crate::plain::{causal_reverse, g2, kafka, monotonic, set};
 use crate::request::{CheckError, CheckRequest, Stop};
 use crate::transactions;
 use crate::verdict::{Answer, Verdict};
-#[cfg(feature = "full")]
-use crate::{etcd, linearizability::follow::Follower, model::InformedEtcd};
 
 impl CheckerEntry {
     /// Finds the checker with this name or alias.
@@ -105,7 +104,6 @@ impl CheckerEntry {
             answer: Some(|history, request, stop| {
                 linearizability::answer(&model_of::<M>(request)?, history, request, stop)
             }),
-            #[cfg(feature = "full")]
             follow: Some(|request, process_reuse| {
                 Ok(Box::new(Follower::of::<M>(request, process_reuse)?))
             }),
@@ -138,7 +136,6 @@ impl CheckRequest {
 
 /// The checkers that judge a state which the system only has to reach in time.
 const EVENTUAL: &[&str] = &[
-    #[cfg(feature = "full")]
     kafka::NAME,
     membership::NAME,
     pn_counter::NAME,
@@ -185,11 +182,9 @@ static REGISTRY: &[CheckerEntry] = &[
     CheckerEntry {
         check: bank::check_linearizable,
         answer: None,
-        #[cfg(feature = "full")]
         follow: None,
         ..CheckerEntry::linearizable::<Bank>()
     },
-    #[cfg(feature = "full")]
     CheckerEntry {
         check: etcd::check,
         answer: None,
@@ -198,7 +193,6 @@ static REGISTRY: &[CheckerEntry] = &[
         ..CheckerEntry::linearizable::<InformedEtcd>().reading(etcd::FIELDS)
     },
     bank::ENTRY,
-    #[cfg(feature = "full")]
     set::ENTRY,
     counter::ENTRY,
     convergence::ENTRY,
@@ -209,14 +203,10 @@ static REGISTRY: &[CheckerEntry] = &[
     unique_ids::ENTRY,
     echo::ENTRY,
     long_fork::ENTRY,
-    #[cfg(feature = "full")]
     causal_reverse::ENTRY,
-    #[cfg(feature = "full")]
     monotonic::ENTRY,
-    #[cfg(feature = "full")]
     g2::ENTRY,
     total_queue::ENTRY,
-    #[cfg(feature = "full")]
     kafka::ENTRY,
     transactions::OVER_LISTS,
     transactions::OVER_REGISTERS,

@@ -13,7 +13,6 @@ pub mod cross_check;
 mod drained;
 mod evidence;
 mod exact;
-#[cfg(feature = "full")]
 pub(crate) mod follow;
 mod heuristics;
 mod methods;

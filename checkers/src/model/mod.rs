@@ -15,7 +15,6 @@ mod consensus;
 mod container;
 mod counter;
 mod deque;
-#[cfg(feature = "full")]
 mod etcd;
 mod fenced_lock;
 mod fifo_queue;
@@ -62,9 +61,7 @@ pub use counter::LinearizableCounter;
 #[doc(hidden)]
 pub use deque::{Deque, DequeOp, End};
 #[doc(hidden)]
-#[cfg(feature = "full")]
 pub use etcd::Etcd;
-#[cfg(feature = "full")]
 pub(crate) use etcd::{EtcdOp, EtcdState, InformedEtcd, Watch, Witnesses};
 #[doc(hidden)]
 pub use fenced_lock::{Fence, FencedLock, FencedLockOp};

@@ -9,22 +9,17 @@
 
 pub(crate) mod bank;
 pub(crate) mod by_key;
-#[cfg(feature = "full")]
 pub(crate) mod causal_reverse;
 pub(crate) mod convergence;
 pub(crate) mod counter;
 pub(crate) mod echo;
 pub(crate) mod final_reads;
-#[cfg(feature = "full")]
 pub(crate) mod g2;
-#[cfg(feature = "full")]
 pub(crate) mod kafka;
 pub(crate) mod long_fork;
 pub(crate) mod membership;
-#[cfg(feature = "full")]
 pub(crate) mod monotonic;
 pub(crate) mod pn_counter;
-#[cfg(feature = "full")]
 pub(crate) mod set;
 pub(crate) mod set_full;
 pub(crate) mod total_order;

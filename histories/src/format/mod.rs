@@ -203,10 +203,6 @@ pub fn read_history(
     read_erased(&mut input, format, options)
 }
 
-/// An inline function is compiled by the crates that call it, so a program that reads no histories does not compile the
-/// readers. The feature `readers` compiles them here instead, with this crate's optimisations.
-#[cfg_attr(not(feature = "readers"), inline)]
-#[cfg_attr(feature = "readers", inline(never))]
 fn read_erased(
     input: &mut dyn BufRead,
     format: Option<Format>,

@@ -80,13 +80,11 @@ impl Automaton {
     }
 
     /// Returns whether an operation never changes the state.
-    #[cfg(feature = "full")]
     pub(crate) fn observes_only(&self, op: &AnyOp) -> bool {
         self.model.observes_only(op)
     }
 
     /// Returns whether an operation is possible in every state and always leads to the same one.
-    #[cfg(feature = "full")]
     pub(crate) fn overwrites(&self, op: &AnyOp) -> bool {
         matches!(self.model.compact_op(op), CompactOp::Write(_))
     }
@@ -191,7 +189,6 @@ impl Automaton {
     }
 
     /// Forgets all classes except the live ones, which get new numbers.
-    #[cfg(feature = "full")]
     pub(crate) fn forget_classes<'s>(&mut self, live: impl Iterator<Item = &'s mut Class>) {
         let before = std::mem::take(&mut self.ops);
         self.rows = Vec::new();
