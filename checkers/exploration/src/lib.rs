@@ -59,6 +59,7 @@ mod recovery;
 mod runner;
 mod search;
 mod seen;
+mod shard;
 mod state;
 mod trace_bounds;
 mod walks;
@@ -77,13 +78,12 @@ pub use fair::{LOOP_BEGINS, loop_of};
 pub use found::{Cut, Found, SearchPath};
 #[doc(hidden)]
 pub use identity::this_build;
-pub use options::{
-    Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, ShardSummary, Storage,
-};
+pub use options::{Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, Storage};
 #[doc(hidden)]
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
 #[doc(hidden)]
 pub use search::{NOT_LIVE, WRONG_HISTORY};
+pub use shard::ShardSummary;
 pub use trace_bounds::{MessageScope, TraceBounds};
 pub use tribunal_checkers::explore::Progress;
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::begin::QuestionError;
+use super::shard::ShardSummary;
 
 /// Further options of a search. The default changes nothing.
 #[derive(Clone, Debug, Default)]
@@ -98,55 +99,6 @@ pub struct SearchDetails {
     pub reordered_writes: Option<usize>,
     /// True if clients' histories were checked, but none had a verdict.
     pub are_histories_undecided: bool,
-}
-
-/// The facts that are needed to merge the shards of a search.
-#[derive(Clone, Debug, Default, Serialize, serde::Deserialize)]
-#[non_exhaustive]
-pub struct ShardSummary {
-    /// Equal for shards that have divided the same search in the same way.
-    pub search: u64,
-    /// The number of distinct states of this shard.
-    pub states: u64,
-    /// The lowest hashes of these states, in order. Those of all shards give an estimate of their union.
-    pub sample: Vec<u64>,
-    /// True if some property or history was tested.
-    pub has_judged: bool,
-    /// The operations that were answered in no state.
-    pub silent: Vec<String>,
-    /// The codes of the properties that were exercised. Shards of earlier releases do not have them.
-    pub tested: Option<Vec<String>>,
-}
-
-impl ShardSummary {
-    /// The size of a sample. Estimates have a standard error of 1 / √4096, which is 1.6 %.
-    pub(super) const SAMPLE: usize = 4_096;
-
-    /// Adds another shard. States that both have visited count twice in [`states`](Self::states).
-    pub fn merge(&mut self, other: &Self) {
-        self.states += other.states;
-        self.sample.extend(&other.sample);
-        self.sample.sort_unstable();
-        self.sample.dedup();
-        self.sample.truncate(Self::SAMPLE);
-        self.has_judged |= other.has_judged;
-        if let Some((own, other)) = self.tested.as_mut().zip(other.tested.as_ref()) {
-            own.retain(|id| !other.contains(id));
-            own.extend_from_slice(other);
-        }
-        self.silent
-            .retain(|operation| other.silent.contains(operation));
-    }
-
-    /// Estimates the number of distinct states: the more there are, the lower are the lowest hashes.
-    pub fn distinct(&self) -> u64 {
-        match self.sample.get(Self::SAMPLE - 1) {
-            Some(highest) => ((u64::MAX / (*highest).max(1))
-                .saturating_mul(Self::SAMPLE as u64 - 1))
-            .min(self.states),
-            None => self.sample.len() as u64,
-        }
-    }
 }
 
 /// An error that prevents a search with options from starting.

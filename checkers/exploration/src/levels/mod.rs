@@ -38,9 +38,10 @@ use tribunal_histories::fingerprint;
 use super::Progress;
 use super::found::{Cut, Found, found};
 use super::identity::this_build;
-use super::options::{Engine, SearchDetails, SearchError, SearchOptions, ShardSummary};
+use super::options::{Engine, SearchDetails, SearchError, SearchOptions};
 use super::runner::SearchAction;
 use super::search::Search;
+use super::shard::{FormatVersion, ShardSummary};
 use super::state::SearchState;
 use store::{Identity, Link, Store};
 use visitor::Visitor;
@@ -170,6 +171,7 @@ pub(super) fn search(
         },
         resumed_from,
         shard: options.shard.map(|shard| ShardSummary {
+            version: FormatVersion::default(),
             search: fingerprint(&(&queue.identity[1..], shard.count)),
             states: found.progress.distinct as u64,
             sample,
