@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Checks that the library still has everything that the last release exported.
+"""Checks that the library still has everything that its releases have promised.
 
 usage: ci/release/api.py [--write] [--json FOLDER]
 
-The API is a set of facts, read from rustdoc's JSON. api.txt has those of the last release:
+The API is a set of facts, read from rustdoc's JSON. api.txt has the promised ones:
 
     struct tribunal_histories::Digest
     field tribunal_histories::Digest.0: u64
@@ -13,6 +13,9 @@ The check fails if one of them no longer holds. Hidden and deprecated items coun
 aliases are followed across crates, and a type keeps its released name in signatures, so an item may move or be
 renamed as long as its old paths lead to it. (cargo-semver-checks reports an item that moved to another crate as
 missing.) Not covered: the `columnar` feature, types without a public path, and the auto traits of hidden types.
+
+At a release, --write adds the facts about documented items: those that a public crate exports without `doc(hidden)`.
+It never removes a promise, and writes nothing if the check fails.
 """
 
 import argparse
@@ -20,7 +23,7 @@ import json
 import os
 import subprocess
 import sys
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,6 +31,16 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 LISTING = Path(__file__).with_name("api.txt")
+# The other crates are internal. Their items count as documented only where one of these re-exports them.
+PUBLIC_CRATES = (
+    "tribunal",
+    "tribunal_checkers",
+    "tribunal_exploration",
+    "tribunal_histories",
+    "tribunal_properties",
+    "tribunal_protocols",
+)
+RUSTDOC_FLAGS = "--cfg madsim --cap-lints allow -Z unstable-options --output-format json --document-hidden-items"
 TYPES = ("struct", "enum", "union", "trait", "type_alias")
 # Traits that the compiler implements and that stable code cannot name.
 UNSTABLE_TRAITS = ("Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin")
@@ -57,8 +70,7 @@ class Item:
 
     @property
     def is_documented(self) -> bool:
-        hidden = any("doc(hidden)" in str(attr) for attr in self.json["attrs"])
-        return not hidden and not self.json["deprecation"]
+        return not any("doc(hidden)" in str(attr) for attr in self.json["attrs"])
 
     @property
     def is_exhaustive(self) -> bool:
@@ -76,7 +88,7 @@ def crate_name(crate: Json) -> str:
 class Library:
     """The crates of the workspace, and every public path of each of their items."""
 
-    def __init__(self, folder: Path, released_names: set[str]) -> None:
+    def __init__(self, folder: Path, released: set[str]) -> None:
         files = sorted(folder.glob("tribunal*.json"))
         self.crates: list[Json] = [json.loads(file.read_text()) for file in files]
         self.definitions: dict[tuple[str, ...], Item] = {}
@@ -90,14 +102,23 @@ class Library:
 
         self.paths: dict[Item, list[str]] = defaultdict(list)
         self.foreign: dict[str, str] = {}
-        self.documented: set[Item] = set()
+        self.documented: set[tuple[Item | None, str]] = set()
         for crate in self.crates:
-            self.walk(crate["items"][crate["root"]], crate_name(crate), True, ())
+            self.walk(crate["items"][crate["root"]], crate_name(crate), crate_name(crate) in PUBLIC_CRATES, ())
+
+        released_names = {subject(fact) for fact in released if fact.split(" ")[0] in (*TYPES, "type")}
 
         def rank(path: str) -> tuple[bool, int, str]:
             return path not in released_names, path.count("::"), path
 
-        self.names = {item: min(paths, key=rank) for item, paths in self.paths.items()}
+        # Internal types get no entry. Signatures name them without a path, so they are free to move.
+        self.names: dict[Item, str] = {}
+        for item, paths in self.paths.items():
+            if promised := [path for path in paths if path in released_names or (item, path) in self.documented]:
+                self.names[item] = min(promised, key=rank)
+
+    def is_documented(self, item: Item) -> bool:
+        return any((item, path) in self.documented for path in self.paths.get(item, []))
 
     def resolve(self, crate: Json, id: int | None) -> Item | None:
         """Finds the definition of an id, if it is in the workspace."""
@@ -124,7 +145,7 @@ class Library:
         item = self.renamed(item)
         self.paths[item].append(path)
         if documented:
-            self.documented.add(item)
+            self.documented.add((item, path))
         if item.kind == "module":
             self.walk_members(item, path, documented, parents)
 
@@ -144,6 +165,8 @@ class Library:
             shown = documented and member.is_documented
             if target is None:
                 self.foreign[f"{path}::{use['name']}"] = foreign_name(member.crate, use["id"])
+                if shown:
+                    self.documented.add((None, f"{path}::{use['name']}"))
             elif use["is_glob"]:
                 self.walk_members(target, path, shown, parents)
             else:
@@ -161,16 +184,23 @@ def foreign_name(crate: Json, id: int | None) -> str:
 class Printer:
     """Writes the types and signatures of one crate."""
 
-    def __init__(self, library: Library, crate: Json) -> None:
+    def __init__(self, library: Library, crate: Json, with_hidden: bool = True) -> None:
         self.library = library
         self.crate = crate
+        self.with_hidden = with_hidden
         self.self_type = "Self"
+        self.wrote_hidden_type = False
+
+    def includes(self, member: Item) -> bool:
+        return self.with_hidden or member.is_documented
 
     def path(self, path: Json) -> str:
         item = self.library.resolve(self.crate, path["id"])
         item = item and self.library.renamed(item)
         if item and item.kind == "type_alias" and not item.inner["generics"]["params"]:
             return Printer(self.library, item.crate).type(item.inner["type"])
+        if item and not self.library.is_documented(item):
+            self.wrote_hidden_type = True
         name = self.library.names.get(item) if item else None
         name, arguments = name or foreign_name(self.crate, path["id"]), self.arguments(path["args"])
         if name == "anyhow::Result":  # an alias, which rustdoc does not expand
@@ -260,6 +290,8 @@ class Printer:
 
     def facts(self, item: Item, name: str) -> Iterator[str]:
         """Lists what code that uses an item may rely on."""
+        if not self.includes(item):
+            return
         inner = item.inner
         match item.kind:
             case "function":
@@ -280,7 +312,7 @@ class Printer:
             case "enum":
                 yield f"enum {name}{self.generics(inner['generics'])}"
                 variants = item.children(inner["variants"])
-                if item.is_exhaustive:
+                if item.is_exhaustive and all(map(self.includes, variants)):
                     yield f"exhaustive {name}: {', '.join(sorted(variant.name for variant in variants))}"
                 for variant in variants:
                     yield from self.facts(variant, f"{name}::{variant.name}")
@@ -301,10 +333,10 @@ class Printer:
             fields, has_private = item.children(layout), None in layout
         else:
             fields, has_private = item.children(layout["fields"]), layout["has_stripped_fields"]
-        for field in fields:
+        for field in filter(self.includes, fields):
             yield f"field {name}.{field.name}: {self.type(field.inner)}"
         # Users may write a literal, or a pattern without `..`, so one more field breaks them.
-        if item.is_exhaustive and not has_private:
+        if item.is_exhaustive and not has_private and all(map(self.includes, fields)):
             yield f"literal {name} {{{', '.join(sorted(field.name for field in fields))}}}"
 
     def trait(self, item: Item, name: str) -> Iterator[str]:
@@ -324,24 +356,29 @@ def public_members(block: Item) -> list[Item]:
     return [member for member in members if member.json["visibility"] == "public"]
 
 
-def impl_facts(library: Library, block: Item) -> Iterator[str]:
+def impl_facts(library: Library, block: Item, with_hidden: bool) -> Iterator[str]:
     def is_private(path: Json) -> bool:
         summary = block.crate["paths"].get(str(path["id"]))
         item = library.resolve(block.crate, path["id"])
         return (not summary or summary["path"][0].startswith("tribunal")) and item not in library.names
 
-    inner, printer = block.inner, Printer(library, block.crate)
+    inner, printer = block.inner, Printer(library, block.crate, with_hidden)
     trait, target = inner["trait"], inner["for"].get("resolved_path")
     if inner["is_negative"] or any(path and is_private(path) for path in (trait, target)):
         return
+    if inner["blanket_impl"] and not library.resolve(block.crate, trait["id"]):
+        return
+
     printer.self_type = printer.type(inner["for"])
+    name = printer.path(trait) if trait else None
+    if not with_hidden and (printer.wrote_hidden_type or not block.is_documented):
+        return
+
     if not trait:
         for member in public_members(block):
             yield from printer.facts(member, f"{printer.self_type}::{member.name}")
-    elif not inner["blanket_impl"] or library.resolve(block.crate, trait["id"]):
-        name = printer.path(trait)
-        if name not in UNSTABLE_TRAITS:
-            yield f"impl {printer.self_type}: {name}"
+    elif name not in UNSTABLE_TRAITS:
+        yield f"impl {printer.self_type}: {name}"
 
 
 def assumed_impls(item: Item, name: str) -> list[str]:
@@ -355,35 +392,31 @@ def assumed_impls(item: Item, name: str) -> list[str]:
     return [f"impl {name}{arguments}: {trait}" for trait in AUTO_TRAITS]
 
 
-def facts_of(library: Library) -> set[str]:
-    facts = {f"use {path} = {target}" for path, target in library.foreign.items()}
-    for item, name in library.names.items():
-        facts.update(assumed_impls(item, name))
-        for path in library.paths[item]:
+def facts_of(library: Library, *, with_hidden: bool) -> set[str]:
+    """Lists the facts about everything that is exported, or only about the documented items of the public crates."""
+    facts = set()
+    for path, target in library.foreign.items():
+        if with_hidden or (None, path) in library.documented:
+            facts.add(f"use {path} = {target}")
+
+    for item, paths in library.paths.items():
+        printer = Printer(library, item.crate, with_hidden)
+        for path in paths:
+            if not with_hidden and (item, path) not in library.documented:
+                continue
             # Only the identity of a type matters. A function or a constant may be replaced by an equal one.
-            if item.kind in TYPES and path != name:
+            name = library.names.get(item, path) if item.kind in TYPES else path
+            facts.update(printer.facts(item, name))
+            if path != name:
                 facts.add(f"use {path} = {name}")
-            else:
-                facts.update(Printer(library, item.crate).facts(item, path))
+            if with_hidden:
+                facts.update(assumed_impls(item, name))
+
     for crate in library.crates:
         for item in crate["items"].values():
             if item.kind == "impl":
-                facts.update(impl_facts(library, item))
+                facts.update(impl_facts(library, item, with_hidden))
     return facts
-
-
-def documented_items(library: Library) -> Counter[str]:
-    """Counts types, traits, functions, methods, constants and macros, in the crate that defines them."""
-    counts: Counter[str] = Counter()
-    for item in library.documented:
-        members = item.children(item.inner["items"]) if item.kind == "trait" else []
-        if item.kind in ("struct", "enum"):
-            for block in item.children(item.inner["impls"]):
-                if not block.inner["trait"] and block.is_documented:
-                    members += public_members(block)
-        if item.kind not in ("module", "variant"):
-            counts[crate_name(item.crate)] += 1 + sum(member.is_documented for member in members)
-    return counts
 
 
 def subject(fact: str) -> str:
@@ -392,7 +425,7 @@ def subject(fact: str) -> str:
     return path.split("(")[0].split("<")[0].rstrip(":")
 
 
-def write_listing(facts: set[str]) -> None:
+def write_listing(listing: Path, facts: set[str]) -> None:
     lines, traits = [], defaultdict(list)
     for fact in sorted(facts):
         if fact.startswith("impl "):
@@ -401,12 +434,12 @@ def write_listing(facts: set[str]) -> None:
         else:
             lines.append(fact)
     lines += [f"{head}: {' | '.join(names)}" for head, names in traits.items()]
-    LISTING.write_text("".join(f"{line}\n" for line in sorted(lines, key=lambda line: (subject(line), line))))
+    listing.write_text("".join(f"{line}\n" for line in sorted(lines, key=lambda line: (subject(line), line))))
 
 
-def read_listing() -> set[str]:
+def read_listing(listing: Path) -> set[str]:
     facts: set[str] = set()
-    for line in LISTING.read_text().splitlines():
+    for line in listing.read_text().splitlines():
         if line.startswith("impl "):
             head, traits = line.split(": ", 1)
             facts.update(f"{head}: {trait}" for trait in traits.split(" | "))
@@ -445,34 +478,31 @@ def run_rustdoc() -> Path:
 
     # JSON output is unstable. If cargo itself saw RUSTC_BOOTSTRAP, it would compile the dependencies again.
     wrapper = folder.with_name("rustdoc-json")
-    flags = "--cfg madsim --cap-lints allow -Z unstable-options --output-format json --document-hidden-items"
-    wrapper.write_text(f'#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc {flags} "$@"\n')
+    wrapper.write_text(f'#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc {RUSTDOC_FLAGS} "$@"\n')
     wrapper.chmod(0o755)
     command = ["cargo", "doc", "--quiet", "--workspace", "--exclude", "tribunal-test-needs", "--lib", "--no-deps"]
     subprocess.run(command, cwd=ROOT, env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
     return folder
 
 
+def check(listing: Path, folder: Path, *, write: bool) -> list[str]:
+    """Returns the broken promises. If there are none, `write` adds the documented API to the listing."""
+    released = read_listing(listing)
+    library = Library(folder, released)
+    found = breaks(released, facts_of(library, with_hidden=True))
+    if write and not found:
+        write_listing(listing, released | facts_of(library, with_hidden=False))
+    return found
+
+
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Checks the public API against that of the last release.")
-    parser.add_argument("--write", action="store_true", help="record the current API as released")
+    parser = argparse.ArgumentParser(description="Checks the public API against the promises of its releases.")
+    parser.add_argument("--write", action="store_true", help="add the documented API to the promises")
     parser.add_argument("--json", type=Path, metavar="FOLDER", help="read rustdoc's JSON from this folder")
     args = parser.parse_args()
 
-    released = set() if args.write else read_listing()
-    names = {subject(fact) for fact in released if fact.split(" ")[0] in (*TYPES, "type")}
-    library = Library(args.json or run_rustdoc(), names)
-    current = facts_of(library)
-
-    counts = documented_items(library)
-    for crate, count in [*sorted(counts.items()), ("documented public items", counts.total())]:
-        print(f"{count:5}  {crate}")
-
-    if args.write:
-        write_listing(current)
-        return 0
-    found = breaks(released, current)
-    print(*found, f"{len(found)} of {len(released)} facts about the released API no longer hold", sep="\n")
+    found = check(LISTING, args.json or run_rustdoc(), write=args.write)
+    print(*found, f"{len(found)} facts about the released API no longer hold", sep="\n")
     return 1 if found else 0
 
 
