@@ -8,7 +8,6 @@ pub mod check;
 mod compat;
 mod entry;
 mod etcd;
-#[doc(hidden)]
 pub mod explore;
 mod first_reads;
 #[doc(hidden)]
@@ -25,22 +24,17 @@ mod turns;
 pub mod verdict;
 mod wording;
 
-#[doc(hidden)]
-pub use check::states_along;
 pub use check::{
     CheckError, CheckRequest, CheckerEntry, Limits, assert_linearizable, check_by, check_history,
-    check_with, registry,
+    check_with, follower, registry, states_along,
 };
-#[doc(hidden)]
 #[expect(deprecated, reason = "released paths keep working")]
 pub use compat::with_turn;
-
-#[doc(hidden)]
 pub use first_reads::with_first_reads;
 #[cfg(feature = "cross-check")]
 #[doc(hidden)]
 pub use linearizability::cross_check;
-#[doc(hidden)]
+pub use linearizability::follow::{Follow, FollowError, Follower, Violation};
 pub use meanings::Meanings;
 pub use model::{FailedCas, NilRead, Semantics};
 pub use spec::{Recorder, Spec};
@@ -51,9 +45,4 @@ pub use turns::{DecidingOption, deciding_option};
 pub use verdict::{
     Answer, Core, Counterexample, Evidence, Judgement, Method, PartitionOrder, Statistics, Verdict,
     guarded,
-};
-#[doc(hidden)]
-pub use {
-    check::follower,
-    linearizability::follow::{Follow, FollowError, Follower, Violation},
 };

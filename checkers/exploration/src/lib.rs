@@ -71,7 +71,6 @@ use config::search_of;
 #[doc(hidden)]
 pub use deep::{DeepState, Neighbourhood, Surroundings};
 #[cfg(feature = "stateright")]
-#[doc(hidden)]
 pub use explorer::{Draw, serve};
 #[doc(hidden)]
 pub use fair::{LOOP_BEGINS, loop_of};
@@ -79,9 +78,7 @@ pub use found::{Cut, Found, SearchPath};
 #[doc(hidden)]
 pub use identity::this_build;
 pub use options::{Engine, Fairness, SearchDetails, SearchError, SearchOptions, Shard, Storage};
-#[doc(hidden)]
 pub use recovery::{PATIENCES, Recovery, SETTLED, ending, recovery};
-#[doc(hidden)]
 pub use search::{NOT_LIVE, WRONG_HISTORY};
 pub use shard::ShardSummary;
 pub use trace_bounds::{MessageScope, TraceBounds};

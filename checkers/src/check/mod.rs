@@ -20,7 +20,6 @@ pub use registry::registry;
 ///
 /// # Errors
 /// If there is no such checker, if it can only judge complete histories, or if the initial value does not fit.
-#[doc(hidden)]
 pub fn follower(
     request: &CheckRequest,
     process_reuse: ProcessReuse,
@@ -51,7 +50,6 @@ pub fn check_history(
 
 /// Returns the state of an object after each wanted operation of an order, as text. The order has operations on one
 /// key, by the positions of their invocations. Returns nothing if the checker has no model.
-#[doc(hidden)]
 pub fn states_along(
     history: &History,
     request: &CheckRequest,

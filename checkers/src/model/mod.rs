@@ -45,64 +45,36 @@ use std::hash::Hash;
 
 use tribunal_histories::{History, Operation, Process, Value};
 
-#[doc(hidden)]
 pub use bank::{Accounts, Bank};
-#[doc(hidden)]
 pub use calls::{Call, Calls};
-#[doc(hidden)]
 pub use cas_register::CasRegister;
 pub use compact_op::{CompactOp, GrowingSetOp, ObjectKind, OpKind, RegistersOp, SumOp};
-#[doc(hidden)]
 pub use consensus::Consensus;
-#[doc(hidden)]
 pub use container::ContainerOp;
-#[doc(hidden)]
 pub use counter::LinearizableCounter;
-#[doc(hidden)]
 pub use deque::{Deque, DequeOp, End};
-#[doc(hidden)]
 pub use etcd::Etcd;
 pub(crate) use etcd::{EtcdOp, EtcdState, InformedEtcd, Watch, Witnesses};
-#[doc(hidden)]
 pub use fenced_lock::{Fence, FencedLock, FencedLockOp};
-#[doc(hidden)]
 pub use fifo_queue::FifoQueue;
-#[doc(hidden)]
 pub use kv::Kv;
-#[doc(hidden)]
 pub use list_append::ListAppend;
-#[doc(hidden)]
 pub use log::{Entries, Log, LogOp};
-#[doc(hidden)]
 pub use multi_register::MultiRegister;
-#[doc(hidden)]
 pub use multiset::{Multiset, MultisetOp};
-#[doc(hidden)]
 pub use mutex::Mutex;
 pub use nondeterministic::{NondeterministicModel, Possible, PowerSet};
-#[doc(hidden)]
 pub use priority_queue::PriorityQueue;
-#[doc(hidden)]
 pub use reentrant_lock::{Owner, ReentrantLock, ReentrantLockOp};
-#[doc(hidden)]
 pub use register::Register;
-#[doc(hidden)]
 pub use semaphore::{Semaphore, SemaphoreOp};
-#[doc(hidden)]
 pub use set::LinearizableSet;
-#[doc(hidden)]
 pub use shared_list::SharedList;
-#[doc(hidden)]
 pub use shared_map::{SharedBag, SharedMap, SharedSet};
-#[doc(hidden)]
 pub use shared_queue::SharedQueue;
-#[doc(hidden)]
 pub use snapshot::Snapshot;
-#[doc(hidden)]
 pub use stack::Stack;
-#[doc(hidden)]
 pub use unordered_queue::UnorderedQueue;
-#[doc(hidden)]
 pub use versioned_register::{VersionedOp, VersionedRegister};
 
 pub(crate) use acknowledged::acknowledged;
@@ -110,7 +82,6 @@ pub(crate) use bank::{
     Banking, OPENING_BALANCE, OPERATIONS as BANK_OPERATIONS, Opening, banking, missing_balance,
 };
 pub(crate) use counter::{Change, OPERATIONS as COUNTER_OPERATIONS, change, first};
-#[doc(hidden)]
 pub use counter::{ReportedSum, Tally};
 
 /// What a read of nil means.

@@ -19,32 +19,23 @@
 //! and a line in its table.
 
 mod columns;
-#[doc(hidden)]
 pub mod dbcop;
-#[doc(hidden)]
 pub mod decode;
 mod decorated;
-#[doc(hidden)]
 pub mod edn;
 mod error;
 mod guess;
-#[doc(hidden)]
 pub mod jepsen_json;
-#[doc(hidden)]
 pub mod jepsen_log;
-#[doc(hidden)]
 pub mod jsonl;
 mod limits;
 mod names;
-#[doc(hidden)]
 pub mod operations;
 mod origin;
 #[cfg(feature = "columnar")]
-#[doc(hidden)]
 pub mod parquet;
 mod scan;
 mod source;
-#[doc(hidden)]
 pub mod transactions;
 mod write;
 
@@ -119,7 +110,6 @@ fn unmarked(event: EventRecord) -> EventRecord {
 }
 
 /// A history that is still being written.
-#[doc(hidden)]
 pub struct Growing<'a> {
     /// The text, without what a terminal added.
     pub text: Box<dyn BufRead + 'a>,
@@ -133,7 +123,6 @@ pub struct Growing<'a> {
 ///
 /// # Errors
 /// When nothing can be read, or what has come tells no format.
-#[doc(hidden)]
 pub fn open_growing<'a>(
     input: impl BufRead + 'a,
     format: Option<Format>,
