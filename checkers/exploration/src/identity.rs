@@ -23,7 +23,8 @@ pub fn this_build() -> Result<Digest, SearchError> {
     if let Some(digest) = DIGEST.get() {
         return Ok(*digest);
     }
-    let digest = digest_of_executable().map_err(SearchError::Executable)?;
+    let digest =
+        digest_of_executable().map_err(|error| SearchError::Executable(error.to_string()))?;
     Ok(*DIGEST.get_or_init(|| digest))
 }
 

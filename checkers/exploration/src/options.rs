@@ -118,5 +118,5 @@ pub enum SearchError {
     },
     /// The running executable cannot be read.
     #[error("cannot read this executable, to which checkpoints and shards are tied: {0}")]
-    Executable(std::io::Error),
+    Executable(String),
 }
