@@ -33,6 +33,8 @@ pub mod rule;
 mod sort;
 pub mod sorted;
 pub mod stats;
+#[doc(hidden)]
+pub mod stored;
 pub mod symmetry;
 pub mod synthetic;
 pub mod times;

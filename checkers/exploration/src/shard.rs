@@ -1,48 +1,15 @@
 //! The result of one shard of a divided search, as stored in `shard.json` and in the shard files of a campaign.
 
 use serde::{Deserialize, Serialize};
-
-/// The latest format version. It increases when a field is removed or changes its meaning.
-const VERSION: u32 = 1;
-
-/// A format version that this build can read.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-#[serde(try_from = "u32")]
-pub(super) struct FormatVersion(u32);
-
-impl FormatVersion {
-    /// Returns the version of a file that states none.
-    fn unstated() -> Self {
-        Self(1)
-    }
-}
-
-impl Default for FormatVersion {
-    fn default() -> Self {
-        Self(VERSION)
-    }
-}
-
-impl TryFrom<u32> for FormatVersion {
-    type Error = String;
-
-    fn try_from(version: u32) -> Result<Self, String> {
-        if version > VERSION {
-            return Err(format!(
-                "the shard has format version {version}, but this build reads versions up to {VERSION}; upgrade tribunal"
-            ));
-        }
-        Ok(Self(version))
-    }
-}
+use tribunal_histories::stored::Version;
 
 /// The facts that are needed to merge the shards of a search.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ShardSummary {
     /// Written first, so that a newer file is refused before its other fields are parsed.
-    #[serde(default = "FormatVersion::unstated")]
-    pub(super) version: FormatVersion,
+    #[serde(default)]
+    pub(super) version: Version<1>,
     /// Equal for shards that have divided the same search in the same way.
     pub search: u64,
     /// The number of distinct states of this shard.
@@ -93,10 +60,10 @@ mod tests {
     use super::ShardSummary;
 
     #[test]
-    fn a_file_without_a_version_is_version_1() {
+    fn a_file_without_a_version_is_read() {
         let old = r#"{"search":7,"states":2,"sample":[3,5],"has_judged":true,"silent":[]}"#;
         let summary: ShardSummary = serde_json::from_str(old).unwrap();
-        assert_eq!((summary.version.0, summary.distinct()), (1, 2));
+        assert_eq!(summary.distinct(), 2);
     }
 
     #[test]

@@ -34,6 +34,7 @@ use std::time::Instant;
 
 use rustc_hash::FxHashSet;
 use tribunal_histories::fingerprint;
+use tribunal_histories::stored::Version;
 
 use super::Progress;
 use super::found::{Cut, Found, found};
@@ -41,7 +42,7 @@ use super::identity::this_build;
 use super::options::{Engine, SearchDetails, SearchError, SearchOptions};
 use super::runner::SearchAction;
 use super::search::Search;
-use super::shard::{FormatVersion, ShardSummary};
+use super::shard::ShardSummary;
 use super::state::SearchState;
 use store::{Identity, Link, Store};
 use visitor::Visitor;
@@ -171,7 +172,7 @@ pub(super) fn search(
         },
         resumed_from,
         shard: options.shard.map(|shard| ShardSummary {
-            version: FormatVersion::default(),
+            version: Version,
             search: fingerprint(&(&queue.identity[1..], shard.count)),
             states: found.progress.distinct as u64,
             sample,
