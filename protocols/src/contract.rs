@@ -28,7 +28,6 @@ use tribunal_histories::{InputView, LogView, MessageView, NodeId, NodeSet, Value
 use crate::bugs::Bugs;
 use crate::disk::Disk;
 use crate::host::Surroundings;
-use crate::json;
 use crate::rules::Rules;
 
 /// The bounds of messages, timers, requests, responses and disks: they are compared, hashed, and stored as JSON.
@@ -212,12 +211,12 @@ pub fn with_fields<'a, C: Serialize + DeserializeOwned>(
     config: &C,
     fields: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> Result<C, serde_json::Error> {
-    let mut json = json::to_value(config)?;
+    let mut json = serde_json::to_value(config)?;
     for (name, value) in fields {
         json[name] = serde_json::from_str(value)
             .unwrap_or_else(|_| serde_json::Value::String(value.to_owned()));
     }
-    json::from_value(&json)
+    serde_json::from_value(json)
 }
 
 /// How a history records a request.

@@ -51,7 +51,6 @@ pub mod explored;
 pub mod gossip;
 #[doc(hidden)]
 pub mod host;
-mod json;
 mod listed;
 #[cfg(feature = "protocols")]
 #[doc(hidden)]

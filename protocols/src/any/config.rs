@@ -11,7 +11,6 @@ use serde_json::Value;
 
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, with_fields};
-use crate::json;
 
 /// The configuration of a cluster of any protocol; see [`Configuration`]. Clones share it.
 #[derive(Clone)]
@@ -55,7 +54,7 @@ impl<C: Erasable> ErasedConfig for C {
     }
 
     fn json(&self) -> serde_json::Result<Value> {
-        json::to_value(self)
+        serde_json::to_value(self)
     }
 }
 

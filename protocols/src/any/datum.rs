@@ -11,7 +11,6 @@ use serde::{Serialize, Serializer};
 use tribunal_histories::{DigestHasher, fingerprint};
 
 use crate::contract::Datum;
-use crate::json;
 
 /// A message, request, response or timer of any protocol. It compares, hashes and prints like the value in it. Clones
 /// share the value.
@@ -53,7 +52,7 @@ impl<T: Datum + fmt::Display> ErasedDatum for T {
     }
 
     fn json(&self) -> serde_json::Result<serde_json::Value> {
-        json::to_value(self)
+        serde_json::to_value(self)
     }
 }
 

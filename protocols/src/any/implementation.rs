@@ -12,7 +12,6 @@ use super::node::Hosted;
 use super::{AnyConfig, AnyDatum, AnyNode};
 use crate::contract::{ClientId, Configuration, Datum, Durable, Recorded, Reply};
 use crate::explored::{Explored, Names, SearchPreset};
-use crate::json;
 
 /// Which of a protocol's types a JSON value has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -188,7 +187,7 @@ impl<N: Explored> Implementation for Of<N> {
     }
 
     fn read_config(&self, json: Json) -> serde_json::Result<AnyConfig> {
-        json::from_value::<N::Config>(&json).map(AnyConfig::new)
+        serde_json::from_value::<N::Config>(json).map(AnyConfig::new)
     }
 
     fn node(
@@ -197,14 +196,17 @@ impl<N: Explored> Implementation for Of<N> {
         config: &AnyConfig,
         disk: Option<&Json>,
     ) -> serde_json::Result<Box<dyn AnyNode>> {
-        let disk = disk.map(json::from_value::<N::Durable>).transpose()?;
+        let disk = disk
+            .cloned()
+            .map(serde_json::from_value::<N::Durable>)
+            .transpose()?;
         let config = config.get().expect("a configuration of this protocol");
         let node = Hosted::<N>::new(me, config, disk.unwrap_or_default());
         Ok(Box::new(node))
     }
 
     fn disk(&self, words: &str) -> Option<Json> {
-        json::to_value(&N::disk(words)?).ok()
+        serde_json::to_value(N::disk(words)?).ok()
     }
 
     fn request(&self, text: &str) -> Option<AnyDatum> {
@@ -266,5 +268,5 @@ impl<N: Explored> Implementation for Of<N> {
 }
 
 fn read<T: Datum + fmt::Display>(json: Json) -> serde_json::Result<AnyDatum> {
-    json::from_value::<T>(&json).map(AnyDatum::new)
+    serde_json::from_value::<T>(json).map(AnyDatum::new)
 }

@@ -15,7 +15,6 @@ use crate::contract::{Durable, Effect, Input, TimerRange};
 use crate::disk::{CrashLoss, Disk};
 use crate::explored::Explored;
 use crate::host::{Host, Surroundings};
-use crate::json;
 
 /// An input of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -348,8 +347,7 @@ impl<N: Explored> AnyNode for Hosted<N> {
     }
 
     fn recover(&mut self, write: &[u8]) -> bool {
-        let write = serde_json::from_slice(write).and_then(|write| json::from_value(&write));
-        let Ok(write) = write else {
+        let Ok(write) = serde_json::from_slice(write) else {
             return false;
         };
         let mut durable = self.disk.synced().clone();
@@ -359,7 +357,7 @@ impl<N: Explored> AnyNode for Hosted<N> {
     }
 
     fn durable(&self) -> serde_json::Result<Value> {
-        json::to_value(self.disk.synced())
+        serde_json::to_value(self.disk.synced())
     }
 
     fn settled(&self, quiet: bool) -> Option<Box<dyn AnyNode>> {
