@@ -10,6 +10,7 @@
 //! iterates no hash map. [`Compared`] does the same for an actor that derives `Clone`, `Eq` and `Hash`: it is faster, and
 //! an exhaustive search recognises equal states.
 
+mod clients;
 mod comparable;
 #[doc(hidden)]
 pub mod interface;
@@ -33,9 +34,9 @@ use tribunal_histories::Logs;
 
 use crate::contract::{ClientId, Datum, TimerRange};
 use crate::draw::{Domain, Draw, Probability};
-use crate::host::Surroundings;
 use crate::state_machine::{Command, Output};
-use interface::Returned;
+use crate::surroundings::Surroundings;
+use clients::Returned;
 use work::{Asked, Effect};
 
 pub use comparable::Compared;

@@ -27,8 +27,8 @@ use tribunal_histories::{InputView, LogView, MessageView, NodeId, NodeSet, Value
 
 use crate::bugs::Bugs;
 use crate::disk::Disk;
-use crate::host::Surroundings;
 use crate::rules::Rules;
+use crate::surroundings::Surroundings;
 
 /// The bounds of messages, timers, requests, responses and disks: they are compared, hashed, and stored as JSON.
 pub trait Datum:

@@ -3,7 +3,7 @@
 //! Each protocol has a file `explored.rs`. Tests check what it claims: a reduced search must give the same verdict as
 //! the full one, with and without planted bugs.
 
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 /// The former name of [`SearchPreset`].
 #[deprecated(note = "renamed to `SearchPreset`")]

@@ -73,7 +73,9 @@ pub mod registry;
 pub mod rules;
 #[doc(hidden)]
 pub mod scenario;
+mod staged;
 pub mod state_machine;
+mod surroundings;
 pub mod transaction;
 #[cfg(feature = "protocols")]
 #[doc(hidden)]
@@ -96,7 +98,6 @@ pub use contract::{ClientId, Context, Datum, Durable, Effect, Input, Node, Reply
 pub use disk::{CrashLoss, Disk};
 #[doc(hidden)]
 pub use host::Host;
-#[doc(inline)]
-pub use scenario::Staged;
+pub use staged::Staged;
 #[doc(hidden)]
 pub use world::World;

@@ -286,8 +286,9 @@ mod tests {
     use crate::bugs::Bugs;
     use crate::contract::Configuration;
     use crate::disk::Disk;
-    use crate::host::{Host, Surroundings};
+    use crate::host::Host;
     use crate::paxos::{Config, Message, Paxos, PaxosBug, Request, Timer};
+    use crate::surroundings::Surroundings;
 
     const N1: NodeId = NodeId(0);
 

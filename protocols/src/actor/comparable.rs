@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use super::interface::{Commands, Interface};
+use super::clients::{Commands, Interface};
 use super::node::{ActorNode, ActorState};
 use super::work::{Asked, Place};
 use super::{Actor, Panicked};

@@ -12,12 +12,12 @@ use std::hash::Hash;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{MessageView, NodeId, View};
 
-use super::interface::{ActorConfig, Interface};
+use super::clients::{ActorConfig, Interface};
 use super::work::{Asked, Effect, Place};
 use super::{Actor, ActorEffect, Panicked};
 use crate::contract::{self, Configuration, Datum, Durable, Input, Node, Reply};
 use crate::explored::Explored;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 /// A value that prints as its [`Debug`] text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

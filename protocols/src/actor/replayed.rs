@@ -9,12 +9,12 @@ use std::sync::Arc;
 
 use tribunal_histories::NodeId;
 
-use super::interface::{Commands, Interface};
+use super::clients::{Commands, Interface};
 use super::node::{ActorNode, ActorState};
 use super::work::{Asked, Effect, Place};
 use super::{Actor, ActorEffect, Panicked};
 use crate::contract::Input;
-use crate::host::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// A node of any actor. Two are equal if they started from the same disk and handled the same events.
 pub type Recalled<A> = ActorNode<Replayed<A>>;

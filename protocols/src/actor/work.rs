@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use tribunal_histories::NodeId;
 
-use super::interface::{Interface, Returned};
+use super::clients::{Interface, Returned};
 use super::node::{ActorNode, ActorState};
 use super::{Actor, ActorEffect, Context, Event, Panicked, caught};
 use crate::contract::{ClientId, Input};
-use crate::host::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// The effects that an actor asks for, in order.
 pub(super) type Asked<A> = Vec<Effect<A>>;

@@ -14,7 +14,8 @@ use crate::cluster::{Address, Body, Packet};
 use crate::contract::{Durable, Effect, Input, TimerRange};
 use crate::disk::{CrashLoss, Disk};
 use crate::explored::Explored;
-use crate::host::{Host, Surroundings};
+use crate::host::Host;
+use crate::surroundings::Surroundings;
 
 /// An input of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

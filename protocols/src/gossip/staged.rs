@@ -6,7 +6,7 @@ use super::Gossip;
 use super::disk::{HardState, Write};
 use super::table::{Cell, Record, Stamp};
 use crate::contract::Durable;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 use crate::state_machine::Key;
 
 impl Staged for Gossip {

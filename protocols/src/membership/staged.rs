@@ -4,7 +4,7 @@ use super::Roster;
 use super::state::Membership;
 use super::table::{Life, Write};
 use crate::contract::Durable;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 impl Staged for Membership {
     const MODEL: &'static str = "membership";

@@ -3,7 +3,7 @@
 use super::MultiPaxos;
 use super::stable::{Ballot, Proposal, Slot, Stable, Write};
 use crate::contract::Durable;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 impl Staged for MultiPaxos {
     const MODEL: &'static str = "kv";

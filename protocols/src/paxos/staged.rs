@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use super::Paxos;
 use super::disk::HardState;
 use super::state::ProposerPhase;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 impl Staged for Paxos {
     const MODEL: &'static str = "consensus";

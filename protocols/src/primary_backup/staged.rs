@@ -3,7 +3,7 @@
 use super::PrimaryBackup;
 use super::log::{Entry, Store, ViewNumber, Write};
 use crate::contract::Durable;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 impl Staged for PrimaryBackup {
     const MODEL: &'static str = "kv";

@@ -4,7 +4,7 @@
 use super::Raft;
 use super::log::{Entry, HardState, Payload, Term, Write};
 use crate::contract::Durable;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 impl Staged for Raft {
     const MODEL: &'static str = "kv";

@@ -4,7 +4,7 @@ use tribunal_histories::TransactionId;
 
 use super::ledger::Ledger;
 use super::{Account, TwoPhaseCommit};
-use crate::scenario::Staged;
+use crate::staged::Staged;
 
 impl Staged for TwoPhaseCommit {
     const MODEL: &'static str = "linearizable-bank";

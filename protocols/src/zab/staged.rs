@@ -8,7 +8,7 @@ use tribunal_histories::{Phase, Zxid};
 use super::history::{HardState, Transaction, Write};
 use super::{ServerPhase, Zab};
 use crate::contract::Durable;
-use crate::scenario::Staged;
+use crate::staged::Staged;
 use crate::state_machine::{Action, Command, Key};
 
 /// The client of the transactions that are on a disk from the beginning. No client of a scenario has this number.
