@@ -1,19 +1,22 @@
-//! Step rules: what a node must and must not do with one input.
+//! Step rules: checks of one step that need a node's private state.
 //!
-//! A rule is the precondition or postcondition of an action in a protocol's specification. It is checked at the step
-//! where it applies, so a mistake shows long before it loses data. For example, a follower of epoch 3 gets a commit of
-//! epoch 2:
+//! For example, the election timer of a Raft follower fires:
 //!
-//! 1. Before the step, [`Node::rules`] sees the old epoch and calls [`Rules::ignore`].
-//! 2. The node takes the step.
-//! 3. The rule holds if the node's state is unchanged, and it has neither written nor touched a timer.
+//! 1. Before the step, [`Node::rules`] calls [`Rules::keep_timers`].
+//! 2. The node takes the step, and becomes a candidate.
+//! 3. A candidate needs its election timer, so the rule is broken unless the step has armed it again.
 //!
-//! Unlike a property, a rule sees the node's private state and the messages that still wait for the disk, but remembers
-//! nothing of earlier steps. The property `step-rules` reports the results. Rules are off while a planted bug is on, so
-//! that its stored traces keep the violation that they name.
+//! A rule must hold for every correct implementation, and must not compute the step a second time. Prefer a property
+//! if the node's view is enough, and an assertion for a detail of the implementation.
+//!
+//! The property `step-rules` reports broken rules. Rules are off while a planted bug is on, so that its stored traces
+//! keep the violation that they name.
 //!
 //! A protocol in another crate must list `step_rules::INFO` among its properties, or its rules have no effect. If
 //! it serves `local-read`, it needs a rule for that, because a search does not judge such reads otherwise.
+
+#[cfg(test)]
+pub(crate) mod testing;
 
 use std::fmt;
 
@@ -30,9 +33,6 @@ pub type NeededTimers<N> =
 
 type Condition<N> = Box<dyn FnOnce(&Outcome<'_, N>) -> bool>;
 type Write<N> = <<N as Node>::Durable as Durable>::Write;
-
-/// Room for the rules of most steps. Growing the list would take a tenth of a simulation's time.
-const RULES_PER_STEP: usize = 24;
 
 /// The rules that apply to one step, each with its statement.
 pub struct Rules<N: Node>(Vec<(&'static str, Condition<N>)>);
@@ -57,9 +57,6 @@ impl<N: Node> Rules<N> {
         statement: &'static str,
         condition: impl FnOnce(&Outcome<'_, N>) -> bool + 'static,
     ) {
-        if self.0.is_empty() {
-            self.0.reserve(RULES_PER_STEP);
-        }
         self.0.push((statement, Box::new(condition)));
     }
 
@@ -242,7 +239,13 @@ impl<N: Node> Outcome<'_, N> {
 
     /// Returns whether the step has given any response to an operation.
     pub fn has_answered(&self, operation: Operation) -> bool {
-        self.replies().any(|(other, _)| other == operation)
+        self.replies_to(operation).next().is_some()
+    }
+
+    /// Returns the responses of the step to one operation.
+    pub(crate) fn replies_to(&self, operation: Operation) -> impl Iterator<Item = &N::Response> {
+        self.replies()
+            .filter_map(move |(other, response)| (other == operation).then_some(response))
     }
 
     /// Returns whether the step has armed this timer.
@@ -357,16 +360,14 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_promise_that_counts_breaks_a_rule_before_it_completes_a_quorum() {
-        let kept = Some(RuleCheck::Kept);
-        let broken = Some(RuleCheck::Broken(
-            "a promise counts only for the ballot that asked for it",
-        ));
+    fn a_discarded_message_must_not_change_the_node() {
+        let last_check =
+            |config| checks(&config, |node, _, _, rules| rules.discard(node, "stale"))[2];
 
-        assert_eq!(checks(&Config::of(3), Paxos::rules), [kept; 3]);
+        assert_eq!(last_check(Config::of(3)), Some(RuleCheck::Kept));
         assert_eq!(
-            checks(&counting_stale_promises(), Paxos::rules),
-            [kept, kept, broken]
+            last_check(counting_stale_promises()),
+            Some(RuleCheck::Broken("stale"))
         );
     }
 

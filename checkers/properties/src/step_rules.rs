@@ -6,13 +6,13 @@ use crate::{Memoryless, PropertyInfo, StepContext, Violation};
 
 /// The rules need a node's private state, so they are in the `rules` module of each protocol, and its host checks them.
 ///
-/// For example, a candidate counts a promise that answers a request from before it lost its disk. That breaks a rule at
-/// once, even if the promise does not complete a quorum.
+/// For example, a leader steps down without arming its election timer. That breaks a rule at once, even if another
+/// node's timer would hide the mistake.
 pub static INFO: PropertyInfo = PropertyInfo {
     id: "SR1",
     name: "step-rules",
-    statement: "every step keeps the preconditions and postconditions of its action",
-    source: "the actions of each protocol's specification",
+    statement: "every step obeys its protocol's rules, such as those for timers, waiting clients and local reads",
+    source: "the `rules` module of each protocol",
     gated_by: &[],
     watch: || Box::new(Memoryless(observe)),
 };

@@ -20,16 +20,16 @@ use crate::contract::TimerRange;
 /// A record that a node still spreads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Rumour {
-    pub(super) cell: Cell,
-    pub(super) stamp: Stamp,
+    cell: Cell,
+    stamp: Stamp,
     /// The node that sent the record; `None` if a client wrote it here.
-    pub(super) from: Option<NodeId>,
+    from: Option<NodeId>,
     /// The nodes that this node has told, in order. Only variants that tell several peers in a round use this.
-    pub(super) informed: Vec<NodeId>,
+    informed: Vec<NodeId>,
     /// How many peers were told or already knew it, depending on the variant.
-    pub(super) count: u64,
+    count: u64,
     /// True if the last peer already knew it.
-    pub(super) unneeded: bool,
+    unneeded: bool,
 }
 
 /// What happens to a rumour after its turn.

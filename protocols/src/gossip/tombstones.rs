@@ -25,8 +25,8 @@ use crate::quorum::NODES_MAX;
 /// The nodes that have a tombstone, each with the first message that it sent after it had stored the tombstone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Holders {
-    pub(super) stamp: Stamp,
-    pub(super) by: SortedMap<NodeId, Number>,
+    stamp: Stamp,
+    by: SortedMap<NodeId, Number>,
 }
 
 impl Gossip {

@@ -190,7 +190,7 @@ impl Node for Membership {
     }
 
     fn boot_rules(rules: &mut Rules<Self>) {
-        rules::on_boot(rules);
+        rules.start_timers(rules::needed_timers);
     }
 
     fn view<'a>(&'a self, _durable: &'a Roster) -> View<'a> {

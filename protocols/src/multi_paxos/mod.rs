@@ -184,7 +184,7 @@ impl Node for MultiPaxos {
     }
 
     fn boot_rules(rules: &mut Rules<Self>) {
-        rules::on_boot(rules);
+        rules.start_timers(rules::needed_timers);
     }
 
     fn view<'a>(&'a self, durable: &'a Stable) -> View<'a> {

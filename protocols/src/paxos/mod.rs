@@ -115,15 +115,15 @@ impl Node for Paxos {
         }
     }
 
-    /// Shows the node to properties. A proposer counts as a candidate in phase 1, and as a leader in phase 2.
     fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
         rules::list(self, input, cx, rules);
     }
 
     fn boot_rules(rules: &mut Rules<Self>) {
-        rules::on_boot(rules);
+        rules.start_timers(rules::needed_timers);
     }
 
+    /// Shows the node to properties. A proposer counts as a candidate in phase 1, and as a leader in phase 2.
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {
         View {
             role: match self.proposer.phase {

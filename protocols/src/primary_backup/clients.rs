@@ -20,9 +20,9 @@ pub(super) struct WaitingRead {
     pub(super) sequence: u32,
     key: Key,
     /// The operation up to which the log must be applied.
-    pub(super) index: Index,
+    index: Index,
     /// The round that a majority must have answered.
-    pub(super) round: u64,
+    round: u64,
 }
 
 impl PrimaryBackup {

@@ -194,7 +194,7 @@ impl Node for PrimaryBackup {
     }
 
     fn boot_rules(rules: &mut Rules<Self>) {
-        rules::on_boot(rules);
+        rules.start_timers(rules::needed_timers);
     }
 
     fn view<'a>(&'a self, store: &'a Store) -> View<'a> {

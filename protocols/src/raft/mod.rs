@@ -251,7 +251,7 @@ impl Node for Raft {
     }
 
     fn boot_rules(rules: &mut Rules<Self>) {
-        rules::on_boot(rules);
+        rules.start_timers(rules::needed_timers);
     }
 
     fn view<'a>(&'a self, durable: &'a HardState) -> View<'a> {

@@ -16,7 +16,7 @@ use crate::state_machine::Object;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Undecided {
     pub(super) request: Request,
-    pub(super) yes: NodeSet,
+    yes: NodeSet,
     pub(super) balances: SortedMap<Account, i64>,
     /// What its reads found so far, by the index of the read.
     pub(super) found: SortedMap<usize, Object>,

@@ -147,15 +147,15 @@ impl Node for TwoPhaseCommit {
         }
     }
 
-    /// Shows the node to properties. It counts as a leader while it coordinates a transaction.
     fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {
         rules::list(self, input, cx, rules);
     }
 
     fn boot_rules(rules: &mut Rules<Self>) {
-        rules::on_boot(rules);
+        rules.start_timers(rules::needed_timers);
     }
 
+    /// Shows the node to properties. It counts as a leader while it coordinates a transaction.
     fn view<'a>(&'a self, ledger: &'a Ledger) -> View<'a> {
         let leads = !self.open.is_empty();
         View {

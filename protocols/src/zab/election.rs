@@ -18,9 +18,9 @@ use crate::quorum::NodeSet;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Election {
     /// The votes of the nodes that look for a leader in this round.
-    pub(super) votes: SortedMap<NodeId, Vote>,
+    votes: SortedMap<NodeId, Vote>,
     /// For each node that has a leader: that leader. A node that is its own leader leads.
-    pub(super) settled: SortedMap<NodeId, NodeId>,
+    settled: SortedMap<NodeId, NodeId>,
     /// True if a quorum agrees with this node, which then waits for better votes.
     pub(super) agreed: bool,
 }
