@@ -434,6 +434,16 @@ impl<'a, N: Node> Context<'a, N> {
         self.config.bugs().contains(bug.into())
     }
 
+    /// Asserts an internal invariant, unless a planted bug is on: those are for the checkers to find.
+    #[track_caller]
+    pub(crate) fn assert(&self, holds: bool, invariant: &str) {
+        assert!(
+            holds || !self.config.bugs().is_empty(),
+            "{} broke the invariant that {invariant}",
+            self.me
+        );
+    }
+
     /// Returns the durable state with all writes so far, whether or not they have reached the disk.
     pub fn durable(&self) -> &N::Durable {
         self.disk.written()
@@ -517,7 +527,27 @@ impl<'a, N: Node> Context<'a, N> {
 #[cfg(all(test, feature = "protocols"))]
 mod tests {
     use super::*;
-    use crate::paxos::{Config, Paxos};
+    use crate::paxos::{Config, Paxos, PaxosBug};
+
+    #[test]
+    #[should_panic(expected = "n1 broke the invariant that is checked")]
+    fn invariants_are_asserted_only_without_planted_bugs() {
+        let planted = Bugs::NONE.with(PaxosBug::StalePromiseCounted.into());
+        let mut surroundings = Surroundings::default();
+        let (mut disk, mut effects) = (Disk::<Paxos>::default(), Vec::new());
+
+        for (bugs, invariant) in [(planted, "is skipped"), (Bugs::NONE, "is checked")] {
+            let config = Config::of(1).with_bugs(bugs);
+            Context::new(
+                NodeId(0),
+                &config,
+                &mut surroundings,
+                &mut disk,
+                &mut effects,
+            )
+            .assert(false, invariant);
+        }
+    }
 
     #[test]
     #[should_panic(expected = "n1 does not finish its step")]

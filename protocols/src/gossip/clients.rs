@@ -92,6 +92,7 @@ impl Gossip {
             .table
             .stamp_at(cell)
             .is_none_or(|mine| mine < stamp);
+        cx.assert(newest, "the clock is not behind any stored record");
         (Output::Done, newest.then_some(record))
     }
 

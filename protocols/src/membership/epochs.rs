@@ -52,6 +52,10 @@ impl Membership {
         // gets a majority.
         self.epoch += 1;
         let epoch = self.epoch;
+        cx.assert(
+            epoch > self.slots[usize::from(slot)].epoch,
+            "a new claim has a later epoch than the known one",
+        );
         let votes = NodeSet::EMPTY;
         self.take = Some(Take {
             client,

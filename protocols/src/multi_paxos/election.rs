@@ -22,6 +22,10 @@ impl MultiPaxos {
         let highest = cx.durable().promised.max(self.refused_for);
         let highest = highest.max(self.candidacy.ballot);
         let ballot = ballot::next(highest, cx.me(), cx.config().nodes);
+        cx.assert(
+            ballot > cx.durable().promised,
+            "a new ballot exceeds the promised one",
+        );
         let serial = cx.durable().serial;
         self.leader = None;
         self.candidacy = PrepareState {

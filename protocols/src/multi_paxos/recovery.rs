@@ -37,5 +37,9 @@ impl MultiPaxos {
             disks: candidacy.knows_disks(),
         });
         self.role = Role::Follower;
+        cx.assert(
+            !cx.durable().amnesic,
+            "the disk records the end of a recovery",
+        );
     }
 }

@@ -76,6 +76,10 @@ impl Paxos {
             let write = Write::Accept(vote);
             cx.write_unless(PaxosBug::VoteNotDurable, write);
         }
+        cx.assert(
+            cx.durable().promised() >= vote.ballot,
+            "a vote is also a promise",
+        );
 
         let all = cx.config().votes_to_all;
         for learner in cx.nodes().filter(|node| all || *node == from) {

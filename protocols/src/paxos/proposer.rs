@@ -34,6 +34,7 @@ impl Paxos {
             true => above + 1,
             false => ballot::next(above, cx.me(), cx.config().nodes),
         };
+        cx.assert(ballot > last, "a proposer's ballots increase");
         cx.write_unless(PaxosBug::BallotNotDurable, Write::Use(ballot));
         self.proposer.phase = ProposerPhase::Preparing {
             ballot,

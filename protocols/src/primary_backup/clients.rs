@@ -54,6 +54,10 @@ impl PrimaryBackup {
         }
 
         let view = cx.durable().synchronised;
+        cx.assert(
+            view == cx.durable().view,
+            "a primary's log belongs to its view",
+        );
         let entry = Entry {
             view,
             client,

@@ -297,6 +297,11 @@ impl PrimaryBackup {
     /// Writes the last committed index to disk, so that the node still knows it after a restart.
     fn checkpoint(&mut self, cx: &mut Cx<'_>) {
         let store = cx.durable();
+        cx.assert(
+            store.checkpoint <= self.commit,
+            "a checkpoint covers only committed operations",
+        );
+
         if self.commit > store.checkpoint
             && let Some(record) = store.log.record(self.commit)
         {

@@ -244,6 +244,11 @@ impl Node for Raft {
             }
         }
         self.in_force = self.configuration(cx);
+
+        cx.assert(
+            cx.durable().log.start() <= cx.durable().snapshot.index,
+            "the snapshot covers all compacted entries",
+        );
     }
 
     fn rules(&self, input: &Input<Self>, cx: &Cx<'_>, rules: &mut Rules<Self>) {

@@ -193,6 +193,11 @@ impl Raft {
         if !self.leads_in(term, cx) {
             return;
         }
+        cx.assert(
+            match_index <= cx.durable().log.last_index(),
+            "followers acknowledge only entries that the leader has",
+        );
+
         self.answered_round(from, round, cx);
         let progress = &mut self.leadership.peers[from.index()];
         if cx.has(RaftBug::MatchIndexDecreases) {

@@ -77,6 +77,10 @@ impl TwoPhaseCommit {
             });
             cx.cancel_timer(Timer::Doubt(transaction));
         }
+        cx.assert(
+            !cx.durable().is_prepared(transaction),
+            "an outcome releases the locks",
+        );
         // With presumed abort, an abort needs no acknowledgement.
         if commit || cx.config().scheme != Scheme::PresumedAbort {
             let coordinator = cx.config().coordinator(transaction);

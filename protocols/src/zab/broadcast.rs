@@ -235,6 +235,10 @@ impl Zab {
             self.applied += 1;
             self.deliver(&transaction, cx);
         }
+        cx.assert(
+            self.deliveries == self.applied,
+            "each transaction is delivered once",
+        );
         self.compact(cx);
     }
 

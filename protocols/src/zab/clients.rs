@@ -66,6 +66,10 @@ impl Zab {
             command: command.begun(&self.machine, isolation),
         };
         cx.write(cx.durable().history.append(vec![transaction]));
+        cx.assert(
+            cx.durable().current_epoch == epoch,
+            "a leader records its epoch before it proposes",
+        );
         self.broadcast(epoch, cx);
     }
 
