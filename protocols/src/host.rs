@@ -13,11 +13,19 @@ use crate::disk::Disk;
 use crate::rules::{Outcome, Rules};
 use crate::surroundings::Surroundings;
 
+/// Settings of a host that are not part of the protocol's configuration.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct HostOptions {
+    /// True if nobody reads the results of step rules.
+    pub(crate) skips_rules: bool,
+}
+
 /// A running node. To crash it, drop this value and call [`Disk::crash`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Host<N: Node> {
     me: NodeId,
     config: Arc<N::Config>,
+    options: HostOptions,
     pub(crate) surroundings: Surroundings,
     node: N,
     /// The result of the rules for the last step.
@@ -32,12 +40,20 @@ impl<N: Node> Host<N> {
         disk: &mut Disk<N>,
         effects: &mut Vec<Effect<N>>,
     ) -> Self {
-        Self::boot_in(Surroundings::default(), me, config, disk, effects)
+        Self::boot_in(
+            Surroundings::default(),
+            HostOptions::default(),
+            me,
+            config,
+            disk,
+            effects,
+        )
     }
 
     /// Starts a node as [`Host::boot`] does, with a clock and random numbers.
     pub(crate) fn boot_in(
         mut surroundings: Surroundings,
+        options: HostOptions,
         me: NodeId,
         config: Arc<N::Config>,
         disk: &mut Disk<N>,
@@ -49,6 +65,7 @@ impl<N: Node> Host<N> {
         let mut host = Self {
             me,
             config,
+            options,
             surroundings,
             node,
             rule_check: None,
@@ -119,7 +136,7 @@ impl<N: Node> Host<N> {
     }
 
     fn has_rules(&self) -> bool {
-        self.config.bugs() == Bugs::NONE
+        !self.options.skips_rules && self.config.bugs() == Bugs::NONE
     }
 
     fn check(&mut self, rules: Rules<N>, disk: &Disk<N>, effects: &[Effect<N>]) {

@@ -14,7 +14,7 @@ use crate::cluster::{Address, Body, Packet};
 use crate::contract::{Durable, Effect, Input, TimerRange};
 use crate::disk::{CrashLoss, Disk};
 use crate::explored::Explored;
-use crate::host::Host;
+use crate::host::{Host, HostOptions};
 use crate::surroundings::Surroundings;
 
 /// An input of a node.
@@ -75,6 +75,9 @@ pub trait AnyNode: Any + fmt::Debug + Send + Sync {
 
     /// Sets the seed of the random numbers that the node may draw.
     fn set_seed(&mut self, seed: u64);
+
+    /// Turns step rules off, from the next boot on.
+    fn skip_rules(&mut self) {}
 
     /// Sets the node's clock, in nanoseconds. A node keeps its clock in a crash.
     fn set_clock(&mut self, shows_ns: u64);
@@ -185,6 +188,7 @@ impl Hash for dyn AnyNode {
 pub(super) struct Hosted<N: Explored> {
     me: NodeId,
     config: Arc<N::Config>,
+    options: HostOptions,
     surroundings: Surroundings,
     host: Option<Host<N>>,
     disk: Disk<N>,
@@ -204,6 +208,7 @@ impl<N: Explored> Hosted<N> {
         Self {
             me,
             config,
+            options: HostOptions::default(),
             surroundings: Surroundings::default(),
             host: None,
             disk: Disk::holding(disk),
@@ -229,6 +234,7 @@ impl<N: Explored> Hosted<N> {
         Self {
             me: self.me,
             config: self.config.clone(),
+            options: self.options,
             surroundings: self.surroundings,
             host: self.host.clone(),
             disk: self.disk.clone(),
@@ -244,6 +250,7 @@ impl<N: Explored> AnyNode for Hosted<N> {
         let config = self.config.clone();
         self.host = Some(Host::boot_in(
             self.surroundings,
+            self.options,
             self.me,
             config,
             &mut self.disk,
@@ -280,6 +287,10 @@ impl<N: Explored> AnyNode for Hosted<N> {
     fn crash(&mut self, loss: CrashLoss) {
         self.host = None;
         self.disk.crash(loss);
+    }
+
+    fn skip_rules(&mut self) {
+        self.options.skips_rules = true;
     }
 
     fn set_seed(&mut self, seed: u64) {

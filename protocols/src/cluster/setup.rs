@@ -22,6 +22,8 @@ pub struct Setup {
     disks: Vec<Json>,
     /// The seed of the nodes' random numbers, if they may draw any.
     seed: Option<u64>,
+    /// True if the nodes check their step rules.
+    checks_rules: bool,
 }
 
 /// A setup, as a trace stores it.
@@ -43,6 +45,7 @@ impl Setup {
             config,
             disks: Vec::new(),
             seed: None,
+            checks_rules: true,
         }
     }
 
@@ -50,6 +53,15 @@ impl Setup {
     #[must_use]
     pub fn seeded(self, seed: Option<u64>) -> Self {
         Self { seed, ..self }
+    }
+
+    /// Turns [step rules](crate::rules) on or off. They are on by default, and wasted in a run without properties.
+    #[must_use]
+    pub fn with_rules(self, checks_rules: bool) -> Self {
+        Self {
+            checks_rules,
+            ..self
+        }
     }
 
     /// Returns the setup of a cluster with empty disks, for a certain type of nodes.
@@ -72,6 +84,7 @@ impl Setup {
             config: protocol.read_config(written.config)?,
             disks: written.disks,
             seed: None,
+            checks_rules: true,
         };
         setup.read_nodes()?;
         Ok(setup)
@@ -118,6 +131,9 @@ impl Setup {
             if let Some(seed) = self.seed {
                 node.set_seed(seed);
             }
+            if !self.checks_rules {
+                node.skip_rules();
+            }
             Ok(node)
         });
         nodes.collect::<Result<_, _>>().map(Nodes)
@@ -134,5 +150,28 @@ impl Setup {
     /// Starts all nodes from their disks, in order.
     pub fn start(&self, observer: &mut dyn Observer) -> Cluster {
         Cluster::new(self, observer)
+    }
+}
+
+#[cfg(all(test, feature = "protocols"))]
+mod tests {
+    use tribunal_histories::RuleCheck;
+
+    use super::*;
+    use crate::contract::Configuration;
+    use crate::raft::{Config, Raft};
+
+    #[test]
+    fn step_rules_can_be_turned_off() {
+        let setup = Setup::of::<Raft>(Config::of(1), SyncMode::Explicit);
+        let check = |setup: &Setup| {
+            let mut node = setup.nodes()[NodeId(0)].copy();
+            node.boot(&mut Vec::new());
+            node.synced(0, &mut Vec::new());
+            node.rule_check()
+        };
+
+        assert_eq!(check(&setup), Some(RuleCheck::Kept));
+        assert_eq!(check(&setup.with_rules(false)), None);
     }
 }
