@@ -60,9 +60,11 @@ impl MessageSanity {
                     .or_insert(record.prefix);
             }
         }
-        if context.was_elected() {
-            self.proposed.entry(epoch).or_insert(log.last_index());
-        }
+
+        // A transaction counts as proposed once the leader has appended it. A leader that batches may never send it as a
+        // proposal, because followers can also get it during synchronization.
+        let proposed = self.proposed.entry(epoch).or_default();
+        *proposed = log.last_index().max(*proposed);
     }
 
     fn is_in_order(
