@@ -113,6 +113,7 @@ impl PrimaryBackup {
                 return;
             }
             self.primary_state.reads.pop_front();
+            self.primary_state.served_round = read.round;
             let output = Output::Value(self.machine.read(read.key));
             cx.reply(read.client, read.sequence, Response::Answer(output));
         }

@@ -86,6 +86,8 @@ struct PrimaryState {
     /// For each node, the last round that it answered.
     answered: Vec<u64>,
     reads: VecDeque<WaitingRead>,
+    /// The round of the last read that was answered.
+    served_round: u64,
 }
 
 type Cx<'a> = Context<'a, PrimaryBackup>;
@@ -201,7 +203,7 @@ impl Node for PrimaryBackup {
         let facet = match self.role {
             Role::Leader => Facet::Primary {
                 members: self.primary_state.members,
-                served_round: self.primary_state.round - self.primary_state.reads.len() as u64,
+                served_round: self.primary_state.served_round,
             },
             _ => Facet::None,
         };
