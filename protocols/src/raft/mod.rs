@@ -282,11 +282,8 @@ impl Node for Raft {
 
     fn message_view(to: NodeId, message: &Message) -> MessageView {
         let (term, grants_vote) = match message {
-            // A request for a pre-vote has the next term, so the sender's own term is one less. An answer does not
-            // reveal the sender's term.
-            Message::RequestVote(request) if request.campaign == Campaign::PreVote => {
-                (request.term - 1, false)
-            }
+            // A pre-vote names a future term, which does not reveal the sender's own.
+            Message::RequestVote(request) if request.campaign == Campaign::PreVote => (0, false),
             Message::Vote {
                 granted: true,
                 pre: true,
