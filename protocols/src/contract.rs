@@ -29,6 +29,7 @@ use crate::bugs::Bugs;
 use crate::disk::Disk;
 use crate::rules::Rules;
 use crate::surroundings::Surroundings;
+use crate::variation::Variation;
 
 /// The bounds of messages, timers, requests, responses and disks: they are compared, hashed, and stored as JSON.
 pub trait Datum:
@@ -384,6 +385,7 @@ pub struct Context<'a, N: Node> {
     surroundings: &'a mut Surroundings,
     disk: &'a mut Disk<N>,
     effects: &'a mut Vec<Effect<N>>,
+    variation: Option<Variation>,
 }
 
 impl<'a, N: Node> Context<'a, N> {
@@ -400,7 +402,12 @@ impl<'a, N: Node> Context<'a, N> {
             surroundings,
             disk,
             effects,
+            variation: None,
         }
+    }
+
+    pub(crate) fn with_variation(self, variation: Option<Variation>) -> Self {
+        Self { variation, ..self }
     }
 
     /// Returns the name of this node.
@@ -432,6 +439,16 @@ impl<'a, N: Node> Context<'a, N> {
     /// Returns whether a planted bug is on.
     pub fn has(&self, bug: N::Bug) -> bool {
         self.config.bugs().contains(bug.into())
+    }
+
+    /// Returns whether a legal variation is on.
+    pub(crate) fn varies(&self, variation: Variation) -> bool {
+        self.variation == Some(variation)
+    }
+
+    /// Returns the next value of a counter that only has to increase, such as a term.
+    pub(crate) fn next_after(&self, number: u64) -> u64 {
+        number + 1 + u64::from(self.varies(Variation::SkipNumbers))
     }
 
     /// Asserts an internal invariant, unless a planted bug is on: those are for the checkers to find.

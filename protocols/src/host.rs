@@ -12,12 +12,14 @@ use crate::contract::{Configuration, Context, Effect, Input, Node};
 use crate::disk::Disk;
 use crate::rules::{Outcome, Rules};
 use crate::surroundings::Surroundings;
+use crate::variation::Variation;
 
 /// Settings of a host that are not part of the protocol's configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct HostOptions {
     /// True if nobody reads the results of step rules.
     pub(crate) skips_rules: bool,
+    pub(crate) variation: Option<Variation>,
 }
 
 /// A running node. To crash it, drop this value and call [`Disk::crash`].
@@ -59,7 +61,8 @@ impl<N: Node> Host<N> {
         disk: &mut Disk<N>,
         effects: &mut Vec<Effect<N>>,
     ) -> Self {
-        let mut context = Context::new(me, &*config, &mut surroundings, disk, effects);
+        let mut context = Context::new(me, &*config, &mut surroundings, disk, effects)
+            .with_variation(options.variation);
         let node = N::boot(&mut context);
         surroundings.is_old = true;
         let mut host = Self {
@@ -125,7 +128,8 @@ impl<N: Node> Host<N> {
             &mut self.surroundings,
             disk,
             effects,
-        );
+        )
+        .with_variation(self.options.variation);
         let mut rules = Rules::default();
         if has_rules {
             self.node.rules(&input, &context, &mut rules);

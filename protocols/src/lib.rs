@@ -81,6 +81,8 @@ pub mod transaction;
 #[doc(hidden)]
 pub mod two_phase_commit;
 #[doc(hidden)]
+pub mod variation;
+#[doc(hidden)]
 pub mod versioned_store;
 #[doc(hidden)]
 pub mod world;

@@ -12,6 +12,7 @@ use super::node::Hosted;
 use super::{AnyConfig, AnyDatum, AnyNode};
 use crate::contract::{ClientId, Configuration, Datum, Durable, Recorded, Reply};
 use crate::explored::{Explored, Names, SearchPreset};
+use crate::variation::Variation;
 
 /// Which of a protocol's types a JSON value has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -118,6 +119,7 @@ pub trait Implementation: fmt::Debug + Send + Sync {
 /// The [`Implementation`] of a type of nodes.
 struct Of<N> {
     name: &'static str,
+    variation: Option<Variation>,
     nodes: PhantomData<fn() -> N>,
 }
 
@@ -126,6 +128,7 @@ pub const fn implementation<N: Explored>() -> &'static dyn Implementation {
     const {
         &Of::<N> {
             name: N::NAME,
+            variation: None,
             nodes: PhantomData,
         }
     }
@@ -135,6 +138,16 @@ pub const fn implementation<N: Explored>() -> &'static dyn Implementation {
 pub fn renamed<N: Explored>(name: String) -> &'static dyn Implementation {
     Box::leak(Box::new(Of::<N> {
         name: name.leak(),
+        variation: None,
+        nodes: PhantomData,
+    }))
+}
+
+/// Returns the implementation with a legal variation on. Leaks it.
+pub(crate) fn varied<N: Explored>(variation: Variation) -> &'static dyn Implementation {
+    Box::leak(Box::new(Of::<N> {
+        name: N::NAME,
+        variation: Some(variation),
         nodes: PhantomData,
     }))
 }
@@ -201,7 +214,7 @@ impl<N: Explored> Implementation for Of<N> {
             .map(serde_json::from_value::<N::Durable>)
             .transpose()?;
         let config = config.get().expect("a configuration of this protocol");
-        let node = Hosted::<N>::new(me, config, disk.unwrap_or_default());
+        let node = Hosted::<N>::new(me, config, disk.unwrap_or_default(), self.variation);
         Ok(Box::new(node))
     }
 

@@ -16,6 +16,7 @@ use crate::disk::{CrashLoss, Disk};
 use crate::explored::Explored;
 use crate::host::{Host, HostOptions};
 use crate::surroundings::Surroundings;
+use crate::variation::Variation;
 
 /// An input of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -204,11 +205,19 @@ const TIMERS_KNOWN: usize = 8;
 
 impl<N: Explored> Hosted<N> {
     /// Makes a node that is down.
-    pub(super) fn new(me: NodeId, config: Arc<N::Config>, disk: N::Durable) -> Self {
+    pub(super) fn new(
+        me: NodeId,
+        config: Arc<N::Config>,
+        disk: N::Durable,
+        variation: Option<Variation>,
+    ) -> Self {
         Self {
             me,
             config,
-            options: HostOptions::default(),
+            options: HostOptions {
+                variation,
+                ..HostOptions::default()
+            },
             surroundings: Surroundings::default(),
             host: None,
             disk: Disk::holding(disk),

@@ -79,7 +79,7 @@ impl Gossip {
             Ask::Add(amount) => Some(before.unwrap_or_default() + amount),
             Ask::Delete | Ask::Read | Ask::FinalRead => None,
         };
-        self.clock += 1;
+        self.clock = cx.next_after(self.clock);
         let stamp = Stamp {
             time: self.clock,
             author: cx.me(),

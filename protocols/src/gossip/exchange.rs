@@ -13,6 +13,7 @@ use super::disk::Write;
 use super::message::{Body, Timer};
 use super::table::{Cell, Record, Stamp};
 use super::{Cx, Gossip, GossipBug, peers, probes};
+use crate::variation::Variation;
 
 impl Gossip {
     pub(super) fn arm_gossip(cx: &mut Cx<'_>) {
@@ -83,6 +84,7 @@ impl Gossip {
 
         let newer = |record: &&Record| {
             theirs(record.cell).is_none_or(|theirs| answers(theirs, record.stamp, cx))
+                || cx.varies(Variation::SendMore)
         };
         let records: Vec<_> = table.records().iter().filter(newer).copied().collect();
         let older = |cell, stamp| {

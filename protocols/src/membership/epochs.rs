@@ -50,7 +50,7 @@ impl Membership {
 
         // If another node asks for the same epoch, each master votes for whichever asks first. So at most one of them
         // gets a majority.
-        self.epoch += 1;
+        self.epoch = cx.next_after(self.epoch);
         let epoch = self.epoch;
         cx.assert(
             epoch > self.slots[usize::from(slot)].epoch,

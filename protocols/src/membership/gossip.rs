@@ -7,6 +7,7 @@ use super::message::{Message, News};
 use super::state::{Cx, Membership};
 use super::table::{Life, Write};
 use super::{MembershipBug, probes};
+use crate::variation::Variation;
 
 impl Membership {
     /// Sends a message with the most important news.
@@ -16,7 +17,9 @@ impl Membership {
         cx: &mut Cx<'_>,
         message: impl FnOnce(News) -> Message,
     ) {
-        if let Some(news) = self.news(to, cx) {
+        if cx.varies(Variation::SendMore) {
+            self.send_with_all_news(to, cx, message);
+        } else if let Some(news) = self.news(to, cx) {
             cx.send(to, message(news));
         }
     }

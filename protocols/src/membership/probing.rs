@@ -175,7 +175,7 @@ impl Membership {
         if cx.has(MembershipBug::RefutesWithoutIncarnation) {
             return;
         }
-        let (generation, incarnation) = (belief.generation, belief.incarnation + 1);
+        let (generation, incarnation) = (belief.generation, cx.next_after(belief.incarnation));
         cx.write(Write::Incarnation {
             generation,
             incarnation,

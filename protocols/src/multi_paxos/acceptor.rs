@@ -10,6 +10,7 @@ use super::message::{Message, Promise, Timer};
 use super::stable::{Ballot, Proposal, Slot, Write};
 use super::state::{Cx, MultiPaxos};
 use super::{MultiPaxosBug, Reads, probes};
+use crate::variation::Variation;
 
 impl MultiPaxos {
     /// Phase 1b: answers a candidate that asks for votes from slot `first` on. `serial` is the number of the
@@ -101,6 +102,10 @@ impl MultiPaxos {
         // A node that lost its disk does not know what it has promised. It answers with round 0, which counts for
         // nothing.
         let takes_part = self.role != Role::Recovering;
+        if takes_part && ballot > promised && cx.varies(Variation::PersistEarly) {
+            let votes = Vec::new();
+            cx.write(Write::Votes { ballot, votes });
+        }
         let answer = Message::Alive {
             ballot,
             chosen: cx.durable().ledger.end(),

@@ -14,13 +14,17 @@ use super::state::{Cx, MultiPaxos, PrepareState, Promised, SlotLeadership};
 use super::{MultiPaxosBug, probes};
 use crate::paxos::ballot;
 use crate::quorum::{NodeSet, Quorum};
+use crate::variation::Variation;
 
 impl MultiPaxos {
     /// Phase 1a: starts an election, because the election timer fired without a sign of a leader.
     pub(super) fn campaign(&mut self, cx: &mut Cx<'_>) {
         let recovers = self.role == Role::Recovering;
         let highest = cx.durable().promised.max(self.refused_for);
-        let highest = highest.max(self.candidacy.ballot);
+        let mut highest = highest.max(self.candidacy.ballot);
+        if cx.varies(Variation::SkipNumbers) {
+            highest += cx.config().nodes as u64;
+        }
         let ballot = ballot::next(highest, cx.me(), cx.config().nodes);
         cx.assert(
             ballot > cx.durable().promised,

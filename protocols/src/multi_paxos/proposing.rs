@@ -10,6 +10,7 @@ use super::probes;
 use super::stable::{Ballot, Proposal, Slot};
 use super::state::{Cx, MultiPaxos};
 use crate::quorum::{NodeSet, Quorum};
+use crate::variation::Variation;
 
 impl MultiPaxos {
     /// Assigns slots to waiting commands, as far as the pipeline allows.
@@ -51,7 +52,9 @@ impl MultiPaxos {
             cx.note(probes::SEVERAL_SLOTS_IN_FLIGHT);
         }
         for node in cx.nodes() {
-            self.ask_for_votes(node, proposals.clone(), cx);
+            if node == cx.me() || !cx.varies(Variation::Batch) {
+                self.ask_for_votes(node, proposals.clone(), cx);
+            }
         }
     }
 

@@ -13,6 +13,7 @@ use super::patience::BallotBackOff;
 use super::state::{Cx, Paxos, ProposerPhase, reached};
 use super::{PaxosBug, probes};
 use crate::contract::TimerRange;
+use crate::variation::Variation;
 
 /// What a quorum of promises allows a proposer to propose.
 enum FreeChoice {
@@ -29,13 +30,19 @@ impl Paxos {
     /// message contains it.
     pub(super) fn begin_ballot(&mut self, cx: &mut Cx<'_>) {
         let last = cx.durable().ballot;
-        let above = last.max(self.proposer.heard_of);
+        let mut above = last.max(self.proposer.heard_of);
+        if cx.varies(Variation::SkipNumbers) {
+            above += cx.config().nodes as u64;
+        }
         let ballot = match cx.has(PaxosBug::BallotsShared) {
             true => above + 1,
             false => ballot::next(above, cx.me(), cx.config().nodes),
         };
         cx.assert(ballot > last, "a proposer's ballots increase");
         cx.write_unless(PaxosBug::BallotNotDurable, Write::Use(ballot));
+        if cx.varies(Variation::PersistEarly) && ballot > cx.durable().promised() {
+            cx.write(Write::Promise(ballot));
+        }
         self.proposer.phase = ProposerPhase::Preparing {
             ballot,
             promises: Unordered::default(),
@@ -80,6 +87,12 @@ impl Paxos {
         accepted: Option<Proposal>,
         cx: &mut Cx<'_>,
     ) {
+        if cx.varies(Variation::Retransmit)
+            && let ProposerPhase::Proposing(proposal) = self.proposer.phase
+        {
+            cx.send(acceptor, Message::Accept(proposal));
+        }
+
         let own = self.own_value();
         let ProposerPhase::Preparing { ballot, promises } = &mut self.proposer.phase else {
             return;

@@ -12,6 +12,7 @@ use super::{Cx, PrimaryBackup, PrimaryBackupBug as Bug, probes};
 use crate::contract::ClientId;
 use crate::quorum::{NodeSet, Quorum};
 use crate::state_machine::{Action, Command, Key, Output};
+use crate::variation::Variation;
 
 /// A read that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -65,7 +66,9 @@ impl PrimaryBackup {
             command,
         };
         append(view, &[entry], cx);
-        self.stream_to_all(cx);
+        if !cx.varies(Variation::Batch) {
+            self.stream_to_all(cx);
+        }
     }
 
     fn read(&mut self, client: ClientId, sequence: u32, key: Key, cx: &mut Cx<'_>) {
@@ -88,7 +91,7 @@ impl PrimaryBackup {
             cx.note(probes::READ_WAITED);
         }
 
-        self.primary_state.round += 1;
+        self.primary_state.round = cx.next_after(self.primary_state.round);
         self.primary_state.reads.push_back(WaitingRead {
             client,
             sequence,

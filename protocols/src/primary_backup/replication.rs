@@ -11,6 +11,7 @@ use super::message::{Message, Replicate, Response, Sync, Timer};
 use super::{Cx, PrimaryBackup, PrimaryBackupBug as Bug, probes};
 use crate::quorum::NodeSet;
 use crate::state_machine::{Action, Command, Output};
+use crate::variation::Variation;
 
 /// For bug PB8: a number that makes an operation do something else on each node, as reading a clock or a random number
 /// would.
@@ -265,6 +266,9 @@ impl PrimaryBackup {
             };
             self.applied += 1;
             self.apply(entry, cx);
+        }
+        if cx.varies(Variation::PersistEarly) {
+            self.checkpoint(cx);
         }
         self.serve_reads(cx);
     }

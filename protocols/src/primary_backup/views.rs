@@ -32,7 +32,7 @@ impl PrimaryBackup {
         cx.note(probes::VIEW_ASKED_FOR);
         self.step_down(None, cx);
 
-        let view = cx.durable().view + 1;
+        let view = cx.next_after(cx.durable().view);
         cx.write(Write::View {
             view,
             voted_for: Some(cx.me()),

@@ -13,6 +13,7 @@ use super::{RaftBug, probes};
 use crate::contract::ClientId;
 use crate::state_machine::{Action, Command, Output};
 use crate::transaction::{Flaw, Isolation};
+use crate::variation::Variation;
 
 /// The planted bugs that break the isolation of transactions.
 const FLAWS: [(RaftBug, Flaw); 9] = [
@@ -105,7 +106,9 @@ impl Raft {
         if cx.has(RaftBug::WaitsByIndexOnly) {
             self.waiting.insert(after + 1, (client, sequence));
         }
-        self.send_to_all(cx);
+        if !cx.varies(Variation::Batch) {
+            self.send_to_all(cx);
+        }
     }
 
     /// When an entry is applied, answers whoever waits for its index. Only a planted bug does this: another leader may

@@ -46,7 +46,7 @@ impl Raft {
             cx.write(Write::Vote { term, voted_for });
         }
 
-        self.ask_for_votes(cx.durable().term + 1, Campaign::PreVote, cx);
+        self.ask_for_votes(cx.next_after(cx.durable().term), Campaign::PreVote, cx);
         if self.is_elected(cx) {
             self.start_election(Campaign::Election, cx);
         }
@@ -54,7 +54,7 @@ impl Raft {
 
     /// Begins a new term, votes for itself, and asks the others for their votes.
     pub(super) fn start_election(&mut self, campaign: Campaign, cx: &mut Cx<'_>) {
-        let term = cx.durable().term + 1;
+        let term = cx.next_after(cx.durable().term);
         cx.note(probes::ELECTION_BEGAN);
         cx.write(Write::Vote {
             term,
@@ -161,7 +161,7 @@ impl Raft {
     pub(super) fn count_vote(&mut self, from: NodeId, term: Term, pre: bool, cx: &mut Cx<'_>) {
         let current = cx.durable().term;
         let awaited = match self.role {
-            Role::PreCandidate => pre && term == current + 1,
+            Role::PreCandidate => pre && term == cx.next_after(current),
             Role::Candidate => !pre && (term == current || cx.has(RaftBug::StaleVoteCounted)),
             Role::Follower | Role::Leader | Role::Recovering => false,
         };

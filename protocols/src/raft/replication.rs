@@ -14,6 +14,7 @@ use super::message::{Append, Message, Refused, Response, Timer};
 use super::state::{Cx, Raft};
 use super::{RaftBug, probes};
 use crate::state_machine::Output;
+use crate::variation::Variation;
 
 impl Raft {
     /// Sends every follower the entries that it lacks, or a heartbeat.
@@ -273,7 +274,11 @@ impl Raft {
         let stuck = cx.has(RaftBug::CommitStopsAtOldTerm)
             && cx.durable().log.term_at(self.commit + 1) != Some(cx.durable().term);
         if counted && !stuck || cx.has(RaftBug::OldTermCommittedByCounting) {
+            let is_news = on_quorum > self.commit;
             self.commit_to(on_quorum, cx);
+            if is_news && cx.varies(Variation::SendMore) {
+                self.send_to_all(cx);
+            }
         }
 
         self.advance_change(cx);

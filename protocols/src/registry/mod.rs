@@ -20,6 +20,9 @@ mod own {
 }
 
 pub use own::PROTOCOLS;
+#[cfg(feature = "protocols")]
+#[doc(hidden)]
+pub use own::variations;
 
 /// A protocol, as the registry describes it.
 #[derive(Clone, Copy, Debug)]

@@ -11,6 +11,7 @@ use super::{Cx, TwoPhaseCommit, TwoPhaseCommitBug as Bug, probes};
 use crate::contract::ClientId;
 use crate::quorum::NodeSet;
 use crate::state_machine::Object;
+use crate::variation::Variation;
 
 /// A transaction that is not decided yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -113,7 +114,12 @@ impl TwoPhaseCommit {
         let latest = session.is_some_and(|session| session.transaction == aborted);
         if latest && !self.open.contains_key(&aborted) {
             cx.note(probes::READ_AGAIN);
-            let attempt = aborted.attempt + 1;
+            let attempt = aborted.attempt
+                + if cx.varies(Variation::SkipNumbers) {
+                    2
+                } else {
+                    1
+                };
             self.begin(TransactionId { attempt, ..aborted }, Request::Read, cx);
         }
     }
@@ -127,22 +133,7 @@ impl TwoPhaseCommit {
 
         // With presumed abort, a coordinator that does not know a transaction answers "aborted". So after a crash it
         // need not know which participants it had asked.
-        let (participants, arbiter) = (
-            request.participants(cx.config()),
-            cx.config().arbiter(transaction),
-        );
-        for node in participants.iter() {
-            cx.send(
-                node,
-                Message::Prepare {
-                    transaction,
-                    participants,
-                    arbiter,
-                    request,
-                },
-            );
-        }
-
+        send_prepare(transaction, request, NodeSet::EMPTY, cx);
         self.open.insert(transaction, Undecided::new(request));
         cx.set_timer(Timer::Votes(transaction), cx.config().votes_timeout());
     }
@@ -162,7 +153,10 @@ impl TwoPhaseCommit {
         else {
             return;
         };
-        open.yes.insert(from);
+        let is_new = open.yes.insert(from);
+        if is_new && cx.varies(Variation::Retransmit) {
+            send_prepare(transaction, open.request, open.yes, cx);
+        }
         add_found(open);
         let participants = open.request.participants(cx.config());
         let mut counted = open.yes;
@@ -396,6 +390,23 @@ impl TwoPhaseCommit {
         if !cx.durable().unacknowledged().is_empty() {
             cx.set_timer(Timer::Resend, cx.config().resend());
         }
+    }
+}
+
+/// Asks the participants for their votes, except those that have voted.
+fn send_prepare(transaction: TransactionId, request: Request, voted: NodeSet, cx: &mut Cx<'_>) {
+    let participants = request.participants(cx.config());
+    let arbiter = cx.config().arbiter(transaction);
+    for node in participants.without(voted).iter() {
+        cx.send(
+            node,
+            Message::Prepare {
+                transaction,
+                participants,
+                arbiter,
+                request,
+            },
+        );
     }
 }
 

@@ -16,6 +16,7 @@ use super::request::{Request, holder};
 use super::{Cx, TwoPhaseCommit, TwoPhaseCommitBug as Bug, probes};
 use crate::state_machine::Object;
 use crate::transaction::{Transaction, TransactionStep};
+use crate::variation::Variation;
 
 impl TwoPhaseCommit {
     /// Votes on a transaction: yes if it can get its locks and is possible, else no.
@@ -82,7 +83,7 @@ impl TwoPhaseCommit {
             "an outcome releases the locks",
         );
         // With presumed abort, an abort needs no acknowledgement.
-        if commit || cx.config().scheme != Scheme::PresumedAbort {
+        if commit || cx.config().scheme != Scheme::PresumedAbort || cx.varies(Variation::SendMore) {
             let coordinator = cx.config().coordinator(transaction);
             cx.send(coordinator, Message::Acknowledged { transaction });
         }
@@ -114,7 +115,8 @@ impl TwoPhaseCommit {
             Message::Inquire { transaction },
         );
         let arbiter = cx.config().arbiter(transaction);
-        if cx.config().scheme == Scheme::Backup && asked_before {
+        if cx.config().scheme == Scheme::Backup && (asked_before || cx.varies(Variation::SendMore))
+        {
             cx.send(arbiter, Message::Inquire { transaction });
         }
         cx.set_timer(Timer::Doubt(transaction), cx.config().doubt());

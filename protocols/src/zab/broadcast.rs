@@ -11,6 +11,7 @@ use super::{Cx, ServerPhase, Zab, ZabBug, last_place, place_at, probes};
 use crate::contract::TimerRange;
 use crate::quorum::NodeSet;
 use crate::state_machine::{Output, Response};
+use crate::variation::Variation;
 
 impl Zab {
     /// Sends a follower the transactions that it is not known to have.
@@ -39,7 +40,11 @@ impl Zab {
     pub(super) fn broadcast(&mut self, epoch: Epoch, cx: &mut Cx<'_>) {
         let last = last_place(cx);
         for follower in self.followers(cx) {
-            propose(follower, epoch, last.index, cx);
+            if cx.varies(Variation::Retransmit) {
+                self.send_missing(follower, cx);
+            } else if !cx.varies(Variation::Batch) {
+                propose(follower, epoch, last.index, cx);
+            }
         }
         cx.send(cx.me(), Message::Ack { epoch, last });
     }

@@ -55,7 +55,7 @@ impl Zab {
             if !cx.config().is_quorum(leading.informed) {
                 return;
             }
-            leading.epoch = leading.newest + 1;
+            leading.epoch = cx.next_after(leading.newest);
             let (epoch, informed, me) = (leading.epoch, leading.informed, cx.me());
             self.accept_epoch(epoch, me, cx);
             let promise = self.ack_epoch(epoch, me, cx);

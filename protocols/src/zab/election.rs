@@ -76,7 +76,7 @@ impl Zab {
         for timer in [Timer::Leader, Timer::Ping, Timer::Quorum, Timer::Decide] {
             cx.cancel_timer(timer);
         }
-        self.round += 1;
+        self.round = cx.next_after(self.round);
         self.vote = own_vote(cx);
         self.stage = ServerPhase::Looking(Election::default());
         self.vote_again(cx);
