@@ -3,6 +3,7 @@
 //! A command is an operation on an object. [`StateMachine::apply`] is deterministic, and applies each command once: if
 //! a client sends a command again, it is answered from the client's session (Ongaro's dissertation, §6.3).
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::Hash;
 use std::str::FromStr;
@@ -303,7 +304,7 @@ struct ClientSession {
 /// The objects, and the sessions by which each command is applied only once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct StateMachine {
-    objects: SortedMap<Key, Object>,
+    objects: BTreeMap<Key, Object>,
     /// The objects of transactions, which are separate from those of other commands.
     #[serde(default, skip_serializing_if = "VersionedStore::is_empty")]
     transactional: VersionedStore,

@@ -3,12 +3,12 @@
 //! It executes [`Transaction`]s in the order of a log. A [`Flaw`] is a planted bug, with which the store does not
 //! isolate transactions correctly.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::SortedMap;
 
 use crate::state_machine::Object;
 use crate::transaction::{Access, Flaw, Isolation, Transaction, TransactionStep};
@@ -32,7 +32,7 @@ pub struct VersionedStore {
     /// The number of transactions that have written something.
     version: u32,
     /// For each object, its writes in order.
-    writes: SortedMap<u16, Vec<StoredWrite>>,
+    writes: BTreeMap<u16, Vec<StoredWrite>>,
 }
 
 /// Hashes nothing if the store is empty. Older traces have digests of states without this store.

@@ -4,6 +4,7 @@
 //! A write makes sense even if a crash has lost earlier ones: it names its transaction, and balances are stored as sums
 //! of changes.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -44,7 +45,7 @@ pub struct Ledger {
     /// The decisions that some participant has not acknowledged yet.
     unacknowledged: SortedMap<TransactionId, DecisionView>,
     /// The decisions that this node recorded as the backup of another coordinator. They are final.
-    arbitrated: SortedMap<TransactionId, bool>,
+    arbitrated: BTreeMap<TransactionId, bool>,
     /// All decisions of this node, in order.
     decisions: Vec<DecisionView>,
 }

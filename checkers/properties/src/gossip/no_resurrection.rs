@@ -1,6 +1,8 @@
 //! GI5: what was deleted at a node does not come back there.
 
-use tribunal_histories::{Cause, Facet, SortedMap};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{Cause, Facet};
 
 use super::tables::{Cell, NamedCell, Stamp, Tables, cell, stamp};
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -26,7 +28,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 struct NoResurrection {
     tables: Tables,
     /// For each node and cell, the newest stamp that was deleted.
-    buried: Vec<SortedMap<Cell, Stamp>>,
+    buried: Vec<BTreeMap<Cell, Stamp>>,
 }
 
 impl Property for NoResurrection {

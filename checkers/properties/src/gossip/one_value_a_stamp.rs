@@ -1,6 +1,8 @@
 //! GI4: a stamp names one value, at all nodes and forever.
 
-use tribunal_histories::{Cause, Digest, Facet, NodeId, SortedMap};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{Cause, Digest, Facet, NodeId};
 
 use super::tables::{Cell, NamedCell, Stamp, Tables, cell, stamp};
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -31,7 +33,7 @@ struct ShownRecords {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct OneValueAStamp {
     tables: Tables,
-    shown: SortedMap<(Cell, Stamp), ShownRecords>,
+    shown: BTreeMap<(Cell, Stamp), ShownRecords>,
 }
 
 impl Property for OneValueAStamp {

@@ -1,6 +1,8 @@
 //! GI1: every value that a node holds was written by its author.
 
-use tribunal_histories::{Cause, Digest, NodeId, SortedSet};
+use std::collections::BTreeSet;
+
+use tribunal_histories::{Cause, Digest, NodeId};
 
 use super::tables::{Cell, NamedCell, Tables, cell};
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -21,7 +23,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct GossipValidity {
     tables: Tables,
-    written: SortedSet<(Cell, NodeId, Digest)>,
+    written: BTreeSet<(Cell, NodeId, Digest)>,
 }
 
 impl Property for GossipValidity {

@@ -1,5 +1,7 @@
 //! MP4: a command is executed once, however often it is chosen.
 
+use std::collections::BTreeMap;
+
 use tribunal_histories::{Cause, Execution, Facet, NodeId, SortedMap, Unordered};
 
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -27,7 +29,7 @@ struct ExactlyOnce {
 struct Executed {
     judged: usize,
     /// For each client and sequence number, the slot in which it was executed.
-    commands: SortedMap<(u32, u32), u64>,
+    commands: BTreeMap<(u32, u32), u64>,
 }
 
 impl Property for ExactlyOnce {

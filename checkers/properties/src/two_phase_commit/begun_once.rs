@@ -1,6 +1,8 @@
 //! TC9: a coordinator begins each transaction once.
 
-use tribunal_histories::{Claim, NodeId, SortedSet, TransactionId};
+use std::collections::BTreeSet;
+
+use tribunal_histories::{Claim, NodeId, TransactionId};
 
 use crate::{Property, PropertyInfo, StepContext, Violation};
 
@@ -21,7 +23,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct BegunOnce {
     /// The decisions that each node has announced.
-    announced: SortedSet<(TransactionId, NodeId)>,
+    announced: BTreeSet<(TransactionId, NodeId)>,
 }
 
 impl Property for BegunOnce {

@@ -1,5 +1,7 @@
 //! TC8: no node ends a transaction that is blocked.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_histories::{Cause, Claim, NodeId, NodeSet, SortedMap, SortedSet, TransactionId};
 
 use super::journals::{ShownJournals, commitment, done};
@@ -29,12 +31,12 @@ struct Blocking {
     down: SortedSet<NodeId>,
     in_doubt: SortedMap<NodeId, Vec<TransactionId>>,
     /// For each transaction, its participants and the node that decides.
-    asked: SortedMap<TransactionId, (NodeSet, NodeId)>,
+    asked: BTreeMap<TransactionId, (NodeSet, NodeId)>,
     /// For each transaction, the nodes that know its decision or outcome.
-    known: SortedMap<TransactionId, SortedSet<NodeId>>,
+    known: BTreeMap<TransactionId, SortedSet<NodeId>>,
     /// The transactions whose outcome was told to anybody.
-    answered: SortedSet<TransactionId>,
-    blocked: SortedSet<TransactionId>,
+    answered: BTreeSet<TransactionId>,
+    blocked: BTreeSet<TransactionId>,
 }
 
 impl Blocking {
@@ -135,8 +137,8 @@ impl Property for Blocking {
             return Ok(false);
         }
 
-        let doubtful: SortedSet<_> = self.in_doubt.values().flatten().copied().collect();
-        let blocked: SortedSet<_> = doubtful
+        let doubtful: BTreeSet<_> = self.in_doubt.values().flatten().copied().collect();
+        let blocked: BTreeSet<_> = doubtful
             .into_iter()
             .filter(|transaction| self.is_blocked(*transaction))
             .collect();

@@ -1,6 +1,8 @@
 //! TC2: all participants have agreed to every committed transaction.
 
-use tribunal_histories::{Claim, NodeSet, SortedMap, TransactionId};
+use std::collections::BTreeMap;
+
+use tribunal_histories::{Claim, NodeSet, TransactionId};
 
 use super::journals::{ShownJournals, yes_votes};
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -19,7 +21,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 struct CommitValid {
     shown: ShownJournals,
     /// For each transaction, its participants, and those that voted yes.
-    votes: SortedMap<TransactionId, (NodeSet, NodeSet)>,
+    votes: BTreeMap<TransactionId, (NodeSet, NodeSet)>,
 }
 
 impl Property for CommitValid {

@@ -1,5 +1,7 @@
 //! TC1: no participant commits what another aborts.
 
+use std::collections::BTreeMap;
+
 use tribunal_histories::{Cause, NodeId, SortedMap, TransactionId};
 
 use super::journals::{ShownJournals, done};
@@ -19,7 +21,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 struct Consistent {
     shown: ShownJournals,
     /// For each transaction, the nodes that ended it, and whether they committed it.
-    ended: SortedMap<TransactionId, SortedMap<NodeId, bool>>,
+    ended: BTreeMap<TransactionId, SortedMap<NodeId, bool>>,
 }
 
 impl Property for Consistent {

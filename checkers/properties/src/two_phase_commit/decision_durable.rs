@@ -1,6 +1,8 @@
 //! TC6: a commit that was announced survives a crash.
 
-use tribunal_histories::{Cause, Claim, NodeId, SortedMap, SortedSet, TransactionId};
+use std::collections::BTreeSet;
+
+use tribunal_histories::{Cause, Claim, NodeId, SortedMap, TransactionId};
 
 use super::journals::commitment;
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -20,7 +22,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct DecisionDurable {
-    answered: SortedMap<NodeId, SortedSet<TransactionId>>,
+    answered: SortedMap<NodeId, BTreeSet<TransactionId>>,
 }
 
 impl Property for DecisionDurable {
@@ -44,7 +46,7 @@ impl Property for DecisionDurable {
             return Ok(false);
         };
         let decisions = commitment(context).decisions.iter();
-        let kept: SortedSet<_> = decisions
+        let kept: BTreeSet<_> = decisions
             .filter(|decision| decision.commit)
             .map(|decision| decision.transaction)
             .collect();

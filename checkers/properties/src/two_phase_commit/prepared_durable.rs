@@ -1,6 +1,8 @@
 //! TC5: a yes vote survives a crash.
 
-use tribunal_histories::{Cause, NodeId, SortedMap, SortedSet, TransactionId};
+use std::collections::BTreeSet;
+
+use tribunal_histories::{Cause, NodeId, SortedMap, TransactionId};
 
 use super::journals::{commitment, yes_votes};
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -22,7 +24,7 @@ pub static INFO: PropertyInfo = PropertyInfo {
 struct PreparedDurable {
     /// For each node, the transactions that it voted yes for, without those whose outcome was on its disk in an earlier
     /// crash.
-    promised: SortedMap<NodeId, SortedSet<TransactionId>>,
+    promised: SortedMap<NodeId, BTreeSet<TransactionId>>,
 }
 
 impl Property for PreparedDurable {

@@ -1,6 +1,8 @@
 //! TC4: a decision is never changed.
 
-use tribunal_histories::{Cause, Claim, NodeId, SortedMap, SortedSet, TransactionId};
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_histories::{Cause, Claim, NodeId, TransactionId};
 
 use super::journals::{ShownJournals, verb};
 use crate::{Property, PropertyInfo, StepContext, Violation};
@@ -21,10 +23,10 @@ pub static INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct StableDecision {
     shown: ShownJournals,
-    decided: SortedMap<TransactionId, (NodeId, bool)>,
-    ended: SortedMap<(NodeId, TransactionId), bool>,
+    decided: BTreeMap<TransactionId, (NodeId, bool)>,
+    ended: BTreeMap<(NodeId, TransactionId), bool>,
     /// The transactions whose decision was told to anybody.
-    answered: SortedSet<TransactionId>,
+    answered: BTreeSet<TransactionId>,
 }
 
 impl StableDecision {
