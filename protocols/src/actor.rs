@@ -149,19 +149,22 @@ pub struct Request {
 
 /// An effect that an actor asked for.
 #[derive(Debug)]
-#[doc(hidden)]
 pub enum ActorEffect<A: Actor> {
+    /// Send a message to a node.
     Send(NodeId, A::Message),
+    /// Replace the content of the disk.
     Save(A::Disk),
+    /// Answer a client.
     Reply(Request, Answer),
+    /// Arm a timer.
     SetTimer(A::Timer, TimerRange),
+    /// Disarm a timer.
     CancelTimer(A::Timer),
     /// It has looked at its clock, or drawn a number.
     UseClock,
 }
 
 /// The reason why an actor cannot be explored that looks at its clock or draws numbers.
-#[doc(hidden)]
 pub const HAS_NO_TIME: &str = "clocks and random numbers are not available in an exploration, which tries the steps \
  in every order; use `simulate` to test code that needs them";
 

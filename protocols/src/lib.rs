@@ -4,10 +4,9 @@
 //! interface of [`contract::Node`], which uses no clock, socket, disk or randomness of its own, and put it into the
 //! [`registry`].
 //!
-//! The other modules are hidden, because only Tribunal itself needs them. `host` carries out a node's effects on a
-//! `disk`, and `any` erases its types. The same code then runs in a `cluster` (a whole cluster as one value with named
-//! steps), in the simulator, and in live processes. Each built-in protocol has a folder with its planted bugs; its
-//! scenarios are in `scenarios/`.
+//! The other modules run protocols. [`host`] carries out a node's effects on a [`disk`], and [`any`] erases its types.
+//! The same code then runs in a [`cluster`] (a whole cluster as one value with named steps), in the simulator, and in
+//! live processes. Each built-in protocol has a folder with its planted bugs; its scenarios are in `scenarios/`.
 //!
 //! The eight protocols of this crate need the feature `protocols`. Tests of other protocols do not have to compile
 //! them.
@@ -36,70 +35,50 @@
 //! ```
 
 pub mod actor;
-#[doc(hidden)]
 pub mod any;
 pub mod bugs;
-#[doc(hidden)]
 pub mod cluster;
 pub mod contract;
-#[doc(hidden)]
 pub mod disk;
 pub mod draw;
 pub mod explored;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod gossip;
-#[doc(hidden)]
 pub mod host;
 mod listed;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod membership;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod multi_paxos;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod paxos;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod primary_backup;
-#[doc(hidden)]
 pub mod quorum;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod raft;
 pub mod registry;
 pub mod rules;
-#[doc(hidden)]
 pub mod scenario;
 mod staged;
 pub mod state_machine;
 mod surroundings;
 pub mod transaction;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod two_phase_commit;
 #[doc(hidden)]
 pub mod variation;
-#[doc(hidden)]
 pub mod versioned_store;
-#[doc(hidden)]
 pub mod world;
 #[cfg(feature = "protocols")]
-#[doc(hidden)]
 pub mod zab;
 
 #[doc(inline)]
 pub use any::implementation;
 pub use bugs::{Bug, Bugs, FoundBy};
-#[doc(hidden)]
 pub use cluster::{Address, Cluster, Step};
 pub use contract::{ClientId, Context, Datum, Durable, Effect, Input, Node, Reply, TimerRange};
-#[doc(hidden)]
 pub use disk::{CrashLoss, Disk};
-#[doc(hidden)]
 pub use host::Host;
 pub use staged::Staged;
-#[doc(hidden)]
 pub use world::World;

@@ -5,10 +5,10 @@
 //! end up with the one that has the later stamp.
 //!
 //! After A. Demers et al., *Epidemic Algorithms for Replicated Database Maintenance* (PODC 1987). There are two ways of
-//! spreading, and each can be turned off. Anti-entropy ([`exchange`]) reaches every node in the end, but never stops.
-//! Rumour mongering ([`rumours`]) is faster, but may miss some nodes. The [`table`] has registers, in which the last of
-//! two concurrent writes wins, and counters, which lose nothing. [`tombstones`] decides when a delete may be forgotten,
-//! [`disk`] has what survives a crash, and [`clients`] answers clients at once, from what their node knows.
+//! spreading, and each can be turned off. Anti-entropy (`exchange`) reaches every node in the end, but never stops.
+//! Rumour mongering (`rumours`) is faster, but may miss some nodes. The `table` has registers, in which the last of
+//! two concurrent writes wins, and counters, which lose nothing. `tombstones` decides when a delete may be forgotten,
+//! `disk` has what survives a crash, and `clients` answers clients at once, from what their node knows.
 //!
 //! The promise: once writes stop and the nodes can reach each other, all agree on one value, and no acknowledged write
 //! has knowingly overwritten it. That is less than linearizability.

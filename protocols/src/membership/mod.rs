@@ -1,17 +1,17 @@
 //! Membership by gossip, with two styles of failure detection.
 //!
-//! Both share the table of members ([`table`]), the messages that spread it ([`gossip`]), and the requests of clients,
-//! who add members, remove them and read the table ([`churn`]).
+//! Both share the table of members (`table`), the messages that spread it (`gossip`), and the requests of clients,
+//! who add members, remove them and read the table (`churn`).
 //!
 //! A member that was removed joins again in a new *life*: a new node id in Redis Cluster, a generation in Cassandra.
 //! For example, n1 has heard that n3 was removed (life 1, ended), and n2 has heard that it joined again (life 2). Life
 //! 2 is greater, so both end up with it, in whatever order the news arrives. Joins and removals form a semilattice, so
 //! tables converge.
 //!
-//! - [`majority`], in the style of Redis Cluster (`cluster_legacy.c`): a node suspects a member that does not answer it
+//! - `majority`, in the style of Redis Cluster (`cluster_legacy.c`): a node suspects a member that does not answer it
 //!   (PFAIL). When a majority of masters does, the member has failed (FAIL), until it answers again.
-//!   Slots are owned by configuration epochs ([`epochs`]).
-//! - [`probing`], in the style of SWIM (A. Das, I. Gupta, A. Motivala, *SWIM: Scalable Weakly-consistent
+//!   Slots are owned by configuration epochs (`epochs`).
+//! - `probing`, in the style of SWIM (A. Das, I. Gupta, A. Motivala, *SWIM: Scalable Weakly-consistent
 //!   Infection-style Process Group Membership Protocol*, DSN 2002): direct and indirect pings, suspicion, refutation
 //!   by incarnations; with Lifeguard's buddy system (Dadgar, Phillips, Currey, DSN-W 2018).
 

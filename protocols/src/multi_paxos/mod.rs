@@ -5,10 +5,10 @@
 //! ballot 5 in the next free slot.
 //!
 //! After L. Lamport, *Paxos Made Simple* (2001), §3, and T. Chandra, R. Griesemer and J. Redstone, *Paxos Made Live*
-//! (PODC 2007). [`acceptor`] makes promises and votes. [`election`] runs phase 1, once for all open slots, and
-//! [`proposing`] runs phase 2 for several slots at once. [`learning`] applies what was chosen, and helps nodes that lag
-//! behind. [`recovery`] brings back a node that lost its disk. [`clients`] and [`reads`] serve clients. What survives a
-//! crash is in [`stable`].
+//! (PODC 2007). `acceptor` makes promises and votes. `election` runs phase 1, once for all open slots, and
+//! `proposing` runs phase 2 for several slots at once. `learning` applies what was chosen, and helps nodes that lag
+//! behind. `recovery` brings back a node that lost its disk. `clients` and `reads` serve clients. What survives a
+//! crash is in `stable`.
 
 mod acceptor;
 mod clients;

@@ -6,8 +6,8 @@
 //!
 //! After L. Lamport, *Paxos Made Simple* (ACM SIGACT News 32(4), 2001), with the quorums of the two phases apart as in
 //! H. Howard, D. Malkhi and A. Spiegelman, *Flexible Paxos* (OPODIS 2016). Every node has all three roles:
-//! [`acceptor`], [`proposer`] and [`learner`]. They communicate by messages, even within a node. What survives a crash
-//! is in [`disk`], and [`clients`] answers clients.
+//! `acceptor`, `proposer` and `learner`. They communicate by messages, even within a node. What survives a crash
+//! is in `disk`, and `clients` answers clients.
 //!
 //! A client proposes a value to any node, and the answer is the chosen value. Without an answer, the client's value may
 //! have been chosen or may still be: no node ever says that a proposal failed. A read is a ballot without a value of

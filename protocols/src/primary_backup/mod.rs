@@ -19,7 +19,7 @@
 //! When a node joins again, its log is truncated where it differs from the primary's. The views of the operations show
 //! where that is (Kafka's KIP-101).
 //!
-//! See [`views`], [`replication`] and [`clients`]. What survives a crash is in [`log`]. With `view_change=false`, there
+//! See `views`, `replication` and `clients`. What survives a crash is in `log`. With `view_change=false`, there
 //! is only one view, and all nodes are members.
 
 mod clients;

@@ -5,9 +5,9 @@
 //! n3 cannot: n2 does not vote for a node whose log lacks one of its entries.
 //!
 //! After D. Ongaro and J. Ousterhout, *In Search of an Understandable Consensus Algorithm* (ATC 2014), here "the
-//! paper", and Ongaro's dissertation, *Consensus: Bridging Theory and Practice* (Stanford 2014). See [`election`],
-//! [`replication`], [`snapshot`], [`clients`], [`reads`] and [`lease`], [`membership`], and [`transfer`]. What survives
-//! a crash is in [`log`].
+//! paper", and Ongaro's dissertation, *Consensus: Bridging Theory and Practice* (Stanford 2014). See `election`,
+//! `replication`, `snapshot`, `clients`, `reads` and `lease`, `membership`, and `transfer`. What survives
+//! a crash is in `log`.
 
 mod clients;
 mod election;

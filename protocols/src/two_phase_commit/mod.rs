@@ -6,8 +6,8 @@
 //! another transfer had locked b, neither account would change.
 //!
 //! After J. Gray, *Notes on Data Base Operating Systems* (1978), and J. Gray and L. Lamport, *Consensus on Transaction
-//! Commit* (TODS 2006), with its specifications `TCommit.tla` and `TwoPhase.tla`. The roles are [`coordinator`],
-//! [`participant`] and [`backup`]. What survives a crash is in [`ledger`].
+//! Commit* (TODS 2006), with its specifications `TCommit.tla` and `TwoPhase.tla`. The roles are `coordinator`,
+//! `participant` and `backup`. What survives a crash is in `ledger`.
 //!
 //! Every node has some accounts, and coordinates the transactions of some clients. A transaction is committed only if
 //! all participants agree. The protocol can block: between its yes and the decision, a participant can only ask, and

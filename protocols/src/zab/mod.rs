@@ -6,8 +6,8 @@
 //!
 //! After F. Junqueira, B. Reed and M. Serafini, *Zab: High-performance broadcast for primary-backup systems* (DSN
 //! 2011), here "the paper", with ZooKeeper's Fast Leader Election for its phase 0 and ZooKeeper's way to bring
-//! histories up to date (DIFF, TRUNC, SNAP). The phases are [`election`] (0), [`discovery`] (1), [`synchronization`]
-//! (2) and [`broadcast`] (3). [`clients`] serves clients, and [`history`] has what survives a crash.
+//! histories up to date (DIFF, TRUNC, SNAP). The phases are `election` (0), `discovery` (1), `synchronization`
+//! (2) and `broadcast` (3). `clients` serves clients, and `history` has what survives a crash.
 //!
 //! As in ZooKeeper, the node with the newest history is elected, and gives up if a follower turns out to have a newer
 //! one. In the paper, the leader adopts that follower's history instead. Both keep what was committed.
