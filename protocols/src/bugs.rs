@@ -158,7 +158,6 @@ pub use planted_bugs;
 
 /// Defines a protocol's probes: situations that must occur in some run, or the runs have not really tested the
 /// protocol. Each is a constant that the code passes to `note`, with a text for reports.
-#[cfg(feature = "protocols")]
 macro_rules! probes {
     ($($name:ident $text:literal;)*) => {
         $(pub(super) const $name: &str = $text;)*
@@ -168,7 +167,6 @@ macro_rules! probes {
     };
 }
 
-#[cfg(feature = "protocols")]
 pub(crate) use probes;
 
 /// The set of planted bugs that are on, by [`Bug::number`]. Empty by default.

@@ -184,7 +184,6 @@ pub trait Configuration {
 }
 
 /// Implements the methods of [`Configuration`] that are about the fields `nodes` and `bugs`.
-#[cfg(feature = "protocols")]
 macro_rules! nodes_and_bugs {
     () => {
         fn with_bugs(self, bugs: Bugs) -> Self {
@@ -201,7 +200,6 @@ macro_rules! nodes_and_bugs {
     };
 }
 
-#[cfg(feature = "protocols")]
 pub(crate) use nodes_and_bugs;
 
 /// Sets some fields of a configuration. A value is JSON, or text if it is not JSON.

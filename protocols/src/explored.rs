@@ -21,14 +21,12 @@ pub struct SearchPreset {
 }
 
 /// Defines a table of searches: the name, what it covers, and the flags.
-#[cfg(feature = "protocols")]
 macro_rules! presets {
     ($($name:literal $about:literal $flags:literal;)*) => {
         &[$($crate::explored::SearchPreset { name: $name, about: $about, flags: $flags }),*]
     };
 }
 
-#[cfg(feature = "protocols")]
 pub(crate) use presets;
 
 /// Whose names matter, because nodes compare them or compute with them. Nodes whose names do not matter are

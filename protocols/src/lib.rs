@@ -34,6 +34,16 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#![cfg_attr(
+    not(feature = "protocols"),
+    allow(
+        dead_code,
+        unused_imports,
+        unused_macros,
+        reason = "some helpers serve only the built-in protocols"
+    )
+)]
+
 pub mod actor;
 pub mod any;
 pub mod bugs;

@@ -113,7 +113,6 @@ impl<'a> Scenario<'a> {
     }
 
     /// Parses a scenario that comes with the tool, at compile time.
-    #[cfg(feature = "protocols")]
     const fn of(text: &'a str) -> Self {
         match Self::parse(text) {
             Ok(scenario) => scenario,
@@ -149,7 +148,6 @@ const fn split<'a>(text: &'a str, mark: &str) -> Option<(&'a str, &'a str)> {
     None
 }
 
-#[cfg(feature = "protocols")]
 macro_rules! scenarios {
     ($($folder:literal: $($name:literal)*;)*) => {
         /// The scenarios that come with the tool.
