@@ -3,6 +3,7 @@
 
 use std::fmt::Write;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use maud::{Markup, PreEscaped, html};
 use miniz_oxide::deflate::core::{
     CompressorOxide, TDEFLFlush, TDEFLStatus, compress_to_output, create_comp_flags_from_zip_params,
@@ -18,7 +19,7 @@ const WHAT_MAX: usize = 40;
 
 /// Returns the operations as a part of a page.
 pub(super) fn part(history: &History, operations: &[Operation]) -> Markup {
-    let packed = base64(&packed(history, operations));
+    let packed = BASE64_STANDARD.encode(packed(history, operations));
     html! { script.packed type="text/plain" { (PreEscaped(packed)) } }
 }
 
@@ -99,43 +100,4 @@ fn packed(history: &History, operations: &[Operation]) -> Vec<u8> {
 
     out.write("", TDEFLFlush::Finish);
     out.output
-}
-
-/// Encodes bytes in characters that a page may contain.
-fn base64(bytes: &[u8]) -> String {
-    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for three in bytes.chunks(3) {
-        let bits = three
-            .iter()
-            .fold(0, |bits, byte| bits << 8 | u32::from(*byte));
-        let bits = bits << (8 * (3 - three.len()));
-        for place in 0..4 {
-            let letter = LETTERS[(bits >> (18 - 6 * place)) as usize & 63];
-            text.push(if place > three.len() {
-                '='
-            } else {
-                char::from(letter)
-            });
-        }
-    }
-    text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bytes_are_letters() {
-        for (bytes, text) in [
-            ("", ""),
-            ("M", "TQ=="),
-            ("Ma", "TWE="),
-            ("Man", "TWFu"),
-            ("Many", "TWFueQ=="),
-        ] {
-            assert_eq!(base64(bytes.as_bytes()), text);
-        }
-    }
 }
