@@ -4,11 +4,12 @@
 //! step delivers it. If there is no such packet, the protocol has changed since the trace was written, and the replay
 //! ends with a [`ReplayError`].
 
+use std::collections::BTreeMap;
+
 use tribunal_checkers::{Answer, Limits, Verdict};
 use tribunal_exploration::{LOOP_BEGINS, PATIENCES, Recovery, SETTLED, ending, loop_of, recovery};
 use tribunal_histories::{
-    Digest, EventRecord, History, SortedMap, Trace, TraceEnd, TraceHeader, TraceLine,
-    trace::TRACE_VERSION,
+    Digest, EventRecord, History, Trace, TraceEnd, TraceHeader, TraceLine, trace::TRACE_VERSION,
 };
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{NoSuchStep, Setup, SharedPacket};
@@ -312,7 +313,7 @@ pub(crate) fn replay_until(
     let mut observed = ObservedCluster::new(&setup, trace.header.properties);
     let mut before = observed.snapshots();
     // For each packet in flight, the step that sent it. Packets that were sent at the start are missing.
-    let mut sent: SortedMap<SharedPacket, usize> = SortedMap::new();
+    let mut sent: BTreeMap<SharedPacket, usize> = BTreeMap::new();
     observed.cluster.take_sent();
     let mut steps = Vec::new();
 

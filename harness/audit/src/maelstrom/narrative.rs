@@ -1,7 +1,9 @@
 //! Turns the trace of a Maelstrom program into a story.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::story::{DOWN, Story, StoryStep};
-use tribunal_histories::{EventRecord, Kind, Process, SortedMap, Trace, TraceLine, Value};
+use tribunal_histories::{EventRecord, Kind, Process, Trace, TraceLine, Value};
 
 use super::members::Members;
 use super::message::{Endpoint, MessageKey};
@@ -11,7 +13,7 @@ use super::step::Step;
 const NAME_COLUMNS: usize = 100;
 
 /// Returns the steps of a trace. `sent` has the step that sent each message.
-pub(super) fn story(trace: &Trace, members: Members, sent: &SortedMap<MessageKey, usize>) -> Story {
+pub(super) fn story(trace: &Trace, members: Members, sent: &BTreeMap<MessageKey, usize>) -> Story {
     let names = members.all().map(|node| node.to_string());
     let mut story = Story::of_nodes(names.collect());
     let mut states = vec![DOWN.to_owned(); members.count];

@@ -3,6 +3,7 @@
 //! Programs have no clock here, so only the steps matter. If a program writes something else than when the trace was
 //! recorded, it is not deterministic, and the replay reports the first difference.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use tribunal_checkers::Verdict;
@@ -10,7 +11,7 @@ use tribunal_engine::judge::Judged;
 use tribunal_engine::story::Story;
 use tribunal_engine::workload::UnknownWorkload;
 use tribunal_histories::trace::TRACE_VERSION;
-use tribunal_histories::{EventRecord, SortedMap, Trace, TraceHeader};
+use tribunal_histories::{EventRecord, Trace, TraceHeader};
 use tribunal_simulator::replay::{Replayed, trace_of};
 
 use super::codec::WorkloadCodec;
@@ -89,7 +90,7 @@ pub(super) fn setup_of(
 /// Returns the steps of a trace as a table with a heading.
 pub fn table(trace: &Trace) -> Result<Vec<String>, ScriptError> {
     let (setup, _) = setup_of(trace, PathBuf::new())?;
-    let story = narrative::story(trace, setup.config.members(), &SortedMap::new());
+    let story = narrative::story(trace, setup.config.members(), &BTreeMap::new());
     Ok(tribunal_report::table::of_story(&story))
 }
 
@@ -99,7 +100,7 @@ pub fn replay(trace: &Trace, folder: PathBuf) -> Result<ReplayedAudit, ScriptErr
     let _pinned = Pinned::to_one_processor();
     let mut world = MaelstromWorld::new(setup, false);
     // For each message, the step that sent it.
-    let (mut first_difference, mut sent) = (None, SortedMap::new());
+    let (mut first_difference, mut sent) = (None, BTreeMap::new());
     for (number, step) in (1..).zip(&steps) {
         match same_step(&world, step) {
             Ok(step) => world.take(&step),

@@ -10,9 +10,11 @@
 //! | `1a\r\n…` | `MsgApp, term 2, index 41, 1 entry, commit 40`: Raft as etcd speaks it |
 //! | others | the length and the printable parts: `40 bytes: /config … node-2` |
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::quantity::counted;
 use tribunal_engine::timeline::shape;
-use tribunal_histories::{Digest, SortedMap};
+use tribunal_histories::Digest;
 use tribunal_report::explain::shortened;
 use tribunal_virtual_time::journal::Entry;
 
@@ -92,7 +94,7 @@ const REDIS_BUS: [&str; 9] = [
 #[derive(Default)]
 pub(super) struct Decoder {
     /// The connections so far. Those of HTTP/2 have a state.
-    connections: SortedMap<u32, Option<http2::Connection>>,
+    connections: BTreeMap<u32, Option<http2::Connection>>,
 }
 
 impl Decoder {

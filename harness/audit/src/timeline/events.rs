@@ -1,11 +1,13 @@
 //! Turns the history of a run and the journal of its world into events.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Affinity;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
-use tribunal_histories::{History, Operation, Outcome, Process, SortedMap};
+use tribunal_histories::{History, Operation, Outcome, Process};
 use tribunal_report::explain::{asked, shortened, whole};
 use tribunal_virtual_time::hosts::{Host, NOWHERE};
 use tribunal_virtual_time::journal::{self, Entry};
@@ -29,13 +31,13 @@ const SIGKILL: u64 = 9;
 struct Builder {
     timeline: Timeline,
     /// The number of each process that is a client.
-    clients: SortedMap<i32, String>,
+    clients: BTreeMap<i32, String>,
     decoder: Decoder,
     sent: Vec<Sent>,
     /// For each process, the event of a line that it has not finished.
-    unfinished: SortedMap<i32, usize>,
+    unfinished: BTreeMap<i32, usize>,
     /// For each host and file, the event of the last change; with a slash after the file, of the last change of its name.
-    changed: SortedMap<(Host, String), usize>,
+    changed: BTreeMap<(Host, String), usize>,
 }
 
 /// Returns the events of a run whose nodes have these names.
@@ -51,11 +53,11 @@ pub(super) fn timeline(
             lanes: names,
             ..Timeline::default()
         },
-        clients: SortedMap::new(),
+        clients: BTreeMap::new(),
         decoder: Decoder::default(),
         sent: Vec::new(),
-        unfinished: SortedMap::new(),
-        changed: SortedMap::new(),
+        unfinished: BTreeMap::new(),
+        changed: BTreeMap::new(),
     };
     builder.add_history(&run.history);
     let end_ns = 1_000 * run.simulated_us as i64;
@@ -302,7 +304,7 @@ impl Builder {
 fn joined(journal: &[Entry]) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     // For each connection, its last message and the time of the last piece.
-    let mut last: SortedMap<u32, (usize, i64)> = SortedMap::new();
+    let mut last: BTreeMap<u32, (usize, i64)> = BTreeMap::new();
     for entry in journal {
         let is_continued = |(index, at_ns): &(usize, i64)| {
             let Entry {

@@ -1,10 +1,11 @@
 //! Finds the events of a counterexample on a timeline: wrong operations, an exit, or the log lines that it quotes.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::anomaly::{Anomaly, decisive, involved};
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
-use tribunal_histories::SortedSet;
 
 /// A shorter line may be part of a verdict by chance.
 const QUOTE_MIN: usize = 6;
@@ -36,7 +37,7 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
             .rposition(|it| nodes.is_empty() || is_blamed(it));
         failure = failure.or(culprits.last().copied()).or(last);
     } else {
-        let operations = SortedSet::from_iter(involved(&run.history, &run.verdict));
+        let operations = BTreeSet::from_iter(involved(&run.history, &run.verdict));
         for (index, event) in events.iter().enumerate() {
             let request = match event.kind {
                 Kind::Request => event.position,

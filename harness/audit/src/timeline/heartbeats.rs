@@ -3,8 +3,10 @@
 //! For example, `Append term=1 commit=7` is a heartbeat if the last message of that shape on its link was the same, and
 //! such repetitions are common. `Ping 41` after `Ping 40` is one if most pings are sent while no client waits.
 
+use std::collections::BTreeMap;
+
 use tribunal_engine::timeline::{Kind, Timeline};
-use tribunal_histories::{Digest, SortedMap};
+use tribunal_histories::Digest;
 
 /// A shape is periodic only after this many messages.
 const COUNT_MIN: usize = 10;
@@ -30,8 +32,8 @@ struct Counts {
 /// message follows its sending.
 pub(super) fn mark(timeline: &mut Timeline, sent: &[Sent]) {
     let (nodes, events) = (timeline.nodes, &mut timeline.events);
-    let mut counts: SortedMap<Digest, Counts> = SortedMap::new();
-    let mut last: SortedMap<Digest, &Sent> = SortedMap::new();
+    let mut counts: BTreeMap<Digest, Counts> = BTreeMap::new();
+    let mut last: BTreeMap<Digest, &Sent> = BTreeMap::new();
     let mut followers = Vec::new();
     let (mut position, mut waiting) = (0, 0);
     for message in sent {

@@ -4,8 +4,10 @@
 //! what it is, for how rare it is, and for how close it is to a moment that matters. The heaviest is selected, events
 //! like it become lighter, and so on.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_engine::timeline::{Event, Kind, Timeline, shape};
-use tribunal_histories::{Digest, SortedMap, SortedSet};
+use tribunal_histories::Digest;
 
 use crate::timeline::{gist, overtaker, turning_events};
 
@@ -180,7 +182,7 @@ impl<'a> Scale<'a> {
 
     fn candidates(&self) -> Vec<Candidate> {
         let mut candidates = Vec::new();
-        let mut counts: SortedMap<Digest, u32> = SortedMap::new();
+        let mut counts: BTreeMap<Digest, u32> = BTreeMap::new();
         let consequences = self.consequences();
         for (index, event) in self.timeline.events.iter().enumerate() {
             if event.is_heartbeat
@@ -224,10 +226,10 @@ impl<'a> Scale<'a> {
 
     /// Weighs the events that matter because of others: the changes that a power failure undid, and the messages that an
     /// update has overtaken or that answer it.
-    fn consequences(&self) -> SortedMap<usize, f64> {
-        let (events, mut weights) = (&self.timeline.events, SortedMap::new());
+    fn consequences(&self) -> BTreeMap<usize, f64> {
+        let (events, mut weights) = (&self.timeline.events, BTreeMap::new());
         // For each message with an update, the last one that it has overtaken.
-        let mut overtaken = SortedMap::new();
+        let mut overtaken = BTreeMap::new();
         for (index, event) in events[..self.failure].iter().enumerate() {
             let is_turning = || self.turning.contains(&index);
             if let Some(change) = event.began.filter(|_| event.kind.is_loss() && is_turning()) {
@@ -262,7 +264,7 @@ impl<'a> Scale<'a> {
 
     /// Weighs notable lines, however common their kind is, and the messages that preceded them. Such a line usually says
     /// that a node has a new role, and the messages say why.
-    fn add_announcements(&self, weights: &mut SortedMap<usize, f64>) {
+    fn add_announcements(&self, weights: &mut BTreeMap<usize, f64>) {
         let events = &self.timeline.events;
         let is_line = |index: &usize| {
             let it = &events[*index];
@@ -275,7 +277,7 @@ impl<'a> Scale<'a> {
         };
 
         // Of the nodes that say the same, the first knows why.
-        let mut texts = SortedSet::new();
+        let mut texts = BTreeSet::new();
         let mut firsts = lines.clone();
         firsts.retain(|line| texts.insert(Digest::default().then(&events[*line].text)));
         for (rank, line) in firsts.into_iter().rev().take(LINES_MAX).enumerate() {

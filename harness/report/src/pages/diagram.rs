@@ -1,13 +1,13 @@
 //! Draws the steps of a failure as a space-time diagram. Each node and client has a line from top to bottom. Arrows
 //! lead from the step that sent a message to the step in which it arrived. Next to each step is what it changed.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
 use tribunal_engine::quantity::grouped;
 use tribunal_engine::story::NO_RETURN;
-use tribunal_histories::SortedMap;
 
 use super::page::data;
 use super::{DOWN, Story, StoryStep};
@@ -82,7 +82,7 @@ pub(super) fn html(story: &Story, cycle: Option<&[usize]>) -> Markup {
 
 fn states<'a>(story: &'a Story, shown: &ShownSteps<'a>) -> DiagramData<'a> {
     let mut texts = Vec::new();
-    let mut places: SortedMap<&str, usize> = SortedMap::new();
+    let mut places: BTreeMap<&str, usize> = BTreeMap::new();
     let mut place = |state: &'a String| {
         *places.entry(state).or_insert_with(|| {
             texts.push(&**state);

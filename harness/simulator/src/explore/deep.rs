@@ -3,6 +3,7 @@
 //! For example, in one of 1,200 runs a candidate gets a snapshot right after it has started an election. No other run has
 //! these two situations in a row. The run is repeated up to that step, and three small searches start there.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
@@ -18,7 +19,7 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::subject::{Description, Observed, Repeat, Subject, erased};
 use tribunal_engine::sweep::{self, Run};
 use tribunal_exploration::{Cut, DeepState, Found, Neighbourhood, Surroundings};
-use tribunal_histories::{Kind, SortedMap, SortedSet, Trace, TraceLine, Value};
+use tribunal_histories::{Kind, Trace, TraceLine, Value};
 use tribunal_protocols::Step;
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::Setup;
@@ -105,7 +106,7 @@ pub struct DeepSearch {
     checks_liveness: bool,
     next_seed: u64,
     /// The combinations of situations around which there was a search.
-    searched: SortedSet<u64>,
+    searched: BTreeSet<u64>,
     /// The coverage of all rounds.
     pub coverage: DeepCoverage,
 }
@@ -122,7 +123,7 @@ struct Reached {
 struct Scout<'a> {
     plan: &'a Plan,
     index: usize,
-    reached: &'a Mutex<SortedMap<u64, Reached>>,
+    reached: &'a Mutex<BTreeMap<u64, Reached>>,
 }
 
 impl Subject for Scout<'_> {
@@ -199,7 +200,7 @@ impl DeepSearch {
                 .collect(),
             checks_liveness,
             next_seed: seed,
-            searched: SortedSet::new(),
+            searched: BTreeSet::new(),
             coverage: DeepCoverage::default(),
         })
     }
@@ -231,7 +232,7 @@ impl DeepSearch {
     fn scout(
         &mut self,
         runs: u64,
-        reached: &Mutex<SortedMap<u64, Reached>>,
+        reached: &Mutex<BTreeMap<u64, Reached>>,
         watch: DeepWatch<'_>,
     ) -> anyhow::Result<Option<DeepEnd>> {
         let scouts = self.plans.iter().enumerate();
@@ -302,9 +303,9 @@ impl DeepSearch {
     /// Chooses the combinations that the fewest runs have reached, and of those the earliest. Returns them by run.
     fn rarest(
         &mut self,
-        reached: &SortedMap<u64, Reached>,
+        reached: &BTreeMap<u64, Reached>,
         count: usize,
-    ) -> SortedMap<Run, Vec<u64>> {
+    ) -> BTreeMap<Run, Vec<u64>> {
         // A search has no clock, so it would end leases at the wrong time.
         let trusts_clocks = |plan: &Plan| {
             plan.configuration(self.protocol, 0)
@@ -315,7 +316,7 @@ impl DeepSearch {
         candidates
             .sort_by(|(_, one), (_, other)| (one.runs, one.first).cmp(&(other.runs, other.first)));
 
-        let (mut places, mut chosen) = (Vec::new(), SortedMap::<Run, Vec<u64>>::new());
+        let (mut places, mut chosen) = (Vec::new(), BTreeMap::<Run, Vec<u64>>::new());
         for (
             combination,
             Reached {

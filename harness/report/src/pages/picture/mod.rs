@@ -11,6 +11,7 @@ mod packed;
 mod window;
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use serde::Serialize;
@@ -18,7 +19,7 @@ use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_histories::{History, Operation, OutcomeCounts, SortedMap, Value, ValueId};
+use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
 
 use super::{Glance, culprits, load, page as pages, scene, shortened};
 pub use crate::columns;
@@ -274,7 +275,7 @@ impl DrawnObject {
         let Some(own) = self.key.as_ref().filter(|key| !key.is_nil()) else {
             return Vec::new();
         };
-        let mut of_keys: SortedMap<ValueId, Vec<Operation>> = SortedMap::new();
+        let mut of_keys: BTreeMap<ValueId, Vec<Operation>> = BTreeMap::new();
         for operation in history.operations() {
             of_keys.entry(operation.key).or_default().push(operation);
         }

@@ -1,6 +1,7 @@
 //! Compresses all operations of a long history, so that the page opens at once. The page unpacks them when the reader
 //! wants to see operations that are not drawn yet. A million operations take a few megabytes.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -10,7 +11,7 @@ use miniz_oxide::deflate::core::{
 };
 use serde_json::json;
 use tribunal_engine::fault_spans::fault_spans;
-use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, SortedSet};
+use tribunal_histories::{History, Operation, Outcome, Process};
 
 use crate::explain::{shortened, whole};
 
@@ -57,8 +58,8 @@ impl Deflater {
 /// its process, the number of events since the previous one began, the number of events that it took (empty if it never
 /// ended), its outcome, and its description.
 fn packed(history: &History, operations: &[Operation]) -> Vec<u8> {
-    let processes: SortedSet<Process> = operations.iter().map(|one| one.process).collect();
-    let lanes: SortedMap<Process, usize> = processes.iter().copied().zip(0..).collect();
+    let processes: BTreeSet<Process> = operations.iter().map(|one| one.process).collect();
+    let lanes: BTreeMap<Process, usize> = processes.iter().copied().zip(0..).collect();
     let faults = fault_spans(history).into_iter();
     let faults = faults.map(|span| {
         json!([

@@ -1,9 +1,11 @@
 //! Selects the part of a history that is drawn, and computes the positions of its bars and points.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_checkers::states_along;
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::quantity::grouped;
-use tribunal_histories::{History, Operation, Outcome, Process, SortedMap, SortedSet};
+use tribunal_histories::{History, Operation, Outcome, Process};
 
 use super::columns::{column_of, events_of};
 use super::{
@@ -44,7 +46,7 @@ impl Window {
         let to = operations.len().min(from + most);
         let begins = operations.get(from).map_or(0, |first| first.invoked);
         let is_open = |operation: &&Operation| operation.returned.is_none_or(|end| end > begins);
-        let mut drawn: SortedSet<usize> = (from..to).collect();
+        let mut drawn: BTreeSet<usize> = (from..to).collect();
         let before = operations[..from].iter().rev();
         let open = before.filter(is_open).take(OPEN_MAX);
         drawn.extend(open.map(|operation| at(operation.invoked)));
@@ -78,10 +80,10 @@ impl Window {
         let history = subject.history;
         let columns = events_of(&self.operations);
         let lanes = self.lanes();
-        let lane_of: SortedMap<Process, usize> = lanes.iter().copied().zip(0..).collect();
+        let lane_of: BTreeMap<Process, usize> = lanes.iter().copied().zip(0..).collect();
         let is_drawn = |invoked: usize| self.place_of(invoked).is_some();
         let states = states_along(history, &subject.request, order, &is_drawn);
-        let states: SortedMap<usize, String> = states.into_iter().collect();
+        let states: BTreeMap<usize, String> = states.into_iter().collect();
         let or_none = |number: Option<usize>| number.map_or(-1, |number| number as i64);
         let bar = |operation: &Operation| {
             let mut facts = facts_of(subject, operation);
@@ -139,8 +141,8 @@ impl Window {
     /// Returns the processes in the order of their lanes. Processes with only crashed operations come last.
     fn lanes(&self) -> Vec<Process> {
         let returned = self.operations.iter().filter(|one| one.returned.is_some());
-        let first: SortedSet<Process> = returned.map(|one| one.process).collect();
-        let all: SortedSet<Process> = self.operations.iter().map(|one| one.process).collect();
+        let first: BTreeSet<Process> = returned.map(|one| one.process).collect();
+        let all: BTreeSet<Process> = self.operations.iter().map(|one| one.process).collect();
         let last = all.difference(&first);
         first.iter().chain(last).copied().collect()
     }
