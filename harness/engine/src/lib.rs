@@ -37,6 +37,7 @@ pub mod guide;
 #[doc(hidden)]
 pub mod investigate;
 pub mod judge;
+pub mod memory;
 #[doc(hidden)]
 pub mod moment;
 pub mod nemesis;

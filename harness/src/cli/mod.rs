@@ -23,7 +23,6 @@ mod init;
 mod interrupt;
 mod list;
 mod logs;
-mod memory;
 #[doc(hidden)]
 pub mod mutation;
 mod panics;

@@ -4,6 +4,7 @@ use std::thread;
 use std::time::Duration;
 
 use tribunal_engine::deadline::Deadline;
+use tribunal_engine::memory::resident_bytes;
 use tribunal_engine::quantity::size;
 use tribunal_exploration::Limits;
 
@@ -49,13 +50,4 @@ impl Watch {
             format!("the memory limit was reached at {held}; raise it with `.memory(…)`")
         })
     }
-}
-
-/// Returns the resident memory of the process, if the operating system reports it.
-fn resident_bytes() -> Option<usize> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let mut lines = status.lines();
-    let held = lines.find_map(|line| line.strip_prefix("VmRSS:"))?;
-    let kib: usize = held.trim().strip_suffix(" kB")?.parse().ok()?;
-    Some(kib << 10)
 }

@@ -10,6 +10,7 @@ use tribunal_checkers::{
     Answer, CheckError, CheckRequest, CheckerEntry, DecidingOption, Limits, Verdict, check_history,
     deciding_option, with_first_reads,
 };
+use tribunal_engine::memory::resident_bytes;
 use tribunal_histories::{BuildOptions, Format, Loaded, PartitionBy};
 use tribunal_report::progress::now;
 
@@ -17,7 +18,6 @@ use super::meanings::{self, ChosenMeaning};
 use super::options::{Args, Initial};
 use super::texts::TextForNumber;
 use crate::cli::interrupt::interruptibly;
-use crate::cli::memory::resident_bytes;
 use crate::cli::{Failure, histories, interrupted};
 
 /// A history with the request and the verdict.

@@ -3,11 +3,11 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use tribunal_engine::memory::resident_bytes;
 use tribunal_engine::quantity::{counted, grouped, size};
 use tribunal_report::progress::now;
 
 use crate::cli::interrupted;
-use crate::cli::memory::resident_bytes;
 
 /// The time between two checks of a search.
 const TICK: Duration = Duration::from_millis(10);
