@@ -68,8 +68,6 @@ pub struct Ending<'a> {
     pub runs: u64,
     /// The exit code.
     pub exit: Exit,
-    /// Where to write a copy of `junit.xml`.
-    pub junit: Option<&'a Path>,
     /// The JUnit test cases, if there should not be one for each property.
     pub cases: Option<Vec<TestCase>>,
 }
@@ -193,8 +191,8 @@ impl RunFolder {
         json
     }
 
-    /// Writes the report in every medium, and adds the link to its page if that was written.
-    pub fn finish(mut self, report: &mut Report<'_>, ending: &Ending<'_>) {
+    /// Writes the report in every medium, and adds the link to its page if that was written. Returns the JUnit report.
+    pub fn finish(mut self, report: &mut Report<'_>, ending: &Ending<'_>) -> String {
         let arguments = self
             .record
             .command
@@ -221,14 +219,12 @@ impl RunFolder {
             report.links.insert(0, Fact::new("report", page.display()));
         }
 
-        if let Some(path) = ending.junit {
-            kept(write_text(path, &junit));
-        }
         tell_github(report, &summary);
 
         self.record.complete = ending.exit != Exit::Interrupted;
         self.record.runs = ending.runs;
         self.record.exit_code = Some(ending.exit.code());
+        junit
     }
 
     fn write_record(&self) {
@@ -260,42 +256,26 @@ impl RunFolder {
 
     /// Returns a script that reproduces a finding from any working directory.
     fn replay_script(&self, finding: &Finding) -> String {
-        let tool = format!("\"${{TRIBUNAL:-{}}}\"", program());
         let here = |file: &str| format!("\"$(dirname \"$0\")\"/{}", quoted(file));
         let recording = finding.artifacts.recording.as_deref();
         let recording = recording.and_then(|recording| recording.strip_prefix(&self.path).ok());
 
-        let command = if finding.replay == Replay::Identical {
-            format!("exec {tool} replay {}", here("trace.jsonl"))
+        let arguments = if finding.replay == Replay::Identical {
+            format!("replay {}", here("trace.jsonl"))
         } else if let Some(recording) = recording {
-            format!(
-                "exec {tool} replay {}",
-                here(&format!("../../{}", recording.display()))
-            )
+            format!("replay {}", here(&format!("../../{}", recording.display())))
         } else if let Some(check) = &finding.artifacts.check {
-            let levels = check
-                .levels
-                .as_ref()
-                .map(|levels| format!(" --level {levels}"));
-            format!(
-                "exec {tool} check {} --model {}{}",
-                here("history.jsonl"),
-                check.model,
-                levels.unwrap_or_default()
-            )
+            let levels = check.levels.iter().map(|it| format!(" --level {it}"));
+            let (history, levels) = (here("history.jsonl"), String::from_iter(levels));
+            format!("check {history} --model {}{levels}", check.model)
         } else {
             // The command may name files relative to the directory in which it ran.
             let directory = std::env::current_dir().unwrap_or_default();
-            let arguments = finding
-                .command
-                .strip_prefix(program())
-                .unwrap_or(&finding.command);
-            format!(
-                "cd {} 2>/dev/null\nexec {tool}{arguments}",
-                quoted(&directory.to_string_lossy())
-            )
+            let command = &finding.command;
+            let arguments = command.strip_prefix(program()).unwrap_or(command);
+            return replay_script(Some(&directory), arguments.trim_start());
         };
-        format!("#!/bin/sh\n# TRIBUNAL=path/to/tribunal sh replay.sh\n{command} \"$@\"\n")
+        replay_script(None, &arguments)
     }
 
     /// Lists the non-empty logs in a folder, relative to the run folder.
@@ -329,6 +309,15 @@ impl RunFolder {
         logs.truncate(LOGS_MAX);
         logs
     }
+}
+
+/// Returns a `replay.sh` that runs Tribunal with these arguments, which are already quoted for the shell.
+pub fn replay_script(directory: Option<&Path>, arguments: &str) -> String {
+    let cd = directory.map(|it| format!("cd {} 2>/dev/null\n", quoted(&it.to_string_lossy())));
+    let (cd, program) = (cd.unwrap_or_default(), program());
+    format!(
+        "#!/bin/sh\n# TRIBUNAL=path/to/tribunal sh replay.sh\n{cd}exec \"${{TRIBUNAL:-{program}}}\" {arguments} \"$@\"\n"
+    )
 }
 
 /// Returns whether the command of a run folder is still running. If the file system cannot tell, it may be.

@@ -1,4 +1,7 @@
-//! Stores and prints the report of a command that is not a sweep: `check`, `explore`, `replay` and others.
+//! Stores and prints the result of a command.
+//!
+//! Every command with a verdict ends in [`publish`]. A sweep calls it with the engine's conclusion. The other commands
+//! collect their failures in a [`Publisher`], which derives a conclusion from their report.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,13 +11,13 @@ use maud::Markup;
 use quick_junit::TestCase;
 use serde_json::{Value, json};
 use tribunal_checkers::Answer;
-use tribunal_engine::command::program;
 use tribunal_engine::verdict::Status;
 use tribunal_histories::{History, Trace};
 use tribunal_report::directory::{kept, link_latest, new_directory, write_text};
+use tribunal_report::event::{Event, EventLog};
 use tribunal_report::exit::{Exit, Failure};
 use tribunal_report::explanation::Explanation;
-use tribunal_report::folder::{Ending, RunFolder};
+use tribunal_report::folder::{Ending, RunFolder, replay_script};
 use tribunal_report::progress::now;
 use tribunal_report::terminal::{Detail, plain, print, print_report};
 use tribunal_report::{Report, junit};
@@ -95,10 +98,7 @@ impl<'a> Publisher<'a> {
 
         let folder = self.folder.as_ref()?.failure_path(&failure.id);
         kept(fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder)))?;
-        let script = format!(
-            "#!/bin/sh\n# TRIBUNAL=path/to/tribunal sh replay.sh\nexec \"${{TRIBUNAL:-{}}}\" replay \"$(dirname \"$0\")\" \"$@\"\n",
-            program()
-        );
+        let script = replay_script(None, r#"replay "$(dirname "$0")""#);
         kept(write_text(&folder.join("replay.sh"), &script))?;
         Some(folder)
     }
@@ -141,9 +141,6 @@ impl<'a> Publisher<'a> {
             report.mark_interrupted();
         }
         report.elapsed = self.started.elapsed();
-        report
-            .facts
-            .extend(self.args.expectation(report.status.answer()));
 
         let is_unknown = report.status.answer() == Answer::Unknown;
         let mut verdict = json!({
@@ -168,21 +165,67 @@ impl<'a> Publisher<'a> {
             extra: self.extra,
             runs: self.runs,
             exit,
-            junit: self.args.junit.as_deref(),
             cases: self.cases,
         };
-        match (self.folder, ending.junit) {
-            (Some(folder), _) => folder.finish(report, &ending),
-            (None, Some(file)) => {
-                kept(write_text(file, &ending.junit_xml(report)));
-            }
-            (None, None) => {}
-        }
+        let lines = self.json.unwrap_or_else(|| vec![verdict.to_string()]);
+        publish(
+            self.args,
+            self.folder,
+            report,
+            &ending,
+            JsonOutput::Lines(lines),
+        );
+    }
+}
 
-        if self.args.message_format == MessageFormat::Json {
-            let lines = self.json.unwrap_or_else(|| vec![verdict.to_string()]);
-            lines.iter().for_each(|line| print(line));
+/// The output of a command with `--message-format json`.
+pub(crate) enum JsonOutput {
+    /// The event stream of a sweep, which still lacks its last event.
+    Events(EventLog),
+    /// Lines that are printed at the end.
+    Lines(Vec<String>),
+}
+
+/// Writes a result to the run folder and to `--junit`, and ends the JSON output. Adds the outcome of `--expect` and the
+/// link to the page to the report, which is then ready for [`show`].
+pub(crate) fn publish(
+    args: &ReportArgs,
+    folder: Option<RunFolder>,
+    report: &mut Report<'_>,
+    ending: &Ending<'_>,
+    json: JsonOutput,
+) {
+    report
+        .facts
+        .extend(args.expectation(report.status.answer()));
+
+    let lines = match json {
+        JsonOutput::Lines(lines) => lines,
+        JsonOutput::Events(mut events) => {
+            // Each failure has had its own event.
+            let summary = Report {
+                failures: Vec::new(),
+                ..report.clone()
+            };
+            events.emit(&Event::Finished {
+                conclusion: &ending.verdict["conclusion"],
+                exit_code: ending.exit.code(),
+                text: plain(&summary, Detail::Verbose),
+            });
+            events.finish();
+            Vec::new()
         }
+    };
+
+    let junit = match folder {
+        Some(folder) => folder.finish(report, ending),
+        None => ending.junit_xml(report),
+    };
+    if let Some(file) = &args.junit {
+        kept(write_text(file, &junit));
+    }
+    if args.message_format == MessageFormat::Json {
+        lines.iter().for_each(|line| print(line));
     }
 }
 

@@ -25,6 +25,7 @@ use tribunal_report::{Fact, Report, assertions, json, summary};
 
 use super::interrupt::INTERRUPTED;
 use super::plan::ANY;
+use super::publish::{JsonOutput, publish, show};
 use super::{
     AnswerArgs, Exit, Failure, MessageFormat, Resolved, SeedArgs, again, corpus, interrupt,
     interrupted,
@@ -169,17 +170,8 @@ impl<'a> SweepCommand<'a> {
             report.add_search(searched);
         }
         if found.is_empty() {
-            let next = match &swept.searched {
-                Some(searched) => next_search(searched, conclusion.elapsed),
-                None => format!(
-                    "{}{}",
-                    any_workload(subjects),
-                    next_seeds(options, &conclusion)
-                ),
-            };
-            report
-                .links
-                .push(Fact::new("next", again::with_seeds(&next)));
+            let next = next_command(subjects, options, swept.searched.as_ref(), &conclusion);
+            report.links.push(Fact::new("next", next));
         }
         if let ([subject], Some(seed), 1) = (subjects, seeds.seed, conclusion.totals.runs)
             && conclusion.finish != Finish::Interrupted
@@ -198,9 +190,13 @@ impl<'a> SweepCommand<'a> {
             runs: conclusion.totals.runs,
             exit,
             cases: None,
-            junit: flags.junit.as_deref(),
         };
-        self.finish(report, &ending);
+        let events = JsonOutput::Events(self.events);
+        publish(flags, Some(self.folder), &mut report, &ending, events);
+        if !flags.verbose {
+            assertions::shorten(&mut report.table);
+        }
+        show(flags, &report);
         Ok(exit)
     }
 
@@ -285,32 +281,6 @@ impl<'a> SweepCommand<'a> {
         trace.header.command = Some(subject.command(seed));
         write_trace(&self.directory().join("trace.jsonl"), &trace)
     }
-
-    /// Stores and prints the report.
-    fn finish(mut self, mut report: Report<'_>, ending: &Ending<'_>) {
-        let flags = &self.answer.report;
-        report
-            .facts
-            .extend(flags.expectation(report.status.answer()));
-        let summary = Report {
-            failures: Vec::new(),
-            ..report.clone()
-        };
-        self.events.emit(&Event::Finished {
-            conclusion: &ending.verdict["conclusion"],
-            exit_code: ending.exit.code(),
-            text: terminal::plain(&summary, Detail::Verbose),
-        });
-        self.events.finish();
-
-        self.folder.finish(&mut report, ending);
-        if !flags.verbose {
-            assertions::shorten(&mut report.table);
-        }
-        if flags.message_format == MessageFormat::Human {
-            terminal::print_report(&report, flags.detail());
-        }
-    }
 }
 
 /// Returns the number of runs, unless it is open: if the seeds have no end, if a default budget may end the sweep, or if
@@ -323,6 +293,19 @@ fn requested_runs(subjects: &[&dyn Subject], seeds: &SeedArgs, options: &Options
     let is_open = range.end == u64::MAX || options.budget != seeds.budget || is_search;
     let runs = range.end.saturating_sub(range.start);
     (!is_open).then(|| runs.saturating_mul(sweep::runs_per_seed(subjects) as u64))
+}
+
+/// Returns the command that continues a sweep without failures.
+fn next_command(
+    subjects: &[&dyn Subject],
+    options: &Options,
+    searched: Option<&Searched>,
+    conclusion: &Conclusion,
+) -> String {
+    again::with_seeds(&match searched {
+        Some(searched) => next_search(searched, conclusion.elapsed),
+        None => any_workload(subjects) + &next_seeds(options, conclusion),
+    })
 }
 
 /// Returns the flags for a search of new seeds that is ten times as long.
