@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::anomaly::{Anomaly, decisive};
 use tribunal_engine::command;
@@ -15,7 +14,7 @@ use tribunal_histories::History;
 
 use crate::explain::{Difference, Glance};
 use crate::report::Fact;
-use crate::table;
+use crate::{sentences, table};
 
 /// How many rows the table of a finding has at most. The last ones matter most.
 const ROWS_MAX: usize = 60;
@@ -92,38 +91,13 @@ impl<'a> Explanation<'a> {
     ) -> Self {
         let story = story.filter(|story| !story.steps.is_empty());
         let glance = Glance::of_anomaly(story, history, verdict, anomaly);
-        let decisive = decisive(verdict);
-        let mut reasons = decisive.sentences.get(1..).unwrap_or_default().to_vec();
-        // The last sentence about a core only says whether it is minimal.
-        let is_core = matches!(
-            decisive.judgement,
-            Judgement::Invalid {
-                counterexample: Counterexample::Core(_)
-            }
-        );
-        let mut details = Vec::from_iter(reasons.pop_if(|_| is_core));
-        // Below a list of steps, there is room only for the transactions of a cycle and for their order.
-        if let Judgement::Invalid { counterexample } = &decisive.judgement
-            && counterexample.anomaly_name().is_some()
-            && story.is_some()
-        {
-            details.extend(reasons.drain(reasons.len().min(2)..));
-        }
-        // The headline has only the first line of a message, such as that of a panic.
-        let rest = decisive
-            .sentences
-            .first()
-            .and_then(|first| first.split_once('\n'));
-        reasons.splice(0..0, rest.map(|(_, rest)| rest.to_owned()));
-        // The verdict on a whole run may add context to that of its decisive part, such as a node's crash.
-        let context = verdict.sentences.get(decisive.sentences.len()..);
-        reasons.extend_from_slice(context.unwrap_or_default());
+        let (reasons, details) = sentences::reasons_and_details(verdict, story.is_some());
 
         let violated =
             Some(glance.headline.violated.clone()).filter(|violated| !violated.is_empty());
         Self {
             id: "failure".to_owned(),
-            property: tribunal_engine::judge::violated_by_verdict(decisive).to_owned(),
+            property: tribunal_engine::judge::violated_by_verdict(decisive(verdict)).to_owned(),
             context: Vec::from_iter(violated),
             glance,
             reasons,

@@ -42,6 +42,7 @@ pub mod paragraph;
 #[doc(hidden)]
 pub mod progress;
 mod report;
+pub mod sentences;
 #[doc(hidden)]
 pub mod summary;
 #[doc(hidden)]

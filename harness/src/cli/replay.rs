@@ -23,6 +23,7 @@ use tribunal_report::directory::kept;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::write_trace;
 use tribunal_report::progress::note;
+use tribunal_report::sentences;
 use tribunal_report::{Fact, Report, summary, table};
 
 use self::inspect::InspectArgs;
@@ -297,10 +298,9 @@ fn without_failure<'a>(name: String, replay: &Replay<'_>, accepted: &[Topic]) ->
 
 /// Returns the report on a verdict that is not invalid.
 fn of_verdict<'a>(name: String, verdict: &Verdict, decision: &Decision) -> Report<'a> {
-    let mut sentences = verdict.sentences.iter().cloned();
-    let mut report = Report::of_decision(name, decision, sentences.next().unwrap_or_default());
+    let mut report = Report::of_decision(name, decision, sentences::headline(verdict));
     if verdict.answer() == Answer::Unknown && decision.doubts.is_empty() {
-        report.notes.extend(sentences);
+        report.notes.extend_from_slice(sentences::reasons(verdict));
     }
     report.offer_to_accept(decision);
     report

@@ -6,6 +6,7 @@ use tribunal_engine::anomaly::{Anomaly, decisive, involved};
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::timeline::{Event, Kind, Timeline};
+use tribunal_report::sentences;
 
 /// A shorter line may be part of a verdict by chance.
 const QUOTE_MIN: usize = 6;
@@ -71,11 +72,7 @@ fn add_assertion(timeline: &mut Timeline, run: &Outcomes, lane: Option<usize>) {
         at_ns,
         kind: Kind::Log,
         lane: lane.or(Some(0)),
-        text: decisive(&run.verdict)
-            .sentences
-            .first()
-            .cloned()
-            .unwrap_or_default(),
+        text: sentences::headline(decisive(&run.verdict)).to_owned(),
         ..Event::default()
     };
     // No event refers to one after the end.

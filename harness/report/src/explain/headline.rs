@@ -12,6 +12,7 @@ use tribunal_engine::quantity::grouped;
 use tribunal_histories::{History, Value};
 
 use super::operation;
+use crate::sentences;
 
 /// How many elements a headline lists.
 const ELEMENTS_MAX: usize = 3;
@@ -40,10 +41,9 @@ impl Headline {
         anomaly: Option<&Anomaly>,
     ) -> Self {
         let verdict = decisive(verdict);
-        let first = verdict
-            .sentences
-            .first()
-            .and_then(|first| first.lines().next())
+        let first = sentences::headline(verdict)
+            .lines()
+            .next()
             .unwrap_or_default();
         let own = anomaly.and_then(|anomaly| sentence(history, anomaly, first));
 

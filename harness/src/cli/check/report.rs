@@ -9,6 +9,7 @@ use tribunal_engine::verdict::Status;
 use tribunal_histories::Value;
 use tribunal_report::explanation::Explanation;
 use tribunal_report::pages::picture::outcomes;
+use tribunal_report::sentences;
 use tribunal_report::{Fact, Report};
 
 use super::checked::{CheckStopped, Checked};
@@ -56,7 +57,7 @@ fn of_checked<'a>(
         failure.table = timeline::table(loaded, &verdict.checker, counterexample);
         Report::of_failure(name, failure)
     } else {
-        let headline = verdict.sentences.first().cloned().unwrap_or_default();
+        let headline = sentences::headline(verdict).to_owned();
         let mut report = Report::new(name, status_of(verdict.answer()), headline);
         report.notes.push(format!("{name} · {operations}"));
         report
@@ -105,7 +106,7 @@ fn of_followed<'a>(name: &str, followed: &Followed) -> Report<'a> {
     let mut report = match &followed.ended {
         Ok(verdict) => {
             about += &format!(", {}", counted(verdict.statistics.operations, "operation"));
-            let headline = verdict.sentences.first().cloned().unwrap_or_default();
+            let headline = sentences::headline(verdict).to_owned();
             let mut report = Report::new(name, status_of(verdict.answer()), headline);
             if let Judgement::Unknown { not_searched, .. } = &verdict.judgement {
                 report

@@ -13,6 +13,7 @@ use tribunal_engine::script::ShrinkProgress;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::verdict::Status;
 use tribunal_report::progress::{Progress, note};
+use tribunal_report::sentences;
 
 use super::status::StatusFile;
 use crate::cli::{AnswerArgs, interrupted};
@@ -33,11 +34,8 @@ pub(super) fn investigate(
 ) -> anyhow::Result<Finding> {
     let (seed, invalid) = (run.seed, Status::Invalid);
     let verdict = format!("{} {}  seed {seed}", invalid.symbol(), invalid.word());
-    let sentences = decisive(&run.verdict).sentences.iter();
-    let headline = sentences
-        .flat_map(|it| it.lines())
-        .next()
-        .unwrap_or_default();
+    let headline = sentences::headline(decisive(&run.verdict));
+    let headline = headline.lines().next().unwrap_or_default();
     let first = format!("{verdict}: {headline}; investigating (Ctrl-C skips this)");
     let progress = Progress::without_end(answer.report.quiet);
     progress.say(&first);

@@ -22,6 +22,7 @@ use tribunal_report::folder::write_history;
 use tribunal_report::pages::load::{charts, titled_charts};
 use tribunal_report::pages::run::RunPicture;
 use tribunal_report::progress::{Progress, note};
+use tribunal_report::sentences;
 
 use super::RUNS;
 use crate::cli::interrupted;
@@ -86,11 +87,7 @@ impl<'a> Observer<'a> {
                 .get(&outcomes.violated)
                 .is_some_and(|runs| runs.len() == 1)
             {
-                let what = outcomes
-                    .verdict
-                    .sentences
-                    .first()
-                    .unwrap_or(&outcomes.violated);
+                let what = sentences::headline(&outcomes.verdict);
                 progress.say(&format!("seed {}: {what}", outcomes.seed));
             }
         }

@@ -23,6 +23,7 @@ use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
 
 use super::{Glance, culprits, load, page as pages, scene, shortened};
 pub use crate::columns;
+use crate::sentences;
 use cycle::Cycles;
 use window::Window;
 
@@ -122,7 +123,7 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
     let verdict = subject.verdict;
     let glance = Glance::of(None, subject.history, verdict);
     let headline = &glance.headline.what;
-    let because = verdict.sentences.get(1..).unwrap_or_default();
+    let because = sentences::reasons(verdict);
     let body = html! {
         article {
             (scene::part(&glance.scene, headline))
