@@ -178,6 +178,13 @@ impl<'a> Explanation<'a> {
         explanation
     }
 
+    /// Adds those sentences of a search to the reasons that the verdict on its replay lacks.
+    pub fn add_remarks(&mut self, sentences: &[String]) {
+        let is_new = |sentence: &&String| !self.verdict.sentences.contains(sentence);
+        self.reasons
+            .extend(sentences.iter().filter(is_new).cloned());
+    }
+
     /// Tells the failure by the events of its run.
     pub fn add_timeline(&mut self, timeline: &'a Timeline) {
         let difference = self.difference.as_ref();

@@ -52,6 +52,16 @@ impl<'a> Report<'a> {
         report
     }
 
+    /// Returns the report on a search of a state space that has found no violation.
+    pub fn of_exploration(title: &str, decision: &Decision) -> Self {
+        let complete = "complete: every state within the bounds was visited";
+        let mut report = Self::of_decision(title, decision, complete);
+        if decision.status.answer() == Answer::Unknown {
+            report.headline.insert_str(0, "no violation found, but ");
+        }
+        report
+    }
+
     /// Says how the user of a command can accept the doubts, if that is possible for all of them.
     pub fn offer_to_accept(&mut self, decision: &Decision) {
         let topics: Option<SortedSet<_>> = decision.doubts.iter().map(Doubt::topic).collect();

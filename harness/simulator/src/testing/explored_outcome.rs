@@ -52,11 +52,7 @@ impl Visited {
 
 impl fmt::Display for Visited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut report = Report::of_decision(
-            "",
-            &self.decision,
-            "complete: every state within the bounds was visited",
-        );
+        let mut report = Report::of_exploration("", &self.decision);
         report.facts.extend(evidence(&self.what, &self.progress));
         report
             .facts
@@ -124,8 +120,7 @@ fn doubt(explored: &Exploration) -> Option<Doubt> {
 }
 
 fn unknown(decision: &Decision, facts: Vec<Fact>) -> Failure {
-    let mut report = Report::of_decision("", decision, "");
-    report.headline.insert_str(0, "no violation so far, but ");
+    let mut report = Report::of_exploration("", decision);
     report.facts.extend(facts);
     Failure::of_doubts(decision, report)
 }
@@ -217,12 +212,7 @@ fn counterexample(
     explanation
         .context
         .push(format!("after {}", counted(trace.end.steps as u64, "step")));
-    explanation.reasons.extend(
-        sentences
-            .iter()
-            .skip(replayed.verdict.sentences.len())
-            .cloned(),
-    );
+    explanation.add_remarks(sentences);
     explanation.table = last_rows(explanation.table, STEPS_MAX);
     Failure::of(
         reason,

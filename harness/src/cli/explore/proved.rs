@@ -110,7 +110,7 @@ fn report<'a>(title: &str, rounds: &mut Rounds<'_>, decision: &Decision) -> Repo
             report
         }
         None => {
-            let mut report = decided(title, decision, String::new());
+            let mut report = decided(title, decision, None);
             report.statistics.extend(not_reached(
                 rounds.protocol,
                 &Vec::from_iter(rounds.probes.iter().copied()),

@@ -78,11 +78,7 @@ impl<'a> Reporter<'a> {
         because: &[String],
     ) -> Explanation<'r> {
         let mut failure = replay.explain();
-        let is_new = |sentence: &&String| {
-            !failure.reasons.contains(sentence) && !failure.details.contains(sentence)
-        };
-        let more: Vec<_> = because.iter().skip(1).filter(is_new).cloned().collect();
-        failure.reasons.extend(more);
+        failure.add_remarks(because);
 
         let folder = self.publisher.add_failure(&failure);
         failure
@@ -173,12 +169,17 @@ impl<'a> Reporter<'a> {
     }
 }
 
-/// Returns a report with a verdict and its doubts. The headline is for a verdict that is not unknown.
-pub(super) fn decided<'a>(title: &str, decision: &Decision, headline: String) -> Report<'a> {
-    let mut report = Report::of_decision(title, decision, headline);
+/// Returns a report with a verdict and its doubts. `headline` replaces the usual one, unless the verdict is unknown.
+pub(super) fn decided<'a>(
+    title: &str,
+    decision: &Decision,
+    headline: Option<String>,
+) -> Report<'a> {
+    let mut report = Report::of_exploration(title, decision);
     if decision.status.answer() == Answer::Unknown {
-        report.headline.insert_str(0, "no violation found, but ");
         report.offer_to_accept(decision);
+    } else if let Some(headline) = headline {
+        report.headline = headline;
     }
     report
 }
@@ -190,14 +191,13 @@ pub(super) fn summary<'a>(
     decision: &Decision,
 ) -> Report<'a> {
     let (request, explored) = (&searched.request, &searched.explored);
-    let headline = match (searched.violated(), searched.options.shard) {
-        (Some(id), _) => format!("{} is violated", property_label(searched.protocol.name, id)),
-        (None, Some(Shard { index, count })) => {
-            format!("shard {index}/{count} is complete; the search needs all {count}")
-        }
-        (None, None) => "complete: every state within the bounds was visited".to_owned(),
-    };
-    let mut report = decided(title, decision, headline);
+    let violated = searched
+        .violated()
+        .map(|id| format!("{} is violated", property_label(searched.protocol.name, id)));
+    let shard = searched.options.shard.map(|Shard { index, count }| {
+        format!("shard {index}/{count} is complete; the search needs all {count}")
+    });
+    let mut report = decided(title, decision, violated.or(shard));
     report.elapsed = searched.elapsed;
     report.checked = checked(searched);
 
