@@ -4,13 +4,12 @@ use tribunal_checkers::Verdict;
 use tribunal_histories::{Digest, History, NodeId, SortedMap, SortedSet, Trace, Value};
 
 use crate::anomaly::Anomaly;
+use crate::events::{Kind, Story, Timeline, shape};
 use crate::fault_spans::{FaultSpan, fault_spans};
 use crate::judge::Outcomes;
 pub use crate::shrinking::{LesserRun, Shrinking, SmallerRun};
 pub use crate::steps::Replay;
-use crate::story::Story;
 use crate::subject::{Artifacts, Description};
-use crate::timeline::{Kind, Timeline, shape};
 
 /// The number of faults in a fingerprint: the last ones before the run went wrong.
 const DECISIVE_FAULTS: usize = 3;

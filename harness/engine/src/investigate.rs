@@ -12,13 +12,13 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::{History, Process, SortedMap};
 
 use crate::anomaly::Anomaly;
+use crate::events::Timeline;
 use crate::finding::Finding;
 use crate::judge::Outcomes;
 use crate::script::{self, Odds, Scripted, ShrinkProgress};
 pub use crate::steps::Effort;
 use crate::steps::{Replay, Steps};
 use crate::subject::{Artifacts, Repeat, Subject};
-use crate::timeline::Timeline;
 
 /// Investigates failing runs.
 #[derive(Clone, Copy)]

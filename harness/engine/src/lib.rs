@@ -25,6 +25,8 @@ pub mod disk;
 #[doc(hidden)]
 pub mod divergence;
 #[doc(hidden)]
+pub mod events;
+#[doc(hidden)]
 pub mod evidence;
 #[doc(hidden)]
 pub mod fault_spans;
@@ -55,17 +57,16 @@ pub mod spelling;
 pub mod steps;
 pub mod stored;
 #[doc(hidden)]
-pub mod story;
-#[doc(hidden)]
 pub mod subject;
 #[doc(hidden)]
 pub mod sweep;
 pub mod system;
-#[doc(hidden)]
-pub mod timeline;
 #[doc(hidden)]
 pub mod totals;
 #[doc(hidden)]
 pub mod verdict;
 #[doc(hidden)]
 pub mod workload;
+
+pub use events as timeline;
+pub use events as story;

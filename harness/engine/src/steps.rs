@@ -4,9 +4,9 @@ use anyhow::Result;
 use tribunal_checkers::Verdict;
 use tribunal_histories::{History, Trace};
 
+use crate::events::Story;
 use crate::judge::Outcomes;
 use crate::shrinking::{Shrinking, SmallerRun};
-use crate::story::Story;
 
 /// How hard to shrink a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,11 +5,10 @@ use std::path::Path;
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::anomaly::{Anomaly, decisive};
 use tribunal_engine::command;
+use tribunal_engine::events::{Story, Timeline};
 use tribunal_engine::finding::{Finding, LesserRun, Replay, Shrinking, SmallerRun};
 use tribunal_engine::quantity::{counted, grouped};
-use tribunal_engine::story::Story;
 use tribunal_engine::subject::PlantedBug;
-use tribunal_engine::timeline::Timeline;
 use tribunal_histories::History;
 
 use crate::explain::{Difference, Glance};

@@ -17,11 +17,10 @@
 //! ```
 
 use tribunal_checkers::{CheckerEntry, Verdict};
+use tribunal_engine::events::{DOWN, NO_RETURN, Story, Timeline, listed};
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::quantity::counted;
-use tribunal_engine::story::{DOWN, NO_RETURN, Story, listed};
-use tribunal_engine::timeline::Timeline;
 use tribunal_histories::{History, Outcome, Process};
 
 use crate::columns::column_of;

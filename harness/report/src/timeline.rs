@@ -1,9 +1,9 @@
 //! Puts the events of a [`Timeline`] into words, for every medium.
 
 use serde_json::Value;
+use tribunal_engine::events::{Event, Kind, Timeline};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::script::Odds;
-use tribunal_engine::timeline::{Event, Kind, Timeline};
 
 /// The fields of a structured log line that say nothing about what happened, and those that have its message.
 const BOILERPLATE: [&str; 12] = [

@@ -39,9 +39,9 @@ pub mod report {
     pub use tribunal_engine::compat::finding::{Finding, RunRecord};
     pub use tribunal_engine::compat::table::{heading, row};
     pub use tribunal_engine::culprits::culprits;
+    pub use tribunal_engine::events::{DOWN, Standing, Story, StoryStep, changes, listed};
     pub use tribunal_engine::fault_spans::{FaultSpan, fault_spans};
     pub use tribunal_engine::finding::{LesserRun, Shrinking, SmallerRun, fingerprint};
-    pub use tribunal_engine::story::{DOWN, Standing, Story, StoryStep, changes, listed};
     pub use tribunal_engine::verdict::word;
     pub use tribunal_report::explain::{
         Arrow, ArrowLook, Bar, BarLook, Glance, Headline, Lane, Mark, Moment, Scene, plain,

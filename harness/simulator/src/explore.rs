@@ -300,7 +300,7 @@ pub fn serve(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
     address: std::net::SocketAddr,
-    draw: fn(&tribunal_engine::story::Story) -> String,
+    draw: fn(&tribunal_engine::events::Story) -> String,
 ) -> Result<(), ExploreError> {
     let config = search_config(protocol, request)?;
     let limits = tribunal_checkers::Limits::default();

@@ -5,10 +5,10 @@
 
 use anyhow::Result;
 use tribunal_checkers::Limits;
+use tribunal_engine::events::Story;
 use tribunal_engine::finding::{Replay, Shrinking, SmallerRun};
 use tribunal_engine::judge::{LIVENESS, Outcomes, takes_time};
 use tribunal_engine::steps::{Effort, Narration, Steps};
-use tribunal_engine::story::Story;
 use tribunal_histories::{Kind, Trace, TraceLine};
 use tribunal_protocols::any::Implementation;
 use tribunal_report::table;

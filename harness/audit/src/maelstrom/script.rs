@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::events::Story;
 use tribunal_engine::judge::Judged;
-use tribunal_engine::story::Story;
 use tribunal_engine::workload::UnknownWorkload;
 use tribunal_histories::trace::TRACE_VERSION;
 use tribunal_histories::{EventRecord, Trace, TraceHeader};

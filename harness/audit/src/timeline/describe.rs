@@ -12,8 +12,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::events::shape;
 use tribunal_engine::quantity::counted;
-use tribunal_engine::timeline::shape;
 use tribunal_histories::Digest;
 use tribunal_report::explain::shortened;
 use tribunal_virtual_time::journal::Entry;

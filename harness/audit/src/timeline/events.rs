@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::events::{self, Event, Kind, Timeline};
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::quantity::counted;
 use tribunal_engine::subject::Affinity;
-use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_histories::{History, Operation, Outcome, Process};
 use tribunal_report::explain::{asked, shortened, whole};
 use tribunal_virtual_time::hosts::{Host, NOWHERE};
@@ -79,14 +79,7 @@ impl Builder {
     }
 
     fn lane_named(&mut self, name: String) -> usize {
-        let lanes = &mut self.timeline.lanes;
-        lanes
-            .iter()
-            .position(|lane| *lane == name)
-            .unwrap_or_else(|| {
-                lanes.push(name);
-                lanes.len() - 1
-            })
+        events::lane(&mut self.timeline.lanes, &name)
     }
 
     /// Returns the lane of a process. Health checks and other helpers have none.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use tribunal_engine::anomaly::{Anomaly, decisive, involved};
 use tribunal_engine::assertions::VIOLATED;
+use tribunal_engine::events::{Event, Kind, Timeline};
 use tribunal_engine::judge::Outcomes;
-use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_report::sentences;
 
 /// A shorter line may be part of a verdict by chance.
@@ -109,7 +109,7 @@ fn fatal_exit(
     }
 
     let words =
-        |line: Option<usize>| line.map(|line| tribunal_engine::timeline::shape(&events[line].text));
+        |line: Option<usize>| line.map(|line| tribunal_engine::events::shape(&events[line].text));
     let last = words(exits.last()?.0);
     exits.into_iter().find(|(line, _)| words(*line) == last)
 }

@@ -18,10 +18,10 @@ use std::io;
 use std::path::Path;
 
 use regex_lite::Regex;
+use tribunal_engine::events::{Kind, Timeline};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::moment::Moment;
 use tribunal_engine::subject::Subject;
-use tribunal_engine::timeline::{Kind, Timeline};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::journal::Entry;
 

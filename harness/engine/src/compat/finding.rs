@@ -7,10 +7,10 @@ use tribunal_checkers::Verdict;
 use tribunal_histories::{Digest, History, Trace};
 
 use super::experiment::Experiment;
+use crate::events::Story;
 use crate::finding::{Shrinking, SmallerRun, fingerprint};
 use crate::investigate::Effort;
 use crate::judge::Outcomes;
-use crate::story::Story;
 use crate::verdict::Status;
 
 /// A failing run, with everything that a report needs.

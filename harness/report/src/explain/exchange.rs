@@ -11,7 +11,7 @@
 
 use std::ops::Range;
 
-use tribunal_engine::story::Story;
+use tribunal_engine::events::Story;
 
 use super::operation::shortened;
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::timeline::{Event, Kind, Timeline, shape};
+use tribunal_engine::events::{Event, Kind, Timeline, shape};
 use tribunal_histories::Digest;
 
 use crate::timeline::{gist, overtaker, turning_events};

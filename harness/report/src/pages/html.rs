@@ -3,7 +3,7 @@
 use maud::{Markup, display, html};
 use tribunal_checkers::{Answer, CheckRequest, Verdict};
 use tribunal_engine::conclusion::decide;
-use tribunal_engine::story::Story;
+use tribunal_engine::events::Story;
 use tribunal_histories::{History, Trace};
 
 use super::page::{because, page};

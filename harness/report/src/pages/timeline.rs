@@ -2,9 +2,9 @@
 
 use maud::{Markup, PreEscaped, html};
 use serde_json::{Value, json};
+use tribunal_engine::events::{GROUPS, Timeline};
 use tribunal_engine::quantity::grouped;
 use tribunal_engine::script::Odds;
-use tribunal_engine::timeline::{GROUPS, Timeline};
 use tribunal_histories::Digest;
 
 use super::page::data;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_engine::events::{CrashLoss, Story, StoryStep};
 use tribunal_engine::fault_spans::FaultSpan;
-use tribunal_engine::story::{CrashLoss, Story, StoryStep};
 use tribunal_histories::{History, Operation, Process, SortedSet};
 
 use super::Moment;

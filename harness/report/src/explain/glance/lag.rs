@@ -4,7 +4,7 @@
 //! missing. But n2 is a follower that has never had the entry, and the leader n4 has still committed it.
 
 use tribunal_engine::anomaly::Anomaly;
-use tribunal_engine::story::Story;
+use tribunal_engine::events::Story;
 use tribunal_histories::{History, Operation, Outcome, Role};
 
 use crate::explain::headline::listed;

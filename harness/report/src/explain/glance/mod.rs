@@ -32,7 +32,7 @@ pub use moments::Moment;
 pub use scene::{Arrow, ArrowLook, Bar, BarLook, Lane, Mark, Scene};
 
 use tribunal_engine::anomaly::Anomaly;
-use tribunal_engine::story::Story;
+use tribunal_engine::events::Story;
 
 use super::headline::Headline;
 use super::standstill::Standstill;

@@ -1,7 +1,7 @@
 //! Selects the moments of a failure that are listed, one on each line.
 
-use tribunal_engine::story::words::numbered;
-use tribunal_engine::story::{CrashLoss, NO_RETURN};
+use tribunal_engine::events::words::numbered;
+use tribunal_engine::events::{CrashLoss, NO_RETURN};
 use tribunal_histories::{History, Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};

@@ -1,8 +1,8 @@
 //! A failure of real programs at a glance: the key events of its timeline, as a list and as a picture.
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::events::{Event, Kind, Timeline};
 use tribunal_engine::fault_spans::fault_spans;
-use tribunal_engine::timeline::{Event, Kind, Timeline};
 use tribunal_histories::{History, SortedSet};
 
 use super::marked::MarkedOperations;

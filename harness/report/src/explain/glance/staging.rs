@@ -1,7 +1,7 @@
 //! Draws a failure with steps: decides which steps get a column, who gets a lane, and which messages matter.
 
+use tribunal_engine::events::{CrashLoss, StoryStep};
 use tribunal_engine::fault_spans::FaultSpan;
-use tribunal_engine::story::{CrashLoss, StoryStep};
 use tribunal_histories::{Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, OPERATIONS_MAX, STEPS_MAX};

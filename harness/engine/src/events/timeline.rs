@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::script::Odds;
 
-/// See the [module](self).
+/// The events of a run of real programs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Timeline {
     /// The names of the nodes, and then of the clients.

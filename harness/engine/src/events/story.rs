@@ -1,26 +1,23 @@
 //! The steps of a failure, for drawing: where each step happened, where its message came from, and the state of each
 //! node after it.
 
-mod labels;
-mod snapshot;
-pub mod words;
+use std::collections::BTreeMap;
 
-use tribunal_histories::{NodeId, Role, SortedMap, TransactionId};
-pub use tribunal_protocols::CrashLoss;
+use tribunal_histories::{NodeId, Role, TransactionId};
+use tribunal_protocols::CrashLoss;
 
+use super::labels;
+use super::snapshot::{Fact, NodeSnapshot, StepReport};
+use super::words::{FamilyWords, fact_text};
 use crate::fault_spans::FaultSpan;
-pub use labels::{changes, listed};
-pub(crate) use snapshot::Fact;
-pub use snapshot::{NodeSnapshot, StepReport};
-use words::{FamilyWords, fact_text};
 
 /// The state of a node that is down.
 pub const DOWN: &str = "down";
 
-/// How many facts of a node are shown.
+/// The most facts of a node that are shown.
 const FACTS_MAX: usize = 16;
 
-/// What reports say of the [step](Story::no_return) after which a run could not go right.
+/// The label of the [step](Story::no_return) after which a run could not go right.
 pub const NO_RETURN: &str = "point of no return";
 
 /// The steps of a failure, for drawing.
@@ -32,7 +29,7 @@ pub struct Story {
     pub lines: Vec<String>,
     /// The steps.
     pub steps: Vec<StoryStep>,
-    /// How many steps came after these and are not shown.
+    /// The number of later steps, which are not shown.
     pub more: usize,
     /// The faults of the history, if each of their events is a step. A trace has only what faults did, such as crashes.
     pub faults: Vec<FaultSpan>,
@@ -55,7 +52,7 @@ pub struct Story {
 pub struct StoryStep {
     /// Its name.
     pub name: String,
-    /// What it changed, in words.
+    /// Its changes, in words.
     pub changes: Vec<String>,
     /// True if it violates a property.
     pub is_wrong: bool,
@@ -67,7 +64,7 @@ pub struct StoryStep {
     pub marks: Vec<String>,
     /// For each node, its state after the step, in words.
     pub states: Vec<String>,
-    /// How many events of the history happened in it. These follow those of the previous step.
+    /// The number of events of the history in it. These follow those of the previous step.
     pub events: usize,
     /// For each node, its role after the step; empty if nodes do not show it.
     pub standings: Vec<Standing>,
@@ -220,18 +217,14 @@ impl Story {
 
     /// Returns the index of the line with this name, and adds it if there is none.
     pub fn line(&mut self, name: &str) -> usize {
-        let known = self.lines.iter().position(|line| line == name);
-        known.unwrap_or_else(|| {
-            self.lines.push(name.to_owned());
-            self.lines.len() - 1
-        })
+        super::lane(&mut self.lines, name)
     }
 }
 
 /// For each node, returns its mark and its state. If records spread by gossip, the mark says how many of the newest
 /// ones the node has. Once all nodes agree, each has all of them.
 fn marks_and_states(words: &FamilyWords, nodes: &[NodeSnapshot]) -> Vec<(String, String)> {
-    let mut newest = SortedMap::new();
+    let mut newest = BTreeMap::new();
     for (object, written) in nodes.iter().flat_map(records) {
         let known = newest.entry(object).or_insert(written);
         *known = written.max(*known);

@@ -6,7 +6,7 @@ use tribunal_histories::{
 };
 use tribunal_protocols::cluster::Address;
 
-/// What one step of a replay changed.
+/// A step of a replay, with the nodes before and after it.
 #[derive(Debug)]
 pub struct StepReport<'a> {
     /// The protocol.
@@ -29,7 +29,7 @@ pub struct StepReport<'a> {
     pub sent: Option<(Address, usize)>,
 }
 
-/// What a node shows after a step.
+/// The observable state of a node after a step.
 #[derive(Debug, Default)]
 pub struct NodeSnapshot {
     pub(crate) up: bool,

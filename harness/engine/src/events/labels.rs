@@ -2,8 +2,8 @@
 
 use tribunal_histories::{EventRecord, Kind, NodeId, Process, Trace, TraceLine, Value};
 
-use crate::story::StepReport;
-use crate::story::words::FamilyWords;
+use super::snapshot::StepReport;
+use super::words::FamilyWords;
 
 /// Returns what a step changed, and what clients saw in it.
 pub fn changes(report: &StepReport<'_>) -> Vec<String> {

@@ -1,13 +1,13 @@
 //! The vocabulary of reports. All protocols have something in common: some node leads, a number counts the leaders, a
 //! log grows. Each family of protocols has its own words for that, and they are defined here. What only some protocols
-//! have is described by a [`Fact`].
+//! have is described by a `Fact`.
 
 use std::fmt;
 
 use tribunal_histories::{Learned, MemberStatus, NodeId, Role, TableEntry};
 use tribunal_protocols::state_machine::Key;
 
-use crate::story::{Fact, NodeSnapshot};
+use super::snapshot::{Fact, NodeSnapshot};
 
 /// The words of a family. `{}` stands for the node's term, or what the family has instead, and `{next}` for the
 /// following one.
@@ -20,16 +20,16 @@ pub struct FamilyWords {
     pub requests_pre_votes: &'static str,
     pub campaigns: &'static str,
     pub leads: &'static str,
-    /// What a leader is called in a drawing.
+    /// The label of a leader in a drawing.
     leader: &'static str,
     steps_down: &'static str,
     follows: &'static str,
-    /// What is said when the term changes; `None` if there are no terms.
+    /// The phrase for when the term changes; `None` if there are no terms.
     moves: Option<&'static str>,
     starts: &'static str,
     /// One entry of the log, and several; `None` if the log has only what is committed.
     pub entries: Option<[&'static str; 2]>,
-    /// What is said when more is committed or delivered.
+    /// The phrase for when more is committed or delivered.
     advances: &'static str,
     /// Returns how much is committed or delivered.
     reached: fn(&NodeSnapshot) -> u64,
