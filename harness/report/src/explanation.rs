@@ -11,7 +11,7 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::subject::PlantedBug;
 use tribunal_histories::History;
 
-use crate::explain::{Difference, Glance};
+use crate::explain::{Difference, FailureSummary};
 use crate::report::Fact;
 use crate::{sentences, table};
 
@@ -26,7 +26,7 @@ pub struct Explanation<'a> {
     /// The violated property: `RI1`, `linearizability`.
     pub property: String,
     /// The headline, the steps that matter, and the picture.
-    pub glance: Glance,
+    pub summary: FailureSummary,
     /// Short phrases below the headline: how often it fails, and what it violates.
     pub context: Vec<String>,
     /// Why this is a failure.
@@ -89,16 +89,16 @@ impl<'a> Explanation<'a> {
         anomaly: Option<&Anomaly>,
     ) -> Self {
         let story = story.filter(|story| !story.steps.is_empty());
-        let glance = Glance::of_anomaly(story, history, verdict, anomaly);
+        let summary = FailureSummary::of_anomaly(story, history, verdict, anomaly);
         let (reasons, details) = sentences::reasons_and_details(verdict, story.is_some());
 
         let violated =
-            Some(glance.headline.violated.clone()).filter(|violated| !violated.is_empty());
+            Some(summary.headline.violated.clone()).filter(|violated| !violated.is_empty());
         Self {
             id: "failure".to_owned(),
             property: tribunal_engine::judge::violated_by_verdict(decisive(verdict)).to_owned(),
             context: Vec::from_iter(violated),
-            glance,
+            summary,
             reasons,
             details,
             table: story.map(table::of_story).unwrap_or_default(),
@@ -188,7 +188,7 @@ impl<'a> Explanation<'a> {
     pub fn add_timeline(&mut self, timeline: &'a Timeline) {
         let difference = self.difference.as_ref();
         let key = self
-            .glance
+            .summary
             .show_timeline(timeline, self.history, self.verdict, difference);
         self.timeline = Some((timeline, key));
     }
@@ -197,7 +197,7 @@ impl<'a> Explanation<'a> {
     #[must_use]
     pub fn with_lines(mut self, lines: &'a [u32]) -> Self {
         let invocations: Vec<_> = self.history.invocations().collect();
-        for moment in &mut self.glance.moments {
+        for moment in &mut self.summary.moments {
             let line = invocations
                 .get(moment.number - 1)
                 .and_then(|event| lines.get(*event));
@@ -209,7 +209,7 @@ impl<'a> Explanation<'a> {
 
     /// Returns what happened, in a sentence.
     pub fn headline(&self) -> &str {
-        &self.glance.headline.what
+        &self.summary.headline.what
     }
 
     /// Returns the context on one line.

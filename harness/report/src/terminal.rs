@@ -12,7 +12,7 @@ use tribunal_engine::verdict::Status;
 pub use stdout::{columns, print, print_report, print_styled};
 
 use crate::escape;
-use crate::explain::Glance;
+use crate::explain::FailureSummary;
 use crate::explanation::Explanation;
 use crate::paragraph::wrapped;
 use crate::report::{Fact, Report};
@@ -139,10 +139,10 @@ impl Writer {
     /// Writes what follows the headline of a failure.
     fn failure(&mut self, failure: &Explanation<'_>, notes: &[String]) {
         self.paragraph(&failure.context_line());
-        for note in notes.iter().chain(&failure.glance.because) {
+        for note in notes.iter().chain(&failure.summary.because) {
             self.paragraph(note);
         }
-        self.moments(&failure.glance, failure.timeline.is_some());
+        self.moments(&failure.summary, failure.timeline.is_some());
         self.gap();
         if let Some(difference) = failure.difference.as_ref().filter(|it| it.is_hidden) {
             difference
@@ -230,8 +230,8 @@ impl Writer {
     }
 
     /// Writes the important steps of a failure, and how many there are in all.
-    fn moments(&mut self, glance: &Glance, has_timeline: bool) {
-        let moments = &glance.moments;
+    fn moments(&mut self, summary: &FailureSummary, has_timeline: bool) {
+        let moments = &summary.moments;
         if moments.is_empty() {
             return;
         }
@@ -262,10 +262,10 @@ impl Writer {
             });
         }
 
-        if moments.len() < glance.all {
+        if moments.len() < summary.all {
             let all = counted(
-                glance.all as u64,
-                if glance.has_steps || has_timeline {
+                summary.all as u64,
+                if summary.has_steps || has_timeline {
                     "step"
                 } else {
                     "operation"

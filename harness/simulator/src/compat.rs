@@ -44,8 +44,8 @@ pub mod report {
     pub use tribunal_engine::finding::{LesserRun, Shrinking, SmallerRun, fingerprint};
     pub use tribunal_engine::verdict::word;
     pub use tribunal_report::explain::{
-        Arrow, ArrowLook, Bar, BarLook, Glance, Headline, Lane, Mark, Moment, Scene, plain,
-        shortened, step, whole,
+        Arrow, ArrowLook, Bar, BarLook, FailureSummary as Glance, Headline, Lane, Mark, Moment,
+        Scene, plain, shortened, step, whole,
     };
     pub use tribunal_report::paragraph::wrapped;
 

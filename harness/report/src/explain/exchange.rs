@@ -30,7 +30,7 @@ const ASKED_MAX: usize = 3;
 /// How many letters of a message are quoted.
 const MESSAGE_MAX: usize = 48;
 
-/// A question that a node repeats, and the answers.
+/// A request that a node repeats, and the answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Exchange {
     /// The node that asks.
@@ -47,7 +47,7 @@ pub(super) struct Exchange {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Asked {
     node: usize,
-    /// The steps in which the question was sent and arrived.
+    /// The steps in which the request was sent and arrived.
     sent: usize,
     at: usize,
     kind: String,
@@ -57,7 +57,7 @@ struct Asked {
 }
 
 impl Exchange {
-    /// Finds the last question of a node to some of these others, within these steps.
+    /// Finds the last request of a node to some of these others, within these steps.
     pub(super) fn of(
         story: &Story,
         node: usize,
@@ -67,7 +67,7 @@ impl Exchange {
         Self::of_kind(story, node, others, within, None)
     }
 
-    /// Like [`of`](Self::of), but only for one kind of question, if that is given.
+    /// Like [`of`](Self::of), but only for one kind of request, if that is given.
     pub(super) fn of_kind(
         story: &Story,
         node: usize,
@@ -76,7 +76,7 @@ impl Exchange {
         kind: Option<&str>,
     ) -> Option<Self> {
         let timer = format!("fire {} ", story.lines[node]);
-        // The answers to the very last questions may not have arrived yet.
+        // The answers to the very last requests may not have arrived yet.
         let early = within.end.saturating_sub(LATE_MAX).max(within.start);
         let fired = (within.start..early).rev().chain((early..within.end).rev());
         let fired = fired.filter(|step| story.steps[*step].name.starts_with(&timer));
@@ -96,10 +96,11 @@ impl Exchange {
             let begins = before.find(|step| story.steps[*step].name.starts_with(&timer))?;
             Some((begins, round.end, asked))
         });
-        // When a node asks for what it wants, such as votes, its own state changes, too. Other questions say less.
+        // When a node asks for what it wants, such as votes, its own state changes, too. Other requests say less.
         let mut found: Vec<_> = found.take(FOUND_MAX).collect();
-        let is_wish = |(begins, ..): &(usize, usize, _)| !story.steps[*begins].changes.is_empty();
-        let (begins, ends, asked) = match found.iter().position(is_wish) {
+        let changes_state =
+            |(begins, ..): &(usize, usize, _)| !story.steps[*begins].changes.is_empty();
+        let (begins, ends, asked) = match found.iter().position(changes_state) {
             Some(place) => found.swap_remove(place),
             None => found.into_iter().next()?,
         };
@@ -114,7 +115,7 @@ impl Exchange {
         })
     }
 
-    /// Finds the last question that a node asked within these steps, if it does not repeat anything.
+    /// Finds the last request that a node asked within these steps, if it does not repeat anything.
     pub(super) fn once(story: &Story, node: usize, within: Range<usize>) -> Option<Self> {
         let others: Vec<_> = (0..story.nodes).collect();
         let asked = asked(story, (node, &others), None, &within, story.steps.len());
@@ -140,7 +141,7 @@ impl Exchange {
         steps
     }
 
-    /// Returns what the node tells the others, if it is not a question: all nodes tell each other the same kind of
+    /// Returns what the node tells the others, if it is not a request: all nodes tell each other the same kind of
     /// thing.
     pub(super) fn news(&self, others: &[Self]) -> Option<&str> {
         let is_same = |other: &Self| other.kind() == self.kind();
@@ -149,12 +150,12 @@ impl Exchange {
             .then_some(&*self.asked[0].text)
     }
 
-    /// Returns the text of the first question.
-    pub(super) fn question(&self) -> String {
+    /// Returns the text of the first request.
+    pub(super) fn request(&self) -> String {
         shortened(&self.asked[0].text, MESSAGE_MAX)
     }
 
-    /// Returns the step in which the first question arrived.
+    /// Returns the step in which the first request arrived.
     pub(super) fn arrives(&self) -> usize {
         self.asked[0].at
     }
@@ -210,7 +211,7 @@ impl Exchange {
     }
 }
 
-/// Returns the nodes that another node asked in a round, with their answers. Of several questions to one node, the last
+/// Returns the nodes that another node asked in a round, with their answers. Of several requests to one node, the last
 /// counts, because the node that asks already had the answers to the earlier ones. Nodes that only exchange their
 /// states do not ask.
 fn asked(
@@ -242,9 +243,9 @@ fn asked(
             number == other_number && to != other && kind == self::kind(other_text)
         });
         // A message that goes to a single node, and not because of a timer, is itself an answer.
-        let is_question = to_others || is_by_timer(story, node, *number);
+        let is_request = to_others || is_by_timer(story, node, *number);
         let is_new = || !all.iter().any(|one| (one.node, &*one.kind) == (*to, kind));
-        if is_question && others.contains(to) && wanted.is_none_or(|it| it == kind) && is_new() {
+        if is_request && others.contains(to) && wanted.is_none_or(|it| it == kind) && is_new() {
             let asked = Asked {
                 node: *to,
                 sent: *number,
@@ -261,8 +262,8 @@ fn asked(
         let answer = one.answer.as_ref();
         answer.is_some_and(|(_, text)| kind(text) == one.kind)
     };
-    let questions = all.iter().filter(|one| !is_news(one));
-    let last = questions.max_by_key(|one| one.sent);
+    let requests = all.iter().filter(|one| !is_news(one));
+    let last = requests.max_by_key(|one| one.sent);
     let last = last.or_else(|| all.iter().max_by_key(|one| one.sent));
     let last = last.map(|one| one.kind.clone());
     all.retain(|one| Some(&one.kind) == last.as_ref());

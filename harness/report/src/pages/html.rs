@@ -10,7 +10,7 @@ use super::page::{because, page};
 use super::picture::{self, JudgedHistory};
 use super::scene::{self, capitalised};
 use super::{diagram, tested, timeline};
-use crate::explain::{Difference, Glance};
+use crate::explain::{Difference, FailureSummary};
 use crate::explanation::Explanation;
 use crate::report::{Fact, Report};
 
@@ -53,25 +53,25 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
 
 /// Renders the picture of a failure as a separate file, which any viewer can show.
 pub fn svg(failure: &Explanation<'_>) -> String {
-    picture(&failure.glance, &failure.context_line())
+    picture(&failure.summary, &failure.context_line())
 }
 
 /// Renders the picture of a failure with a line of context.
-pub fn picture(glance: &Glance, context: &str) -> String {
-    scene::file(glance, context)
+pub fn picture(summary: &FailureSummary, context: &str) -> String {
+    scene::file(summary, context)
 }
 
 /// Renders a failure as a part of a page: its picture, why it is a failure, how to reproduce it, its steps, and what
 /// clients saw.
 pub fn failure(failure: &Explanation<'_>) -> Markup {
-    let (glance, headline) = (&failure.glance, failure.headline());
+    let (summary, headline) = (&failure.summary, failure.headline());
     let commands: Vec<&Fact> = failure.links.iter().chain(&failure.more_links).collect();
     html! {
         article id=(failure.id) {
             h2 { (capitalised(headline)) }
             p.facts.of-one { (failure.context_line()) }
-            (scene::part(&glance.scene, headline))
-            @if let Some(node) = &glance.because { p.because { (capitalised(node)) } }
+            (scene::part(&summary.scene, headline))
+            @if let Some(node) = &summary.because { p.because { (capitalised(node)) } }
             @if let Some(values) = failure.difference.as_ref().filter(|it| it.is_hidden) { (difference(values)) }
             (because(&[&failure.reasons[..], &failure.details].concat()))
             @if let Some((events, key)) = &failure.timeline { (timeline::part(events, key)) (timeline::odds(events)) }
@@ -84,7 +84,7 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
                     }
                 }
             }
-            @if let Some(story) = failure.story { (diagram::html(story, glance.cycle.as_deref())) }
+            @if let Some(story) = failure.story { (diagram::html(story, summary.cycle.as_deref())) }
             @if let Some(history) = judged_history(failure) { (picture::part(&history)) }
         }
     }
@@ -105,7 +105,7 @@ pub fn judged_history<'a>(failure: &Explanation<'a>) -> Option<JudgedHistory<'a>
 pub fn steps(trace: &Trace, story: &Story, history: &History, verdict: &Verdict) -> String {
     let mut explanation = Explanation::of(history, verdict, Some(story));
     if verdict.answer() == Answer::Valid {
-        "no violation in these steps".clone_into(&mut explanation.glance.headline.what);
+        "no violation in these steps".clone_into(&mut explanation.summary.headline.what);
         explanation.reasons.clear();
     }
     let steps = tribunal_engine::quantity::counted(trace.end.steps as u64, "step");

@@ -16,4 +16,4 @@ use tribunal_engine::culprits::culprits;
 use tribunal_engine::events::{DOWN, Story, StoryStep};
 use tribunal_engine::fault_spans::{FaultSpan, fault_spans};
 
-use crate::explain::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene, shortened};
+use crate::explain::{Arrow, ArrowLook, Bar, BarLook, FailureSummary, Mark, Scene, shortened};

@@ -7,7 +7,7 @@ use maud::{Markup, PreEscaped, html};
 use tribunal_checkers::Answer;
 use tribunal_engine::verdict::word;
 
-use super::{Arrow, ArrowLook, Bar, BarLook, Glance, Mark, Scene};
+use super::{Arrow, ArrowLook, Bar, BarLook, FailureSummary, Mark, Scene};
 use crate::escape;
 use crate::explain::shortened;
 use crate::paragraph::wrapped;
@@ -86,15 +86,15 @@ pub(super) fn part(scene: &Scene, headline: &str) -> Markup {
 }
 
 /// Returns the picture as a separate file, with the headline above it.
-pub(super) fn file(glance: &Glance, facts: &str) -> String {
+pub(super) fn file(summary: &FailureSummary, facts: &str) -> String {
     let (answer, badge) = (Answer::Invalid.name(), word(Answer::Invalid));
     let badge_width = badge.chars().count() as f64 * 11.5 + 20.0;
     let indent = MARGIN + badge_width + 14.0;
     let letters = ((WIDE.width - indent - MARGIN) / (22.0 * LETTER_BOLD)) as usize;
-    let lines = wrapped(&capitalised(&glance.headline.what), letters);
+    let lines = wrapped(&capitalised(&summary.headline.what), letters);
     let top = 40.0 + lines.len() as f64 * 28.0 + 22.0;
     let drawing = Drawing {
-        scene: &glance.scene,
+        scene: &summary.scene,
         layout: &WIDE,
         top,
     };

@@ -5,7 +5,7 @@ use tribunal_engine::compat::finding::Finding;
 use tribunal_engine::events::Story;
 use tribunal_histories::History;
 use tribunal_report::Fact;
-use tribunal_report::explain::Glance;
+use tribunal_report::explain::FailureSummary;
 use tribunal_report::explanation::Explanation;
 pub use tribunal_report::pages::html::{picture, steps};
 use tribunal_report::pages::{Markup, html};
@@ -16,14 +16,14 @@ use super::conclusion::Conclusion;
 pub fn report(
     name: &str,
     conclusion: &Conclusion,
-    first: Option<(&Glance, String)>,
+    first: Option<(&FailureSummary, String)>,
     failures: &[Markup],
     over_time: &Markup,
 ) -> String {
     let mut report = conclusion.report();
     name.clone_into(&mut report.title);
-    if let Some((glance, facts)) = first {
-        report.headline.clone_from(&glance.headline.what);
+    if let Some((summary, facts)) = first {
+        report.headline.clone_from(&summary.headline.what);
         report.notes.push(facts);
     }
 
@@ -40,7 +40,7 @@ pub fn report(
 /// Returns a failure as a part of a page.
 pub fn failure(
     finding: &Finding,
-    (glance, facts): (&Glance, &str),
+    (summary, facts): (&FailureSummary, &str),
     story: Option<&Story>,
     (history, verdict): (&History, &Verdict),
     is_there: &dyn Fn(&str) -> bool,
@@ -57,7 +57,7 @@ pub fn failure(
 
     html::failure(&Explanation {
         id: finding.fingerprint.clone(),
-        glance: glance.clone(),
+        summary: summary.clone(),
         context: vec![facts.to_owned()],
         reasons: finding.because.clone(),
         details: Vec::new(),

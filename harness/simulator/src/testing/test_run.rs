@@ -55,7 +55,7 @@ pub(super) fn unless_stuck<T: Send + 'static>(
 /// Leaves out the rows of a long run that was not shrunk completely. They would bury the operations that conflict.
 pub fn drop_long_table(explanation: &mut Explanation<'_>, finding: &Finding) {
     let is_minimal = finding.shrinking.as_ref().is_some_and(|done| done.minimal);
-    let has_summary = !explanation.glance.moments.is_empty();
+    let has_summary = !explanation.summary.moments.is_empty();
     if !is_minimal && has_summary && explanation.table.len() > ROWS_MAX {
         explanation.table.clear();
     }

@@ -21,7 +21,7 @@ use tribunal_engine::conclusion::decide;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
 
-use super::{Glance, culprits, load, page as pages, scene, shortened};
+use super::{FailureSummary, culprits, load, page as pages, scene, shortened};
 pub use crate::columns;
 use crate::sentences;
 use cycle::Cycles;
@@ -121,20 +121,20 @@ struct Drawn {
 
 pub fn page(subject: &JudgedHistory<'_>) -> String {
     let verdict = subject.verdict;
-    let glance = Glance::of(None, subject.history, verdict);
-    let headline = &glance.headline.what;
+    let summary = FailureSummary::of(None, subject.history, verdict);
+    let headline = &summary.headline.what;
     let because = sentences::reasons(verdict);
     let body = html! {
         article {
-            (scene::part(&glance.scene, headline))
+            (scene::part(&summary.scene, headline))
             (pages::because(because))
             (part(subject))
         }
         (load::charts(subject.history))
     };
     let mut facts = facts(subject, &DrawnObject::of(subject));
-    if !glance.headline.violated.is_empty() {
-        facts = format!("{} · {facts}", glance.headline.violated);
+    if !summary.headline.violated.is_empty() {
+        facts = format!("{} · {facts}", summary.headline.violated);
     }
     pages::page(
         subject.name,

@@ -5,8 +5,8 @@ use tribunal_engine::fault_spans::FaultSpan;
 use tribunal_histories::{Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, OPERATIONS_MAX, STEPS_MAX};
-use super::parts::Part;
 use super::scene::{FAULTS, client, look};
+use super::status::NodeStatus;
 use super::{Arrow, ArrowLook, Bar, BarLook, Mark, Scene, moments};
 use crate::explain::operation::{asked, shortened, whole};
 
@@ -30,7 +30,7 @@ pub(super) fn scene(failure: &FailureSteps<'_>) -> Scene {
     };
     let mut scene = stage.with_lanes();
     stage.add_operations(&mut scene);
-    stage.add_parts(&mut scene);
+    stage.add_statuses(&mut scene);
     stage.add_cuts(&mut scene);
     stage.add_other_faults(&mut scene);
     scene.leave_out_if_empty(FAULTS);
@@ -41,8 +41,8 @@ pub(super) fn scene(failure: &FailureSteps<'_>) -> Scene {
 
 /// Returns the steps that get a column: all steps of a short trace, and of a long one those that led to the failure.
 fn drawn(failure: &FailureSteps<'_>) -> Vec<usize> {
-    if let Some(standstill) = failure.standstill {
-        return standstill.steps.clone();
+    if let Some(stall) = failure.stall {
+        return stall.steps.clone();
     }
     if failure.story.steps.len() <= STEPS_MAX {
         return (0..failure.story.steps.len()).collect();
@@ -68,7 +68,7 @@ fn drawn(failure: &FailureSteps<'_>) -> Vec<usize> {
 fn operations(failure: &FailureSteps<'_>) -> Vec<Operation> {
     let all = failure.history.operations().take(OPERATIONS_MAX + 1);
     let all: Vec<_> = all.collect();
-    if failure.standstill.is_none() && all.len() <= OPERATIONS_MAX {
+    if failure.stall.is_none() && all.len() <= OPERATIONS_MAX {
         all
     } else {
         failure.operations()
@@ -133,7 +133,7 @@ impl Stage<'_> {
             let lane = scene.lane(&client(operation.process));
             let to = operation.returned.map(|event| failure.step_of(event));
             let to = to.map_or(scene.columns, |step| self.column(step));
-            let (text, look) = match (failure.standstill, operation.returned) {
+            let (text, look) = match (failure.stall, operation.returned) {
                 (Some(_), _) => (failure.waits(operation), BarLook::Wrong),
                 // A trace that was shrunk ends before answers that do not matter.
                 (None, None) => (
@@ -165,25 +165,28 @@ impl Stage<'_> {
     }
 
     /// Adds bars for the times in which nodes lead or are down.
-    fn add_parts(&self, scene: &mut Scene) {
-        let (story, turns) = (self.failure.story, &self.failure.turns);
-        for (index, turn) in turns.iter().enumerate() {
-            let (text, look) = match turn.into {
-                Part::Leader(term) => {
+    fn add_statuses(&self, scene: &mut Scene) {
+        let (story, transitions) = (self.failure.story, &self.failure.transitions);
+        for (index, transition) in transitions.iter().enumerate() {
+            let (text, look) = match transition.into {
+                NodeStatus::Leader(term) => {
                     let text = story.words.map(|words| words.leader(term));
                     (text.unwrap_or_default(), BarLook::Leads)
                 }
-                Part::Down if story.steps[turn.step].loss() == Some(CrashLoss::Disk) => {
+                NodeStatus::Down
+                    if story.steps[transition.step].loss() == Some(CrashLoss::Disk) =>
+                {
                     ("disk lost".to_owned(), BarLook::Fault)
                 }
-                Part::Down => ("crash".to_owned(), BarLook::Fault),
-                Part::Follower | Part::Up => continue,
+                NodeStatus::Down => ("crash".to_owned(), BarLook::Fault),
+                NodeStatus::Follower | NodeStatus::Up => continue,
             };
-            let name = &story.lines[turn.node];
+            let name = &story.lines[transition.node];
             let lane = scene.lanes.iter().position(|lane| lane.name == *name);
-            let next = { turns[index + 1..].iter() }.find(|next| next.node == turn.node);
+            let next =
+                { transitions[index + 1..].iter() }.find(|next| next.node == transition.node);
             let to = next.map_or(scene.columns, |next| self.column(next.step));
-            add(scene, lane, (self.column(turn.step), to), text, look);
+            add(scene, lane, (self.column(transition.step), to), text, look);
         }
     }
 
@@ -265,7 +268,7 @@ impl Stage<'_> {
             let steps = [wrong.invoked, returned].map(|event| failure.step_of(event));
             (client(wrong.process), steps)
         });
-        let is_violation = wrong.is_none() && failure.standstill.is_none();
+        let is_violation = wrong.is_none() && failure.stall.is_none();
         for (index, step) in self.drawn.iter().enumerate() {
             let StoryStep { at, from, .. } = &failure.story.steps[*step];
             let (Some(at), Some((from, sent))) = (at, from) else {
@@ -281,7 +284,7 @@ impl Stage<'_> {
             });
             let look = match () {
                 () if is_of_wrong || is_violation && *step == failure.wrong => ArrowLook::Wrong,
-                () if failure.standstill.is_some() || matter.contains(step) => ArrowLook::Matters,
+                () if failure.stall.is_some() || matter.contains(step) => ArrowLook::Matters,
                 () => ArrowLook::Plain,
             };
             let sent = self.column(sent.saturating_sub(1)).min(index);
@@ -296,7 +299,7 @@ impl Stage<'_> {
     /// Marks what is wrong, if that is not an operation.
     fn mark(&self, scene: &Scene) -> Option<Mark> {
         let failure = self.failure;
-        if failure.marked.wrong.is_some() || failure.standstill.is_some() {
+        if failure.marked.wrong.is_some() || failure.stall.is_some() {
             return None;
         }
         let lane = self.lane_of(scene, failure.story.steps[failure.wrong].at?)?;

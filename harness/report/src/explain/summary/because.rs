@@ -30,7 +30,7 @@ pub(super) fn because(failure: &FailureSteps<'_>) -> Option<String> {
     let lost = failure
         .lost_disks()
         .next_back()
-        .filter(|_| failure.standstill.is_none());
+        .filter(|_| failure.stall.is_none());
     let lost = lost.map(|(step, node)| format!("{node} had lost its disk in step {}", step + 1));
     match (by_states(failure), lost) {
         (Some(states), Some(lost)) => Some(format!("{states}; {lost}")),

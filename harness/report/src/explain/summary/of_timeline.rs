@@ -1,4 +1,4 @@
-//! A failure of real programs at a glance: the key events of its timeline, as a list and as a picture.
+//! The summary of a failure of real programs: the key events of its timeline, as a list and as a picture.
 
 use tribunal_checkers::Verdict;
 use tribunal_engine::events::{Event, Kind, Timeline};
@@ -7,7 +7,7 @@ use tribunal_histories::{History, SortedSet};
 
 use super::marked::MarkedOperations;
 use super::scene::{FAULTS, client, look};
-use super::{Arrow, ArrowLook, Bar, BarLook, Glance, Lane, Mark, Moment, Scene};
+use super::{Arrow, ArrowLook, Bar, BarLook, FailureSummary, Lane, Mark, Moment, Scene};
 use crate::explain::difference::{Difference, accesses};
 use crate::explain::key_events::{Update, key_events};
 use crate::explain::operation::{plain, shortened, whole};
@@ -19,7 +19,7 @@ const TEXT_MAX: usize = 110;
 /// The most lanes for overlapping faults.
 const FAULT_LANES_MAX: usize = 3;
 
-impl Glance {
+impl FailureSummary {
     /// Replaces the moments and the picture by those of a timeline. Returns its key events.
     pub(crate) fn show_timeline(
         &mut self,

@@ -8,10 +8,10 @@ use tribunal_histories::{History, Operation, Process, SortedSet};
 
 use super::Moment;
 use super::marked::MarkedOperations;
-use super::parts::{Turn, turns};
+use super::status::{Transition, transitions};
 use crate::explain::headline::Headline;
 use crate::explain::operation::{asked, shortened};
-use crate::explain::standstill::Standstill;
+use crate::explain::stall::Stall;
 
 /// How many steps are drawn at most. A trace that was shrunk has fewer.
 pub(super) const STEPS_MAX: usize = 60;
@@ -35,8 +35,8 @@ pub(super) struct FailureSteps<'a> {
     /// The index of the wrong step.
     pub(super) wrong: usize,
     /// Why the cluster does not answer, if that is the failure.
-    pub(super) standstill: Option<&'a Standstill>,
-    pub(super) turns: Vec<Turn>,
+    pub(super) stall: Option<&'a Stall>,
+    pub(super) transitions: Vec<Transition>,
 }
 
 impl<'a> FailureSteps<'a> {
@@ -44,7 +44,7 @@ impl<'a> FailureSteps<'a> {
         story: &'a Story,
         history: &'a History,
         marked: &'a MarkedOperations,
-        standstill: Option<&'a Standstill>,
+        stall: Option<&'a Stall>,
     ) -> Self {
         let mut failure = Self {
             story,
@@ -52,8 +52,8 @@ impl<'a> FailureSteps<'a> {
             marked,
             ends: story.event_ends(),
             wrong: story.steps.len() - 1,
-            standstill,
-            turns: turns(story),
+            stall,
+            transitions: transitions(story),
         };
         let answered = marked.wrong.and_then(|wrong| wrong.returned);
         let answered = answered.map(|event| failure.step_of(event));
@@ -92,10 +92,10 @@ impl<'a> FailureSteps<'a> {
 
     /// Returns the operations to show: those of the counterexample, or else the last ones before the wrong step.
     pub(super) fn operations(&self) -> Vec<Operation> {
-        if let Some(standstill) = self.standstill {
+        if let Some(stall) = self.stall {
             // The story of a very long run may end before the operation begins.
-            let is_told = |operation: &Operation| Some(&operation.invoked) < self.ends.last();
-            return standstill.waits.into_iter().filter(is_told).collect();
+            let is_shown = |operation: &Operation| Some(&operation.invoked) < self.ends.last();
+            return stall.waits.into_iter().filter(is_shown).collect();
         }
         if !self.marked.operations.is_empty() {
             return self.marked.operations.clone();
@@ -149,7 +149,7 @@ impl<'a> FailureSteps<'a> {
     /// Describes the step that violates a property.
     pub(super) fn violation(&self) -> Moment {
         let changed = self.change(self.wrong);
-        let moment = changed.unwrap_or_else(|| self.happening(self.wrong));
+        let moment = changed.unwrap_or_else(|| self.describe(self.wrong));
         Moment {
             is_wrong: true,
             ..moment
@@ -168,7 +168,7 @@ impl<'a> FailureSteps<'a> {
     }
 
     /// Describes a step by its name: `gets Append t3 from n1`, `election timer fires`.
-    pub(super) fn happening(&self, step: usize) -> Moment {
+    pub(super) fn describe(&self, step: usize) -> Moment {
         let step_number = step + 1;
         let step = &self.story.steps[step];
         let line = |line: usize| self.story.lines[line].clone();

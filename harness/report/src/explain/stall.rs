@@ -23,7 +23,7 @@ const PROPOSAL: &str = "Accept";
 
 /// Why a cluster does not answer.
 #[derive(Clone, Debug)]
-pub(super) struct Standstill {
+pub(super) struct Stall {
     /// Who waits for whom.
     pub(super) what: String,
     /// The steps that show it. They repeat again and again.
@@ -32,7 +32,7 @@ pub(super) struct Standstill {
     pub(super) waits: Option<Operation>,
 }
 
-impl Standstill {
+impl Stall {
     /// Explains why nobody is answered in the last part of a run. Returns `None` if nodes do not show their state.
     pub(super) fn of(story: &Story, history: &History) -> Option<Self> {
         if story.steps.last()?.standings.is_empty() {
@@ -285,11 +285,7 @@ impl UnansweredSteps<'_> {
         };
         let exchange = proposal.or_else(|| self.asks(leader, others));
         let what = match &exchange {
-            Some(it) => format!(
-                "{who} {how} `{}`: {}",
-                it.question(),
-                it.answers(self.story)
-            ),
+            Some(it) => format!("{who} {how} `{}`: {}", it.request(), it.answers(self.story)),
             None => format!("{who} decides nothing, and retries nothing"),
         };
         (what, steps_of(exchange.as_ref()))
@@ -499,7 +495,7 @@ mod tests {
         }
 
         assert_eq!(
-            Standstill::of(&story, &History::default()).unwrap().what,
+            Stall::of(&story, &History::default()).unwrap().what,
             "n1 (leader, ballot 4) never gets enough votes for `Accept b4 [1: write x 1]`: n2 and n3 never answer its \
              Accept; no operation succeeded"
         );

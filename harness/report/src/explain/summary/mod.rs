@@ -1,4 +1,4 @@
-//! A failure at a glance: the few steps that matter, and a picture of clients and nodes over time.
+//! The summary of a failure: the few steps that matter, and a picture of clients and nodes over time.
 //!
 //! For example, a write is lost within 26 steps, and seven of them are listed:
 //!
@@ -20,10 +20,10 @@ mod failure;
 mod lag;
 mod marked;
 mod moments;
+mod of_steps;
 mod of_timeline;
-mod parts;
 mod scene;
-mod staging;
+mod status;
 
 use tribunal_checkers::Verdict;
 use tribunal_histories::History;
@@ -35,13 +35,13 @@ use tribunal_engine::anomaly::Anomaly;
 use tribunal_engine::events::Story;
 
 use super::headline::Headline;
-use super::standstill::Standstill;
+use super::stall::Stall;
 use failure::FailureSteps;
 use marked::MarkedOperations;
 
-/// A failure at a glance: see the [module](self).
+/// The summary of a failure: a headline, the steps that matter, and a picture.
 #[derive(Clone, Debug, Default)]
-pub struct Glance {
+pub struct FailureSummary {
     /// What happened, in a sentence.
     pub headline: Headline,
     /// Which node was wrong, and who knew better, if the states of the nodes show it.
@@ -58,7 +58,7 @@ pub struct Glance {
     pub cycle: Option<Vec<usize>>,
 }
 
-impl Glance {
+impl FailureSummary {
     /// Summarises the failure that a verdict is about, given its history and, if there are any, its steps.
     pub fn of(story: Option<&Story>, history: &History, verdict: &Verdict) -> Self {
         Self::of_anomaly(
@@ -95,19 +95,19 @@ impl Glance {
 
         // If a cluster does not answer, no single step is wrong. So the steps that it repeats are shown.
         let is_stuck = matches!(anomaly, Some(Anomaly::Stuck { nodes }) if nodes.is_empty());
-        let standstill = is_stuck.then(|| Standstill::of(story, history)).flatten();
-        if let Some(standstill) = &standstill {
-            headline.what = format!("no progress: {}", standstill.what);
+        let stall = is_stuck.then(|| Stall::of(story, history)).flatten();
+        if let Some(stall) = &stall {
+            headline.what = format!("no progress: {}", stall.what);
         }
-        let failure = FailureSteps::new(story, history, &marked, standstill.as_ref());
+        let failure = FailureSteps::new(story, history, &marked, stall.as_ref());
         Self {
             headline: failure.with_node(headline),
             because: because::because(&failure),
             moments: moments::of_steps(&failure),
             all: story.steps.len() + story.more,
             has_steps: true,
-            scene: staging::scene(&failure),
-            cycle: standstill.map(|standstill| standstill.steps),
+            scene: of_steps::scene(&failure),
+            cycle: stall.map(|stall| stall.steps),
         }
     }
 }

@@ -6,8 +6,8 @@ use tribunal_histories::{History, Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
 use super::marked::MarkedOperations;
-use super::parts::Part;
 use super::scene::client;
+use super::status::NodeStatus;
 use crate::explain::operation::{answered, asked, is_transaction, shortened, whole};
 
 /// How many moments are listed at most.
@@ -17,7 +17,7 @@ const MOMENTS_MAX: usize = 9;
 const MOMENTS_USUAL: usize = 7;
 
 /// Up to this many operations, the request and the answer have a line each. With more, they share one.
-const TOLD_IN_TWO: usize = 3;
+const SPLIT_OPERATIONS_MAX: usize = 3;
 
 /// If a node becomes leader more often than this, it coordinates transactions, and that is not worth mentioning.
 const LEADERS_MAX: usize = 4;
@@ -64,8 +64,8 @@ pub(super) fn of_history(history: &History, marked: &MarkedOperations) -> Vec<Mo
 
 /// Returns the steps that matter, for a failure with steps.
 pub(super) fn of_steps(failure: &FailureSteps<'_>) -> Vec<Moment> {
-    let mut moments = match failure.standstill {
-        Some(standstill) => of_standstill(failure, &standstill.steps),
+    let mut moments = match failure.stall {
+        Some(stall) => of_stall(failure, &stall.steps),
         None => of_violation(failure),
     };
     if let Some(step) = failure.story.no_return {
@@ -83,7 +83,7 @@ fn mark_no_return(failure: &FailureSteps<'_>, step: usize, moments: &mut Vec<Mom
     {
         let moment = failure
             .change(step)
-            .unwrap_or_else(|| failure.happening(step));
+            .unwrap_or_else(|| failure.describe(step));
         moments.insert(place, moment);
     }
 
@@ -98,16 +98,18 @@ fn mark_no_return(failure: &FailureSteps<'_>, step: usize, moments: &mut Vec<Mom
 /// Returns the steps that led to a wrong answer, or to the violation of a property.
 fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
     let mut moments = of_operations(failure);
-    let mut turns = of_turns(failure);
+    let mut transitions = of_transitions(failure);
     if failure.marked.wrong.is_none() {
         let wrong = failure.violation();
-        turns.retain(|(_, turn)| (turn.number, &turn.who) != (wrong.number, &wrong.who));
+        transitions.retain(|(_, transition)| {
+            (transition.number, &transition.who) != (wrong.number, &wrong.who)
+        });
         moments.push((Importance::Wrong, wrong));
     }
     let disks = of_lost_disks(failure);
     let is_listed = |number| disks.iter().any(|disk| disk.number == number);
-    turns.retain(|(_, turn)| !is_listed(turn.number));
-    moments.extend(turns);
+    transitions.retain(|(_, transition)| !is_listed(transition.number));
+    moments.extend(transitions);
     moments.extend(disks.into_iter().map(|disk| (Importance::Operation, disk)));
     moments.extend(of_other_operations(failure));
     moments.extend(of_faults(failure));
@@ -125,7 +127,7 @@ fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
 }
 
 /// Returns who waits, and what the nodes do meanwhile.
-fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
+fn of_stall(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
     let waits = failure.operations().into_iter().map(|operation| Moment {
         number: failure.step_of(operation.invoked) + 1,
         who: client(operation.process),
@@ -135,7 +137,7 @@ fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
     let repeated = steps.iter().map(|step| {
         let is_decision = failure.story.decisions.iter().any(|it| it.0 == *step);
         let decision = failure.change(*step).filter(|_| is_decision);
-        decision.unwrap_or_else(|| failure.happening(*step))
+        decision.unwrap_or_else(|| failure.describe(*step))
     });
     let moments = waits.chain(of_lost_disks(failure)).chain(repeated);
     let mut moments: Vec<_> = moments.take(MOMENTS_MAX).collect();
@@ -145,7 +147,7 @@ fn of_standstill(failure: &FailureSteps<'_>, steps: &[usize]) -> Vec<Moment> {
 
 fn of_operations(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     let operations = failure.operations();
-    let in_two = operations.len() <= TOLD_IN_TWO;
+    let in_two = operations.len() <= SPLIT_OPERATIONS_MAX;
     let mut moments = Vec::new();
     for operation in &operations {
         let mut add = |event: usize, what: String, is_wrong: bool| {
@@ -202,7 +204,9 @@ fn of_other_operations(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> 
             is_wrong: false,
         }
     };
-    let shown = others.iter().filter(|_| others.len() <= TOLD_IN_TWO);
+    let shown = others
+        .iter()
+        .filter(|_| others.len() <= SPLIT_OPERATIONS_MAX);
     shown
         .map(|it| (Importance::Operation, moment(it)))
         .collect()
@@ -236,36 +240,36 @@ fn of_faults(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
 }
 
 /// Finds the steps in which nodes become leader, crash, or restart before the end.
-fn of_turns(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
+fn of_transitions(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     // In a long trace, what happened before the operations has little to do with them.
     let is_long = failure.story.steps.len() > STEPS_MAX;
     let first = failure.marked.operations.first().filter(|_| is_long);
     let since = first.map_or(0, |first| failure.step_of(first.invoked));
     let near = since..=failure.wrong;
-    let turns = failure
-        .turns
+    let transitions = failure
+        .transitions
         .iter()
-        .filter(|turn| near.contains(&turn.step));
-    let leaders = turns
+        .filter(|transition| near.contains(&transition.step));
+    let leaders = transitions
         .clone()
-        .filter(|turn| matches!(turn.into, Part::Leader(_)));
+        .filter(|transition| matches!(transition.into, NodeStatus::Leader(_)));
     let are_news = leaders.count() <= LEADERS_MAX;
 
-    let mut turns = turns.peekable();
+    let mut transitions = transitions.peekable();
     let mut moments = Vec::new();
-    while let Some(turn) = turns.next() {
-        let (importance, what) = match turn.into {
-            Part::Leader(term) if are_news => {
+    while let Some(transition) = transitions.next() {
+        let (importance, what) = match transition.into {
+            NodeStatus::Leader(term) if are_news => {
                 let leads = failure.story.words.map_or("leads", |words| words.leads);
                 (Importance::Leader, numbered(leads, term))
             }
-            Part::Down => {
-                let is_back = |next: &&_| is_back(turn.node, next);
+            NodeStatus::Down => {
+                let is_back = |next: &&_| is_back(transition.node, next);
                 let loses = matches!(
-                    failure.story.steps[turn.step].loss(),
+                    failure.story.steps[transition.step].loss(),
                     Some(CrashLoss::Last(1..) | CrashLoss::Torn(_) | CrashLoss::Some(1..))
                 );
-                let text = match (turns.next_if(is_back), loses) {
+                let text = match (transitions.next_if(is_back), loses) {
                     (Some(_), false) => "crashes and restarts",
                     (Some(_), true) => "crashes, loses unsynced writes, and restarts",
                     (None, false) => "crashes",
@@ -273,12 +277,12 @@ fn of_turns(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
                 };
                 (Importance::Fault, text.to_owned())
             }
-            Part::Up => (Importance::Fault, "restarts".to_owned()),
-            Part::Leader(_) | Part::Follower => continue,
+            NodeStatus::Up => (Importance::Fault, "restarts".to_owned()),
+            NodeStatus::Leader(_) | NodeStatus::Follower => continue,
         };
         let moment = Moment {
-            number: turn.step + 1,
-            who: failure.story.lines[turn.node].clone(),
+            number: transition.step + 1,
+            who: failure.story.lines[transition.node].clone(),
             what,
             is_wrong: false,
         };
@@ -287,8 +291,8 @@ fn of_turns(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
     moments
 }
 
-fn is_back(node: usize, next: &super::parts::Turn) -> bool {
-    next.node == node && next.into == Part::Up
+fn is_back(node: usize, next: &super::status::Transition) -> bool {
+    next.node == node && next.into == NodeStatus::Up
 }
 
 /// Finds other steps that led to the failure and changed something, latest first.
@@ -297,8 +301,11 @@ fn of_causes(
     moments: &[(Importance, Moment)],
 ) -> Vec<(Importance, Moment)> {
     let numbers = moments.iter().map(|(_, moment)| moment.number);
-    let turned = failure.turns.iter().map(|turn| turn.step + 1);
-    let known: SortedSet<usize> = numbers.chain(turned).collect();
+    let changed = failure
+        .transitions
+        .iter()
+        .map(|transition| transition.step + 1);
+    let known: SortedSet<usize> = numbers.chain(changed).collect();
     let causes = failure
         .causes(failure.wrong, 0, STEPS_MAX)
         .into_iter()
