@@ -17,7 +17,7 @@
 //! ```
 
 use tribunal_checkers::{CheckerEntry, Verdict};
-use tribunal_engine::events::{DOWN, NO_RETURN, Story, Timeline, listed};
+use tribunal_engine::events::{NO_RETURN, Story, Timeline, listed};
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::quantity::counted;
@@ -93,7 +93,7 @@ pub fn of_story(story: &Story) -> Vec<String> {
     for (index, step) in story.steps.iter().enumerate() {
         let mark = |node: usize| match step.marks.get(node) {
             Some(mark) => mark.as_str(),
-            None if step.states.get(node).is_some_and(|state| state == DOWN) => "x",
+            None if step.is_down(node) => "x",
             None if step.at == Some(node) => "*",
             None => "·",
         };

@@ -9,12 +9,14 @@
 
 mod labels;
 mod snapshot;
+mod step_kind;
 mod story;
 mod timeline;
 pub mod words;
 
 pub use labels::{changes, listed};
 pub use snapshot::{NodeSnapshot, StepReport};
+pub use step_kind::StepKind;
 pub use story::{DOWN, NO_RETURN, Progress, Standing, Story, StoryStep};
 pub use timeline::{Event, GROUPS, Kind, Timeline, shape};
 pub use tribunal_protocols::CrashLoss;

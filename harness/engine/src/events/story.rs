@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use tribunal_histories::{NodeId, Role, TransactionId};
-use tribunal_protocols::CrashLoss;
 
 use super::labels;
 use super::snapshot::{Fact, NodeSnapshot, StepReport};
+use super::step_kind::StepKind;
 use super::words::{FamilyWords, fact_text};
 use crate::fault_spans::FaultSpan;
 
@@ -78,10 +78,24 @@ impl StoryStep {
         rest.split_once(' ').map(|(_, message)| message)
     }
 
-    /// Returns what the disk of its node has lost, if this is a crash in a simulation.
-    pub fn loss(&self) -> Option<CrashLoss> {
-        let crash = self.name.strip_prefix("crash ")?.split(": ").next()?;
-        crash[crash.find("losing ")?..].parse().ok()
+    /// Returns its kind.
+    pub fn kind(&self) -> StepKind<'_> {
+        StepKind::parse(&self.name)
+    }
+
+    /// Returns whether a timer of this node fires.
+    pub fn is_timer_of(&self, node: usize) -> bool {
+        self.at == Some(node) && matches!(self.kind(), StepKind::Timer(_))
+    }
+
+    /// Returns whether a node is down after the step.
+    pub fn is_down(&self, node: usize) -> bool {
+        self.states.get(node).is_some_and(|state| state == DOWN)
+    }
+
+    /// Returns whether the step happens on a line, or delivers a message from it.
+    pub fn involves(&self, line: usize) -> bool {
+        self.at == Some(line) || self.from.is_some_and(|(from, _)| from == line)
     }
 }
 

@@ -11,8 +11,12 @@
 //! Events are numbered from 1, in the same way in every report.
 
 use serde::{Deserialize, Serialize};
+use tribunal_histories::History;
 
 use crate::script::Odds;
+
+/// The function of a kill in a history.
+const KILL: &str = "kill";
 
 /// The events of a run of real programs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -144,6 +148,23 @@ impl Timeline {
         node.filter(|_| event.kind == Kind::Response && event.to.is_some())
     }
 
+    /// Returns the kills among the events, each as its index and the lane of a victim.
+    pub fn kills(&self, history: &History) -> Vec<(usize, usize)> {
+        let mut kills = Vec::new();
+        for (index, event) in self.events.iter().enumerate() {
+            let record = event.position.and_then(|it| history.events().get(it));
+            if event.kind == Kind::Fault
+                && record.is_some_and(|it| history.function(it.function) == KILL)
+            {
+                // A history has the victims only in the description of the fault.
+                let words: Vec<_> = event.text.split([' ', ',']).collect();
+                let victims = (0..self.nodes).filter(|node| words.contains(&&*self.lanes[*node]));
+                kills.extend(victims.map(|node| (index, node)));
+            }
+        }
+        kills
+    }
+
     /// Returns the index of the first event at or after a time.
     pub fn index_at(&self, at_ns: i64) -> usize {
         self.events.partition_point(|event| event.at_ns < at_ns)
@@ -187,7 +208,12 @@ impl Timeline {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_histories::NodeId;
+
     use super::*;
+    use crate::judge::history_of;
+    use crate::nemesis::{DiskLoss, Fault};
+    use crate::system::RunLog;
 
     #[test]
     fn only_what_has_reached_the_failure_is_a_cause() {
@@ -223,5 +249,27 @@ mod tests {
     #[test]
     fn a_shape_keeps_words_and_zeros() {
         assert_eq!(shape("Vote from=n2 granted=0"), "Vote from # granted 0 ");
+    }
+
+    #[test]
+    fn kills_are_found_with_their_victims() {
+        let (mut log, mut timeline) = (RunLog::default(), Timeline::default());
+        (timeline.nodes, timeline.lanes) = (2, vec!["n1".to_owned(), "n2".to_owned()]);
+        let nodes = || [NodeId::from_index(1)].into();
+        let kill = Fault::Kill {
+            nodes: nodes(),
+            loss: DiskLoss::Nothing,
+        };
+        for fault in [Fault::Pause { nodes: nodes() }, kill] {
+            log.fault(&fault);
+            timeline.events.push(Event {
+                kind: Kind::Fault,
+                text: fault.to_string(),
+                position: Some(timeline.events.len()),
+                ..Event::default()
+            });
+        }
+
+        assert_eq!(timeline.kills(&history_of(log.into_parts().0)), [(1, 1)]);
     }
 }

@@ -11,7 +11,7 @@
 
 use std::ops::Range;
 
-use tribunal_engine::events::Story;
+use tribunal_engine::events::{StepKind, Story, StoryStep};
 
 use super::operation::shortened;
 
@@ -75,11 +75,10 @@ impl Exchange {
         within: Range<usize>,
         kind: Option<&str>,
     ) -> Option<Self> {
-        let timer = format!("fire {} ", story.lines[node]);
         // The answers to the very last requests may not have arrived yet.
         let early = within.end.saturating_sub(LATE_MAX).max(within.start);
         let fired = (within.start..early).rev().chain((early..within.end).rev());
-        let fired = fired.filter(|step| story.steps[*step].name.starts_with(&timer));
+        let fired = fired.filter(|step| story.steps[*step].is_timer_of(node));
         let fires: Vec<_> = fired.take(ROUNDS_MAX).collect();
         let rounds = fires.iter().enumerate().filter_map(|(index, end)| {
             let name = &story.steps[*end].name;
@@ -93,7 +92,7 @@ impl Exchange {
             // Another timer may fire during the round, and make the node ask.
             let first = asked.iter().map(|asked| asked.sent).min()?;
             let mut before = (round.start..=first).rev();
-            let begins = before.find(|step| story.steps[*step].name.starts_with(&timer))?;
+            let begins = before.find(|step| story.steps[*step].is_timer_of(node))?;
             Some((begins, round.end, asked))
         });
         // When a node asks for what it wants, such as votes, its own state changes, too. Other requests say less.
@@ -273,12 +272,9 @@ fn asked(
 
 /// Returns whether a node sent a message because of a timer: in the step of the timeout, or after its disk had written.
 fn is_by_timer(story: &Story, node: usize, sent: usize) -> bool {
-    let name = &story.lines[node];
     let before = (0..=sent).rev().map(|step| &story.steps[step]);
-    let mut own = before
-        .filter(|step| step.at == Some(node) && !step.name.starts_with(&format!("sync {name} ")));
-    own.next()
-        .is_some_and(|step| step.name.starts_with(&format!("fire {name} ")))
+    let mut own = before.filter(|step| step.at == Some(node) && step.kind() != StepKind::Sync);
+    own.next().is_some_and(|step| step.is_timer_of(node))
 }
 
 /// Returns what a node answers to a message: in the same step, or after its disk has written.
@@ -288,9 +284,9 @@ fn answer(
     at: usize,
     horizon: usize,
 ) -> Option<(usize, String)> {
-    let sync = format!("sync {} ", story.lines[asked]);
+    let is_sync = |step: &StoryStep| step.at == Some(asked) && step.kind() == StepKind::Sync;
     let mut after = at + 1..horizon;
-    let written = after.find(|step| story.steps[*step].name.starts_with(&sync));
+    let written = after.find(|step| is_sync(&story.steps[*step]));
     let mut after = at + 1..horizon;
     after.find_map(|step| {
         let (from, sent) = story.steps[step].from?;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::events::{Event, Kind, Timeline, shape};
-use tribunal_histories::Digest;
+use tribunal_histories::{Digest, History};
 
 use crate::timeline::{gist, overtaker, turning_events};
 
@@ -41,6 +41,9 @@ const LINES_MAX: usize = 50;
 /// Events that are this close belong to one burst.
 const BURST_NS: i64 = 30_000_000;
 
+/// A disk event is close to a crash only within this many events.
+const CRASH_EVENTS_MAX: usize = 200;
+
 /// Log lines with these words are more likely to matter.
 const NOTABLE: [&str; 14] = [
     "lead", "elect", "primary", "master", "failover", "promot", "snapshot", "recover", "truncat",
@@ -63,12 +66,12 @@ struct Candidate {
 }
 
 /// Returns the indexes of the key events, in order.
-pub(super) fn key_events(timeline: &Timeline, updates: &[Update]) -> Vec<usize> {
+pub(super) fn key_events(timeline: &Timeline, history: &History, updates: &[Update]) -> Vec<usize> {
     let Some(failure) = timeline.failure else {
         return Vec::new();
     };
     let events = &timeline.events;
-    let mut candidates = Scale::new(timeline, failure, updates).candidates();
+    let mut candidates = Scale::new(timeline, history, failure, updates).candidates();
     candidates.sort_by(|one, other| other.weight.total_cmp(&one.weight));
     candidates.truncate(CANDIDATES_MAX);
 
@@ -131,6 +134,8 @@ struct Scale<'a> {
     updates: &'a [Update],
     /// The events at the jump in the odds.
     turning: Vec<usize>,
+    /// The event and the lane of each kill.
+    kills: Vec<(usize, usize)>,
     /// The times that matter.
     anchors_ns: Vec<i64>,
     /// The operations of the updates, each with the times of its request and its response.
@@ -138,7 +143,12 @@ struct Scale<'a> {
 }
 
 impl<'a> Scale<'a> {
-    fn new(timeline: &'a Timeline, failure: usize, updates: &'a [Update]) -> Self {
+    fn new(
+        timeline: &'a Timeline,
+        history: &History,
+        failure: usize,
+        updates: &'a [Update],
+    ) -> Self {
         let events = &timeline.events;
         let turning = turning_events(timeline);
         let mut spans = Vec::new();
@@ -175,6 +185,7 @@ impl<'a> Scale<'a> {
                 .count(),
             updates,
             turning,
+            kills: timeline.kills(history),
             anchors_ns,
             spans,
         }
@@ -445,16 +456,12 @@ impl<'a> Scale<'a> {
     /// Returns whether a node is killed soon after this event.
     fn precedes_crash(&self, index: usize) -> bool {
         let event = &self.timeline.events[index];
-        let name = event.lane.map_or("", |lane| &self.timeline.lanes[lane]);
-        let soon = self.timeline.events[index..]
-            .iter()
-            .take_while(|it| it.at_ns < event.at_ns + 2 * BURST_NS);
-        let is_kill = |it: &Event| {
-            it.kind == Kind::Fault
-                && it.text.starts_with("kill ")
-                && it.text.split([' ', ',']).any(|word| word == name)
-        };
-        soon.take(200).any(is_kill)
+        let first = self.kills.partition_point(|(kill, _)| *kill < index);
+        let mut soon = self.kills[first..].iter().take_while(|(kill, _)| {
+            kill - index < CRASH_EVENTS_MAX
+                && self.timeline.events[*kill].at_ns < event.at_ns + 2 * BURST_NS
+        });
+        soon.any(|(_, victim)| event.lane == Some(*victim))
     }
 }
 
@@ -498,7 +505,7 @@ mod tests {
             failure: Some(2_999),
             ..Timeline::default()
         };
-        key_events(&timeline, &[])
+        key_events(&timeline, &History::default(), &[])
     }
 
     #[test]

@@ -10,7 +10,7 @@ use tribunal_engine::events::NO_RETURN;
 use tribunal_engine::quantity::grouped;
 
 use super::page::data;
-use super::{DOWN, Story, StoryStep};
+use super::{Story, StoryStep};
 
 /// The height of a step, and the least distance between two lines.
 const ROW: usize = 24;
@@ -206,22 +206,14 @@ fn drawing(story: &Story, shown: &ShownSteps<'_>) -> Markup {
 
 /// Returns the lines on which something happens.
 fn lines(story: &Story, steps: &[&StoryStep]) -> Vec<usize> {
-    let has = |line: usize| {
-        let mut steps = steps.iter();
-        steps.any(|step| step.at == Some(line) || step.from.is_some_and(|(from, _)| from == line))
-    };
+    let has = |line: usize| steps.iter().any(|step| step.involves(line));
     (0..story.lines.len()).filter(|line| has(*line)).collect()
-}
-
-/// Returns whether a node runs after a step. Clients always do.
-fn is_up(step: &StoryStep, line: usize) -> bool {
-    step.states.get(line).is_none_or(|state| state != DOWN)
 }
 
 /// Returns the path of a line. The line of a node exists only while the node runs.
 fn line_path(steps: &[&StoryStep], line: usize, x: usize) -> String {
     let mut path = String::new();
-    let up = (1..).zip(steps).filter(|(_, step)| is_up(step, line));
+    let up = (1..).zip(steps).filter(|(_, step)| !step.is_down(line));
     for (row, _) in up {
         let _ = write!(path, "M{x},{}v{ROW}", row * ROW);
     }
@@ -233,7 +225,7 @@ fn marks<'a>(steps: &'a [&'a StoryStep], line: usize) -> impl Iterator<Item = (u
     let mark = move |index: usize| steps[index].marks.get(line).map(String::as_str);
     let changes = move |index: &usize| *index == 0 || mark(*index) != mark(index - 1);
     (0..steps.len())
-        .filter(move |index| is_up(steps[*index], line) && changes(index))
+        .filter(move |index| !steps[*index].is_down(line) && changes(index))
         .filter_map(move |index| Some((index, mark(index)?)))
         .filter(|(_, mark)| mark.len() > 1 && *mark != "·")
 }

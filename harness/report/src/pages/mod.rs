@@ -13,7 +13,7 @@ pub mod timeline;
 pub use maud::Markup;
 
 use tribunal_engine::culprits::culprits;
-use tribunal_engine::events::{DOWN, Story, StoryStep};
+use tribunal_engine::events::{Story, StoryStep};
 use tribunal_engine::fault_spans::{FaultSpan, fault_spans};
 
 use crate::explain::{Arrow, ArrowLook, Bar, BarLook, FailureSummary, Mark, Scene, shortened};

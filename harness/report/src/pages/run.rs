@@ -1,44 +1,37 @@
 //! Draws a run in which nothing is wrong: its faults and the clients' operations over time.
 
 use maud::{Markup, PreEscaped, html};
+use tribunal_engine::events::StepKind;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{History, Outcome, SortedMap, SortedSet, Trace, TraceLine};
 
 use crate::pages::load::{Span, spans};
 
-/// How the names of steps begin that begin a fault, and of steps that end it. If the fault is about a node, the names
-/// end with the node's name.
-const FAULTS: [(&str, &str, &str); 9] = [
-    ("partition", "cut ", "heal"),
-    ("kill", "crash ", "restart "),
-    ("pause", "remark pause ", "remark resume "),
-    (
-        "clock rate",
-        "remark run the clocks ",
-        "remark reset the clocks",
-    ),
-    ("clock bump", "remark bump the clocks ", ""),
-    (
-        "packet",
-        "remark disturb packets",
-        "remark calm the packets",
-    ),
-    (
-        "late copies",
-        "remark keep copies ",
-        "remark keep no more copies",
-    ),
-    (
-        "slow disk",
-        "remark slow the disks ",
-        "remark let the disks be fast",
-    ),
-    (
-        "full disk",
-        "remark fill the disks ",
-        "remark let the disks have space",
-    ),
+/// The faults that a trace records only as remarks: a label, and the prefixes of the remarks that begin and end one.
+const REMARKS: [(&str, &str, &str); 7] = [
+    ("pause", "pause ", "resume "),
+    ("clock rate", "run the clocks ", "reset the clocks"),
+    ("clock bump", "bump the clocks ", ""),
+    ("packet", "disturb packets", "calm the packets"),
+    ("late copies", "keep copies ", "keep no more copies"),
+    ("slow disk", "slow the disks ", "let the disks be fast"),
+    ("full disk", "fill the disks ", "let the disks have space"),
 ];
+
+/// Returns the label of the fault that a step begins (true) or ends (false).
+fn fault_of(step: StepKind<'_>) -> Option<(&'static str, bool)> {
+    match step {
+        StepKind::Partition => Some(("partition", true)),
+        StepKind::Heal => Some(("partition", false)),
+        StepKind::Crash(_) => Some(("kill", true)),
+        StepKind::Restart => Some(("kill", false)),
+        StepKind::Remark(text) => REMARKS.iter().find_map(|(label, begin, end)| {
+            let begins = text.starts_with(begin);
+            (begins || !end.is_empty() && text.starts_with(end)).then_some((*label, begins))
+        }),
+        _ => None,
+    }
+}
 
 /// A run, as it is drawn.
 pub struct RunPicture {
@@ -62,10 +55,10 @@ impl RunPicture {
                 }
                 TraceLine::End(_) => break,
             };
-            for (name, begin, end) in FAULTS {
-                if step.starts_with(begin) {
+            if let Some((name, begins)) = fault_of(StepKind::parse(step)) {
+                if begins {
                     open.entry(name.to_owned()).or_insert(now_ns);
-                } else if !end.is_empty() && step.starts_with(end) {
+                } else {
                     let began_ns = open.remove(name);
                     faults.extend(began_ns.map(|began_ns| (began_ns, now_ns, name.to_owned())));
                 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::events::{CrashLoss, Story, StoryStep};
+use tribunal_engine::events::{CrashLoss, StepKind, Story, StoryStep};
 use tribunal_engine::fault_spans::FaultSpan;
 use tribunal_histories::{History, Operation, Process, SortedSet};
 
@@ -125,7 +125,9 @@ impl<'a> FailureSteps<'a> {
     pub(super) fn lost_disks(&self) -> impl DoubleEndedIterator<Item = (usize, &str)> {
         (0..=self.wrong).filter_map(|index| {
             let step = &self.story.steps[index];
-            let node = step.at.filter(|_| step.loss() == Some(CrashLoss::Disk))?;
+            let node = step
+                .at
+                .filter(|_| step.kind() == StepKind::Crash(CrashLoss::Disk))?;
             Some((index, &*self.story.lines[node]))
         })
     }
@@ -173,11 +175,9 @@ impl<'a> FailureSteps<'a> {
         let step = &self.story.steps[step];
         let line = |line: usize| self.story.lines[line].clone();
         let who = step.at.map_or_else(String::new, line);
-        let timer = step.name.strip_prefix("fire ");
-        let timer = timer.and_then(|rest| rest.strip_prefix(&*who));
-        let what = match (step.from, step.message(), timer) {
+        let what = match (step.from, step.message(), step.kind()) {
             (Some((from, _)), Some(message), _) => format!("gets {message} from {}", line(from)),
-            (_, _, Some(timer)) => format!("{} timer fires", timer.trim_start()),
+            (_, _, StepKind::Timer(timer)) => format!("{timer} timer fires"),
             _ => step.name.clone(),
         };
         Moment {

@@ -1,7 +1,7 @@
 //! Selects the moments of a failure that are listed, one on each line.
 
 use tribunal_engine::events::words::numbered;
-use tribunal_engine::events::{CrashLoss, NO_RETURN};
+use tribunal_engine::events::{CrashLoss, NO_RETURN, StepKind};
 use tribunal_histories::{History, Operation, Outcome, SortedSet};
 
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
@@ -266,8 +266,10 @@ fn of_transitions(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
             NodeStatus::Down => {
                 let is_back = |next: &&_| is_back(transition.node, next);
                 let loses = matches!(
-                    failure.story.steps[transition.step].loss(),
-                    Some(CrashLoss::Last(1..) | CrashLoss::Torn(_) | CrashLoss::Some(1..))
+                    failure.story.steps[transition.step].kind(),
+                    StepKind::Crash(
+                        CrashLoss::Last(1..) | CrashLoss::Torn(_) | CrashLoss::Some(1..)
+                    )
                 );
                 let text = match (transitions.next_if(is_back), loses) {
                     (Some(_), false) => "crashes and restarts",

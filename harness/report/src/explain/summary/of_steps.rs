@@ -1,6 +1,6 @@
 //! Draws a failure with steps: decides which steps get a column, who gets a lane, and which messages matter.
 
-use tribunal_engine::events::{CrashLoss, StoryStep};
+use tribunal_engine::events::{CrashLoss, StepKind, StoryStep};
 use tribunal_engine::fault_spans::FaultSpan;
 use tribunal_histories::{Operation, Outcome, SortedSet};
 
@@ -10,15 +10,11 @@ use super::status::NodeStatus;
 use super::{Arrow, ArrowLook, Bar, BarLook, Mark, Scene, moments};
 use crate::explain::operation::{asked, shortened, whole};
 
-/// How the steps begin that cut links, in a trace and as the nemesis names them, and the step that heals all links.
-const CUTS: [&str; 2] = ["cut ", "partition "];
-const HEAL: &str = "heal";
-
 /// How many letters fit into the name of a lane.
 const NAME_MAX: usize = 9;
 
 fn is_cut(step: &StoryStep) -> bool {
-    CUTS.iter().any(|cut| step.name.starts_with(cut))
+    step.kind() == StepKind::Partition
 }
 
 /// Draws a failure with steps.
@@ -174,7 +170,7 @@ impl Stage<'_> {
                     (text.unwrap_or_default(), BarLook::Leads)
                 }
                 NodeStatus::Down
-                    if story.steps[transition.step].loss() == Some(CrashLoss::Disk) =>
+                    if story.steps[transition.step].kind() == StepKind::Crash(CrashLoss::Disk) =>
                 {
                     ("disk lost".to_owned(), BarLook::Fault)
                 }
@@ -201,7 +197,7 @@ impl Stage<'_> {
                     Some((began, _)) => Some((began, "partition")),
                     None => Some((index, &*step.name)),
                 };
-            } else if step.name.starts_with(HEAL)
+            } else if step.kind() == StepKind::Heal
                 && let Some((began, text)) = open.take()
             {
                 let columns = (self.column(began), self.column(index));

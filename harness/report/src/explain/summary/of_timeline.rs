@@ -29,7 +29,7 @@ impl FailureSummary {
         difference: Option<&Difference>,
     ) -> Vec<usize> {
         let marked = MarkedOperations::of(history, verdict);
-        let key = key_events(timeline, &updates(history, &marked, difference));
+        let key = key_events(timeline, history, &updates(history, &marked, difference));
         if key.is_empty() {
             return key;
         }

@@ -1,6 +1,6 @@
 //! Finds out when nodes lead, and when they are down.
 
-use tribunal_engine::events::{DOWN, Story, StoryStep};
+use tribunal_engine::events::{Story, StoryStep};
 use tribunal_histories::Role;
 
 /// A step in which a node begins or stops to lead, crashes or restarts.
@@ -58,7 +58,7 @@ fn status(step: &StoryStep, node: usize) -> NodeStatus {
         Some(standing) if !standing.is_up => NodeStatus::Down,
         Some(standing) if standing.role == Role::Leader => NodeStatus::Leader(standing.term),
         Some(_) => NodeStatus::Follower,
-        None if step.states.get(node).is_some_and(|state| state == DOWN) => NodeStatus::Down,
+        None if step.is_down(node) => NodeStatus::Down,
         None => NodeStatus::Follower,
     }
 }
