@@ -7,6 +7,7 @@ use tribunal_engine::fault_spans::FaultSpan;
 use tribunal_histories::{History, Operation, Process, SortedSet};
 
 use super::Moment;
+use super::canvas::Span;
 use super::marked::MarkedOperations;
 use super::status::{Transition, transitions};
 use crate::explain::headline::Headline;
@@ -88,6 +89,11 @@ impl<'a> FailureSteps<'a> {
     pub(super) fn step_of(&self, event: usize) -> usize {
         let step = self.ends.partition_point(|end| *end <= event);
         step.min(self.story.steps.len() - 1)
+    }
+
+    /// Returns the steps in which a span of events begins and ends.
+    pub(super) fn steps_of(&self, (begin, end): Span) -> Span {
+        (self.step_of(begin), end.map(|end| self.step_of(end)))
     }
 
     /// Returns the operations to show: those of the counterexample, or else the last ones before the wrong step.

@@ -4,7 +4,9 @@ use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_engine::anomaly::decisive;
 use tribunal_engine::culprits::{culprits, wrong_answer};
-use tribunal_histories::{History, Operation};
+use tribunal_histories::{History, Operation, Outcome};
+
+use super::scene::BarLook;
 
 /// How many operations of a counterexample are shown at most.
 const OPERATIONS_MAX: usize = 8;
@@ -50,6 +52,15 @@ impl MarkedOperations {
             operations,
             wrong,
             is_disagreement,
+        }
+    }
+
+    pub(super) fn look(&self, operation: &Operation) -> BarLook {
+        match operation.outcome {
+            Outcome::Ok if self.is_wrong(operation) => BarLook::Wrong,
+            Outcome::Ok => BarLook::Answered,
+            Outcome::Fail => BarLook::Failed,
+            Outcome::Info => BarLook::Unanswered,
         }
     }
 

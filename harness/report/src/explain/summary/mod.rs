@@ -16,10 +16,12 @@
 //! between them.
 
 mod because;
+mod canvas;
 mod failure;
 mod lag;
 mod marked;
 mod moments;
+mod of_history;
 mod of_steps;
 mod of_timeline;
 mod scene;
@@ -88,7 +90,7 @@ impl FailureSummary {
                 moments: moments::of_history(history, &marked),
                 all: history.invocations().count(),
                 has_steps: false,
-                scene: scene::of_history(history, &marked),
+                scene: of_history::scene(history, &marked),
                 cycle: None,
             };
         };

@@ -4,9 +4,9 @@ use tribunal_engine::events::words::numbered;
 use tribunal_engine::events::{CrashLoss, NO_RETURN, StepKind};
 use tribunal_histories::{History, Operation, Outcome, SortedSet};
 
+use super::canvas::client;
 use super::failure::{FailureSteps, STEPS_MAX, WHAT_MAX};
 use super::marked::MarkedOperations;
-use super::scene::client;
 use super::status::NodeStatus;
 use crate::explain::operation::{answered, asked, is_transaction, shortened, whole};
 

@@ -5,9 +5,9 @@ use tribunal_engine::events::{Event, Kind, Timeline};
 use tribunal_engine::fault_spans::fault_spans;
 use tribunal_histories::{History, SortedSet};
 
+use super::canvas::{Canvas, FAULTS, Span, client, ends};
 use super::marked::MarkedOperations;
-use super::scene::{FAULTS, client, look};
-use super::{Arrow, ArrowLook, Bar, BarLook, FailureSummary, Lane, Mark, Moment, Scene};
+use super::{ArrowLook, BarLook, FailureSummary, Moment, Scene};
 use crate::explain::difference::{Difference, accesses};
 use crate::explain::key_events::{Update, key_events};
 use crate::explain::operation::{plain, shortened, whole};
@@ -18,6 +18,9 @@ const TEXT_MAX: usize = 110;
 
 /// The most lanes for overlapping faults.
 const FAULT_LANES_MAX: usize = 3;
+
+/// The preferred number of columns between two faults on a lane, which leaves room for their labels.
+const FAULT_GAP: usize = 4;
 
 impl FailureSummary {
     /// Replaces the moments and the picture by those of a timeline. Returns its key events.
@@ -54,7 +57,7 @@ impl FailureSummary {
         self.because = turning_point(timeline);
         self.moments = key.iter().map(|index| moment(timeline, *index)).collect();
         self.all = timeline.events.len();
-        self.scene = Stage::new(timeline, &key).scene(history, &marked);
+        self.scene = scene(timeline, &key, history, &marked);
         key
     }
 }
@@ -115,200 +118,94 @@ fn moment(timeline: &Timeline, index: usize) -> Moment {
     }
 }
 
-/// The operations, faults and messages among the key events, with a column for each of their ends.
-struct Stage<'a> {
-    timeline: &'a Timeline,
-    /// The events with which they begin, each with the one that ends it, unless that is after all key events.
-    spans: Vec<(usize, Option<usize>)>,
-    columns: Vec<usize>,
+/// Returns the operations, faults and messages among the key events. Those that end after the last one have no end.
+fn spans(events: &[Event], key: &[usize]) -> Vec<Span> {
+    let last = key.last().copied().unwrap_or_default();
+    let is_drawn = |event: &Event| event.position.is_some() || event.kind.is_message();
+    let drawn = key.iter().filter(|index| is_drawn(&events[**index]));
+    let begins = SortedSet::from_iter(drawn.map(|index| events[*index].began.unwrap_or(*index)));
+    let end = |begin: usize| (begin..=last).find(|end| events[*end].began == Some(begin));
+    begins.into_iter().map(|it| (it, end(it))).collect()
 }
 
-impl<'a> Stage<'a> {
-    fn new(timeline: &'a Timeline, key: &[usize]) -> Self {
-        let events = &timeline.events;
-        let last = key.last().copied().unwrap_or_default();
-        let drawn = key.iter().filter(|index| {
-            events[**index].position.is_some() || events[**index].kind.is_message()
-        });
-        let begins =
-            SortedSet::from_iter(drawn.map(|index| events[*index].began.unwrap_or(*index)));
-        let span = |begin: usize| {
-            (
-                begin,
-                (begin..=last).find(|end| events[*end].began == Some(begin)),
-            )
-        };
-        let spans: Vec<_> = begins.into_iter().map(span).collect();
-
-        let ends = spans.iter().flat_map(|(begin, end)| [Some(*begin), *end]);
-        let columns = SortedSet::from_iter(ends.chain([timeline.failure]).flatten());
-        Self {
-            timeline,
-            spans,
-            columns: columns.into_iter().collect(),
-        }
-    }
-
-    /// Returns the column of an event, or else the edge of the picture.
-    fn column(&self, index: Option<usize>) -> usize {
-        self.columns
-            .partition_point(|other| index.is_none_or(|index| *other < index))
-    }
-
-    fn scene(&self, history: &History, marked: &MarkedOperations) -> Scene {
-        let Timeline {
-            events,
-            lanes,
-            nodes,
-            failure,
-            ..
-        } = self.timeline;
-        let mut scene = Scene {
-            columns: self.columns.len(),
-            ..Scene::default()
-        };
-        let faults = fault_spans(history);
-        for &(begin, _) in self
-            .spans
-            .iter()
-            .filter(|it| events[it.0].kind == Kind::Fault)
-        {
-            let fault = faults
-                .iter()
-                .find(|it| Some(it.began) == events[begin].position);
-            let ended = fault.and_then(|it| it.ended);
-            let end =
-                ended.and_then(|ended| events.iter().position(|it| it.position == Some(ended)));
-            add_fault(
-                &mut scene,
-                &events[begin],
-                self.column(Some(begin)),
-                self.column(end),
-            );
-        }
-
-        // The client that got the wrong answer comes last.
-        let wrong = marked.wrong.map(|it| client(it.process));
-        let requests = self
-            .spans
-            .iter()
-            .map(|it| &events[it.0])
-            .filter(|it| it.kind == Kind::Request);
-        let clients = requests
-            .filter_map(|it| Some(&lanes[it.lane?]))
-            .filter(|name| Some(*name) != wrong.as_ref());
-        for name in clients.chain(&lanes[..*nodes]) {
-            scene.lane(name);
-        }
-        for span in &self.spans {
-            self.add_span(&mut scene, *span, history, marked);
-        }
-
-        let event = failure
-            .map(|index| &events[index])
-            .filter(|it| it.position.is_none());
-        scene.mark = event.and_then(|event| {
-            Some(Mark {
-                lane: scene.lane(&lanes[event.lane?]),
-                column: self.column(*failure),
-                text: shortened(&gist(event), TEXT_MAX / 2),
-            })
-        });
-        scene
-    }
-
-    /// Adds an operation with its arrows, or a message.
-    fn add_span(
-        &self,
-        scene: &mut Scene,
-        (begin, end): (usize, Option<usize>),
-        history: &History,
-        marked: &MarkedOperations,
-    ) {
-        let (timeline, event) = (self.timeline, &self.timeline.events[begin]);
-        let (from, to) = (self.column(Some(begin)), self.column(end));
-        let Some(operation) = event
-            .position
-            .and_then(|position| history.operation(position))
-        else {
-            let to = match (end, event.kind) {
-                (Some(_), _) => to,
-                (None, Kind::Message) => from,
-                (None, _) => Arrow::NEVER,
-            };
-            return add_arrow(scene, timeline, event, [from, to], ArrowLook::Plain);
-        };
-
-        let (lane, look) = (
-            scene.lane(&client(operation.process)),
-            look(marked, &operation),
-        );
-        scene.bars.push(Bar {
-            lane,
-            from,
-            to,
-            text: whole(history, &operation),
-            look,
-        });
-        let look = if look == BarLook::Wrong {
-            ArrowLook::Wrong
-        } else {
-            ArrowLook::Matters
-        };
-        add_arrow(scene, timeline, event, [from; 2], look);
-        if let Some(end) = end {
-            add_arrow(scene, timeline, &timeline.events[end], [to; 2], look);
-        }
-    }
-}
-
-/// Adds a bar to the first lane that is free. No other lanes may exist yet.
-fn add_fault(scene: &mut Scene, event: &Event, from: usize, to: usize) {
-    let is_free = |lane: &usize| {
-        scene
-            .bars
-            .iter()
-            .all(|bar| bar.lane != *lane || bar.to + 3 < from)
-    };
-    let is_possible = |lane: &usize| {
-        scene
-            .bars
-            .iter()
-            .all(|bar| bar.lane != *lane || bar.to <= from)
-    };
-    let Some(lane) = (0..FAULT_LANES_MAX)
-        .find(is_free)
-        .or_else(|| (0..FAULT_LANES_MAX).find(is_possible))
-    else {
-        return;
-    };
-    if lane == scene.lanes.len() {
-        scene.lanes.push(Lane {
-            name: FAULTS.to_owned(),
-        });
-    }
-    scene.bars.push(Bar {
-        lane,
-        from,
-        to,
-        text: event.text.clone(),
-        look: BarLook::Fault,
-    });
-}
-
-fn add_arrow(
-    scene: &mut Scene,
+fn scene(
     timeline: &Timeline,
-    event: &Event,
-    [from, to]: [usize; 2],
-    look: ArrowLook,
-) {
-    if let (Some(sender), Some(receiver)) = (event.lane, event.to) {
-        let [sender, receiver] = [sender, receiver].map(|lane| scene.lane(&timeline.lanes[lane]));
-        scene.arrows.push(Arrow {
-            from: (sender, from),
-            to: (receiver, to),
-            look,
-        });
+    key: &[usize],
+    history: &History,
+    marked: &MarkedOperations,
+) -> Scene {
+    let Timeline { events, lanes, .. } = timeline;
+    let spans = spans(events, key);
+    let mut canvas = Canvas::new(spans.iter().copied().flat_map(ends).chain(timeline.failure));
+    add_faults(&mut canvas, events, &spans, history);
+
+    // The client that got the wrong answer comes last.
+    let wrong = marked.wrong.map(|it| client(it.process));
+    let clients = spans
+        .iter()
+        .filter(|it| events[it.0].kind == Kind::Request)
+        .filter_map(|it| Some(&lanes[events[it.0].lane?]))
+        .filter(|name| Some(*name) != wrong.as_ref());
+    for name in clients.chain(&lanes[..timeline.nodes]) {
+        canvas.lane(name);
+    }
+
+    let add_arrow = |canvas: &mut Canvas, span: Span, look| {
+        if let (Some(from), Some(to)) = (events[span.0].lane, events[span.0].to) {
+            let between = [from, to].map(|lane| canvas.lane(&lanes[lane]));
+            canvas.arrow(between, span, look);
+        }
+    };
+    for (begin, end) in spans {
+        let Some(operation) = events[begin].position.and_then(|it| history.operation(it)) else {
+            let at_once = (events[begin].kind == Kind::Message).then_some(begin);
+            add_arrow(&mut canvas, (begin, end.or(at_once)), ArrowLook::Plain);
+            continue;
+        };
+
+        let lane = canvas.lane(&client(operation.process));
+        let look = marked.look(&operation);
+        canvas.bar(lane, (begin, end), whole(history, &operation), look);
+        let look = match look {
+            BarLook::Wrong => ArrowLook::Wrong,
+            _ => ArrowLook::Matters,
+        };
+        for index in ends((begin, end)) {
+            add_arrow(&mut canvas, (index, Some(index)), look);
+        }
+    }
+
+    if let Some(index) = timeline.failure.filter(|it| events[*it].position.is_none())
+        && let Some(lane) = events[index].lane
+    {
+        let lane = canvas.lane(&lanes[lane]);
+        canvas.mark(lane, index, shortened(&gist(&events[index]), TEXT_MAX / 2));
+    }
+    canvas.finish()
+}
+
+/// Draws each fault on the first lane that has room for it. The canvas must have no lanes yet.
+fn add_faults(canvas: &mut Canvas, events: &[Event], spans: &[Span], history: &History) {
+    let faults = fault_spans(history);
+    // For each lane, the column in which its last bar ends.
+    let mut taken = [None::<usize>; FAULT_LANES_MAX];
+    for &(begin, _) in spans.iter().filter(|it| events[it.0].kind == Kind::Fault) {
+        let event = &events[begin];
+        let fault = faults.iter().find(|it| Some(it.began) == event.position);
+        let ended = fault.and_then(|it| it.ended);
+        let end = ended.and_then(|ended| events.iter().position(|it| it.position == Some(ended)));
+
+        let (from, to) = canvas.columns((begin, end));
+        let free = |gap: usize| {
+            taken
+                .iter()
+                .position(|last| last.is_none_or(|last| last + gap <= from))
+        };
+        if let Some(lane) = free(FAULT_GAP).or_else(|| free(0)) {
+            if taken[lane].replace(to).is_none() {
+                canvas.lanes.push(FAULTS.to_owned());
+            }
+            canvas.bar(lane, (begin, end), event.text.clone(), BarLook::Fault);
+        }
     }
 }
