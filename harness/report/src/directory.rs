@@ -6,7 +6,8 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use tribunal_engine::stored::Version;
 
 use crate::exit::Failure;
 use crate::progress::note;
@@ -67,6 +68,21 @@ pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Failure> {
         serde_json::to_writer_pretty(&mut *out, value)?;
         out.write_all(b"\n")
     })
+}
+
+/// Refuses a JSON file whose format is newer than `NEWEST`. This is for readers that would otherwise skip or replace
+/// it, as they do with a file that is missing or damaged.
+pub fn refuse_newer<const NEWEST: u32>(path: &Path) -> Result<(), Failure> {
+    #[derive(Deserialize)]
+    struct Header {
+        version: u32,
+    }
+
+    if let Ok(Header { version }) = serde_json::from_slice(&fs::read(path).unwrap_or_default()) {
+        Version::<NEWEST>::check(version)
+            .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
+    }
+    Ok(())
 }
 
 /// Creates a directory below `out` for a run with this name that begins now, and makes `latest` point to it. If the

@@ -20,9 +20,12 @@ use serde::Serialize;
 use serde_json::Value;
 use tribunal_engine::command::{program, quoted};
 use tribunal_engine::finding::{Finding, Replay};
+use tribunal_engine::stored::Version;
 use tribunal_histories::{Format, History, Trace};
 
-use crate::directory::{kept, latest, run_directory, write_json, write_text, write_whole};
+use crate::directory::{
+    kept, latest, refuse_newer, run_directory, write_json, write_text, write_whole,
+};
 use crate::exit::{Exit, Failure};
 use crate::explanation::{Explanation, replay_command};
 use crate::pages::{html, picture};
@@ -30,6 +33,9 @@ use crate::progress::note;
 use crate::report::{Fact, Report};
 use crate::terminal::{self, Detail};
 use crate::{json, junit, markdown};
+
+/// The format version in `run.json`. It covers the layout of the folder, and the files without a version of their own.
+const VERSION: u32 = 1;
 
 /// The most log files that a page links to.
 const LOGS_MAX: usize = 24;
@@ -47,6 +53,7 @@ pub struct RunFolder {
 /// `run.json`: what was run, and whether it was completed. It is written at the start, and again at the end.
 #[derive(Serialize)]
 struct RunRecord {
+    version: Version<VERSION>,
     tool_version: &'static str,
     command: Vec<String>,
     config: Value,
@@ -93,6 +100,7 @@ impl RunFolder {
     pub fn at(out: &Path, path: PathBuf, config: Value) -> Self {
         let arguments = std::env::args_os().map(|argument| argument.to_string_lossy().into_owned());
         let record = RunRecord {
+            version: Version,
             tool_version: env!("CARGO_PKG_VERSION"),
             command: arguments.collect(),
             config,
@@ -318,6 +326,16 @@ pub fn replay_script(directory: Option<&Path>, arguments: &str) -> String {
     format!(
         "#!/bin/sh\n# TRIBUNAL=path/to/tribunal sh replay.sh\n{cd}exec \"${{TRIBUNAL:-{program}}}\" {arguments} \"$@\"\n"
     )
+}
+
+/// Checks the format version of a run folder, given that folder or one of its `failures/*` or `nodes/*`.
+///
+/// # Errors
+/// If a later release wrote it.
+pub fn check_version(folder: &Path) -> Result<(), Failure> {
+    let records = ["run.json", "../../run.json"].map(|name| folder.join(name));
+    let record = records.iter().find(|record| record.is_file());
+    record.map_or(Ok(()), |record| refuse_newer::<VERSION>(record))
 }
 
 /// Returns whether the command of a run folder is still running. If the file system cannot tell, it may be.

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use clap::builder::PossibleValuesParser;
 use regex_lite::Regex;
 use tribunal_audit::{timeline, world};
-use tribunal_engine::events::{GROUPS, Timeline};
+use tribunal_engine::events::{GROUPS, TIMELINE_VERSION, Timeline};
 use tribunal_engine::moment::Moment;
+use tribunal_report::directory::refuse_newer;
 use tribunal_report::progress::note;
 use tribunal_report::timeline::{place, rows, what};
 use tribunal_report::{escape, terminal};
@@ -93,11 +94,17 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         folder = recording::before_shrinking(&folder);
     }
 
-    let timeline = if folder.join(WORLD_FILE).is_file() {
-        interrupt::listen()?;
-        world::timeline(&folder, &interrupted)?
-    } else {
-        timeline::read(&folder).map_err(Failure::cannot("read", &folder.join(timeline::FILE)))?
+    let timeline = match timeline::read(&folder) {
+        Ok(timeline) => timeline,
+        Err(error) => {
+            let file = folder.join(timeline::FILE);
+            refuse_newer::<TIMELINE_VERSION>(&file)?;
+            if !folder.join(WORLD_FILE).is_file() {
+                return Err(Failure::cannot("read", &file)(error).into());
+            }
+            interrupt::listen()?;
+            world::timeline(&folder, &interrupted)?
+        }
     };
 
     let is_folded = !args.heartbeats && args.grep.is_none();

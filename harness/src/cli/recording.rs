@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 use tribunal_engine::command::{program, quoted};
 use tribunal_report::exit::Failure;
+use tribunal_report::folder::check_version;
 use tribunal_report::progress::note;
 
 /// The file that says how a stored history was checked.
@@ -41,6 +42,7 @@ impl Recording {
         let latest = out.join("latest");
         let path = argument.unwrap_or(&latest);
         if path.is_dir() {
+            check_version(path)?;
             return in_run(path);
         }
         if argument.is_none() {
@@ -115,6 +117,8 @@ pub(super) fn before_shrinking(folder: &Path) -> PathBuf {
 
 /// Finds the folder of an audit's run that has a timeline, or a world from which one can be made.
 pub(super) fn folder_of_nodes(path: &Path) -> Result<PathBuf, Failure> {
+    check_version(path)?;
+
     let failure = first_failure(path).unwrap_or(path.to_owned());
     let mut folders = nodes_of_failure(&failure)
         .into_iter()
@@ -237,5 +241,23 @@ mod tests {
             message.contains("real time") && message.ends_with("etcd --seed 7"),
             "{message}"
         );
+    }
+
+    #[test]
+    fn only_a_run_folder_of_a_newer_format_is_refused() {
+        for (record, is_refused) in [
+            ("{}", false),
+            (r#"{"version": 1}"#, false),
+            (r#"{"version": 2}"#, true),
+        ] {
+            let (_out, run) = run_with(&[("run.json", record), ("nodes/0/world.json", "")]);
+            for path in [run.clone(), run.join("nodes/0")] {
+                let replay = Recording::find(Some(&path), &run).err();
+                for error in [replay, folder_of_nodes(&path).err()] {
+                    let has_advice = error.map(|it| it.message.ends_with("upgrade Tribunal"));
+                    assert_eq!(has_advice, is_refused.then_some(true), "{record}");
+                }
+            }
+        }
     }
 }

@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 use tiny_http::{Header, Method, Request, Response, Server};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::SortedMap;
-use tribunal_report::folder::is_in_use;
+use tribunal_report::folder::{check_version, is_in_use};
 use tribunal_report::pages::page as pages;
 use tribunal_report::terminal::print;
 
@@ -154,8 +154,7 @@ fn decoded(path: &str) -> String {
 }
 
 fn read(run: &Path, name: &str) -> Json {
-    let text = fs::read(run.join(name)).unwrap_or_default();
-    serde_json::from_slice(&text).unwrap_or_default()
+    super::recording::read_json(&run.join(name))
 }
 
 fn name_of(run: &Path) -> String {
@@ -201,6 +200,10 @@ row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase())
 "#;
 
 fn row(run: &Path, record: &Json) -> Markup {
+    if let Err(newer) = check_version(run) {
+        return html! { tr { td colspan="7" { (newer.message) } } };
+    }
+
     let (name, verdict) = (name_of(run), read(run, "verdict.json"));
     let conclusion = &verdict["conclusion"];
     let answer = conclusion["answer"].as_str();

@@ -35,7 +35,7 @@ fn page_with(count: usize) -> String {
         events: (0..count).map(event).collect(),
         failure: Some(count / 2),
         is_exact: true,
-        odds: Vec::new(),
+        ..Timeline::default()
     };
     page::plain("a run", &timeline::part(&events, &[50, 100, count / 2]))
 }

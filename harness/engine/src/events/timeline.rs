@@ -14,6 +14,10 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::History;
 
 use crate::script::Odds;
+use crate::stored::Version;
+
+/// The newest format version of a stored [`Timeline`].
+pub const TIMELINE_VERSION: u32 = 1;
 
 /// The function of a kill in a history.
 const KILL: &str = "kill";
@@ -21,6 +25,9 @@ const KILL: &str = "kill";
 /// The events of a run of real programs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Timeline {
+    /// The format version of `timeline.json`.
+    #[serde(default)]
+    pub version: Version<TIMELINE_VERSION>,
     /// The names of the nodes, and then of the clients.
     pub lanes: Vec<String>,
     /// The number of nodes.
@@ -271,5 +278,16 @@ mod tests {
         }
 
         assert_eq!(timeline.kills(&history_of(log.into_parts().0)), [(1, 1)]);
+    }
+
+    #[test]
+    fn a_timeline_without_a_version_is_read_and_a_newer_one_is_refused() {
+        let old = r#"{"lanes":["n1"],"nodes":1,"events":[{"kind":"Exit"}],"is_exact":true}"#;
+        let mut json = serde_json::json!(serde_json::from_str::<Timeline>(old).unwrap());
+        assert_eq!(json["version"], 1);
+
+        json["version"] = 2.into();
+        let error = serde_json::from_value::<Timeline>(json).unwrap_err();
+        assert!(error.to_string().contains("upgrade Tribunal"), "{error}");
     }
 }

@@ -4,12 +4,15 @@
 //! the name of its binary:
 //!
 //! ```text
+//! # format version 1
 //! 17 store::tests::the_store_is_linearizable
 //! ```
 
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::PathBuf;
+
+use tribunal_engine::stored::Version;
 
 use super::seeds::{self, Seeds};
 use super::{Failure, Reason};
@@ -20,6 +23,10 @@ const VARIABLE: &str = "TRIBUNAL_REGRESSIONS";
 const FILE: &str = "tribunal-regressions.txt";
 
 const HEADER: &str = "# Seeds on which a test has failed. They run first. Commit this file.\n";
+
+/// The start of the line with the format version. It is a comment, so that earlier releases can read the file.
+const VERSION_PREFIX: &str = "# format version ";
+const VERSION: u32 = 1;
 
 /// Runs a test with some seeds.
 pub type Run<'a> = &'a dyn Fn(&Seeds) -> Result<(), Failure>;
@@ -100,6 +107,11 @@ impl Regressions {
 
         let mut own = Vec::new();
         for (index, line) in text.lines().map(str::trim).enumerate() {
+            if let Some(version) = line.strip_prefix(VERSION_PREFIX) {
+                let version = version.parse().map_err(anyhow::Error::from);
+                let checked = version.and_then(Version::<VERSION>::check);
+                checked.map_err(|why| refused(format!("line {}: {why}", index + 1)))?;
+            }
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
@@ -116,7 +128,7 @@ impl Regressions {
     fn append(&self, seed: u64) -> io::Result<()> {
         let before = fs::read_to_string(&self.path).unwrap_or_default();
         let start = match before.chars().last() {
-            None => HEADER,
+            None => &format!("{HEADER}{VERSION_PREFIX}{VERSION}\n"),
             Some('\n') => "",
             Some(_) => "\n",
         };
@@ -174,8 +186,23 @@ mod tests {
         assert_eq!(run("b", 0), (true, vec![None]), "another test");
         assert_eq!(
             fs::read_to_string(&path).unwrap(),
-            format!("{HEADER}17 a\n")
+            format!("{HEADER}# format version 1\n17 a\n")
         );
         fs::remove_file(&path).unwrap();
+    }
+
+    #[test]
+    fn a_file_without_a_version_is_read_and_a_newer_one_is_refused() {
+        let path = std::env::temp_dir().join(format!("tribunal-version-{}", std::process::id()));
+        let read = |text: &str| {
+            fs::write(&path, text).unwrap();
+            let (path, test) = (path.clone(), "a".to_owned());
+            Regressions { path, test }.read()
+        };
+
+        assert_eq!(read("17 a\n").unwrap(), [17]);
+        let failure = read("# format version 2\n17 a\n").unwrap_err();
+        assert!(failure.contains("upgrade Tribunal"), "{failure}");
+        fs::remove_file(path).unwrap();
     }
 }

@@ -10,17 +10,23 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
+use tribunal_engine::stored::Version;
 use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::Digest;
-use tribunal_report::directory::write_whole;
+use tribunal_report::directory::{refuse_newer, write_whole};
 
 use super::plan::ShardPlan;
 use crate::cli::explore::SHARD_FILE;
 use crate::cli::{Failure, corpus};
 
+/// The format version of the file of a shard.
+const VERSION: u32 = 1;
+
 /// The file of a shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct ShardResult {
+    #[serde(default)]
+    version: Version<VERSION>,
     pub(super) plan: Digest,
     pub(super) shard: usize,
     /// The digest of the executable that ran it. Earlier releases did not record it.
@@ -78,6 +84,7 @@ pub(super) fn read(
     shard: usize,
 ) -> Result<Option<ShardResult>, Failure> {
     let path = file(directory, shard);
+    refuse_newer::<VERSION>(&path)?;
     let text = match fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         text => text.map_err(Failure::cannot("read", &path))?,
@@ -146,6 +153,7 @@ pub(super) fn run(plan: &ShardPlan, directory: &Path, shard: usize) -> anyhow::R
         .map(|part| run_part(plan, shard, part, directory, work.path()))
         .collect();
     let result = ShardResult {
+        version: Version,
         plan: plan.digest(),
         shard,
         build: Some(build),
