@@ -339,7 +339,6 @@ pub fn check_version(folder: &Path) -> Result<(), Failure> {
 }
 
 /// Returns whether the command of a run folder is still running. If the file system cannot tell, it may be.
-#[doc(hidden)]
 pub fn is_in_use(folder: &Path) -> bool {
     !fs::File::open(folder).is_ok_and(|folder| folder.try_lock().is_ok())
 }

@@ -6,27 +6,25 @@ pub(crate) mod conclusion;
 mod html;
 mod plan;
 
-#[doc(hidden)]
 pub use tribunal_engine::compat::sweep;
-#[doc(hidden)]
 pub use tribunal_engine::{
     coverage, deadline, generator, guide, orchestrator, quantity, spelling, totals, workload,
 };
 pub use tribunal_engine::{judge, nemesis};
 
-#[doc(hidden)]
+/// Command lines that repeat a run.
 pub mod command {
     pub use tribunal_engine::command::*;
 
     pub use crate::plan::command::{of_run, of_seed};
 }
 
-#[doc(hidden)]
+/// The former interface of a subject.
 pub mod experiment {
     pub use tribunal_engine::compat::experiment::{DeterminismCheck, Divergence, Experiment, Pace};
 }
 
-#[doc(hidden)]
+/// The former interface for shrinking a failure.
 pub mod investigate {
     pub use tribunal_engine::compat::finding::{Case, Investigation};
     pub use tribunal_engine::investigate::Effort;
@@ -34,7 +32,7 @@ pub mod investigate {
     pub use crate::steps::narrate;
 }
 
-#[doc(hidden)]
+/// The parts of a report, under their released names.
 pub mod report {
     pub use tribunal_engine::compat::finding::{Finding, RunRecord};
     pub use tribunal_engine::compat::table::{heading, row};
@@ -51,10 +49,12 @@ pub mod report {
 
     pub use super::conclusion::Conclusion;
 
+    /// Pages and pictures.
     #[cfg(feature = "html")]
     pub mod pages {
         pub use tribunal_report::pages::{diagram, load, page, picture, scene};
 
+        /// The pages of a sweep and of a failure.
         pub mod html {
             pub use crate::compat::html::{failure, picture, report, steps};
         }

@@ -154,7 +154,6 @@ pub fn gap(has_judged: bool, silent: &[String]) -> Option<Cut> {
 }
 
 /// Returns the doubt for a cut, which `why` describes. Only that of a search which visited every state can be accepted.
-#[doc(hidden)]
 pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
     match cut {
         Cut::Unjudged | Cut::Unanswered(_) => Doubt::Gap(Gap {
@@ -166,7 +165,6 @@ pub fn doubt_of(cut: &Cut, why: String) -> Doubt {
 }
 
 /// Lists what a search has left out within its bounds.
-#[doc(hidden)]
 pub fn omissions(details: &SearchDetails) -> Vec<Doubt> {
     let writes = details
         .reordered_writes

@@ -8,33 +8,28 @@
 //! | asynchronous code for tokio | [`simulate_async`] |
 //! | a protocol with properties and planted bugs | [`simulate_nodes`], and a [`Node`](tribunal_protocols::Node) |
 //!
-//! `use tribunal_simulator::prelude::*` has what an actor needs. The crate `tribunal` re-exports all of this, and is the
-//! one to depend on.
+//! `use tribunal_simulator::prelude::*` has what an actor needs. This crate is internal: depend on `tribunal`. Only
+//! what that re-exports is stable.
 //!
 //! The modules [`plan`], [`runner`], [`replay`], [`judge`](mod@judge) and [`nemesis`] are for programs that add their
 //! own protocols to the `tribunal` command line.
 
-#[doc(hidden)]
 pub mod calls;
 mod compat;
 mod conditions;
+// `tribunal` re-exports this module together with the function of the same name.
 #[doc(hidden)]
 pub mod explore;
-#[doc(hidden)]
 pub mod nearest;
 mod no_return;
 pub mod plan;
 pub mod replay;
 mod run;
 pub mod runner;
-#[doc(hidden)]
 pub mod runtime;
-#[doc(hidden)]
 pub mod scenario;
-#[doc(hidden)]
 pub mod shrink;
 mod smaller;
-#[doc(hidden)]
 pub mod steps;
 pub mod testing;
 

@@ -82,7 +82,6 @@ impl Shrunk {
 
 impl Shrunk {
     /// Returns the trace and how it was shrunk, or `None` if its steps alone did not show the failure.
-    #[doc(hidden)]
     pub fn into_result(self) -> Option<(Trace, Shrinking)> {
         let shrinking = Shrinking::from(&self);
         (self.minimal || self.tried > 1).then_some((self.trace, shrinking))

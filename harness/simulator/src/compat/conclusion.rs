@@ -36,13 +36,11 @@ pub struct Conclusion {
 
 impl Conclusion {
     /// Draws the conclusion of a sweep over these plans. `asked` is the number of runs that the user asked for, if any.
-    #[doc(hidden)]
     pub fn of<E: Experiment>(plans: &[E], what: String, sweep: Sweep, asked: Option<u64>) -> Self {
         Self::accepting(&[], plans, what, sweep, asked)
     }
 
     /// Like [`of`](Self::of), but coverage of these topics may be missing.
-    #[doc(hidden)]
     pub fn accepting<E: Experiment>(
         acceptable: &[Topic],
         plans: &[E],
