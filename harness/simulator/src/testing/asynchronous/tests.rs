@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tribunal_checkers::Spec;
+use tribunal_engine::subject::Subject;
 
 use super::*;
 use crate::testing::Reason;
@@ -317,4 +318,25 @@ fn what_cannot_be_run_is_refused() {
     ] {
         assert_eq!(simulate.run().unwrap_err().reason, Reason::Refused);
     }
+}
+
+/// Users' regression files store seeds, so a seed must keep naming the same run.
+#[test]
+fn seeds_keep_their_digests() {
+    let digests = |test: SimulateAsync<Register>| {
+        let plan = test.faults("all").plan;
+        let digests = (0..3).map(|seed| plan.run(seed, false, &|| false).digest.to_string());
+        Vec::from_iter(digests).join(" ")
+    };
+
+    assert_eq!(
+        [
+            digests(simulate::<RIGHT>()),
+            digests(simulate::<STAYS_DOWN>())
+        ],
+        [
+            "ba7abaae3fe7b99e 2c4eea1230e63be0 57b0a61e9c573b89",
+            "05fdfe32ee504014 a8df0d080342e8d0 dfe583cd6e9864fb"
+        ]
+    );
 }
