@@ -58,7 +58,6 @@
 mod callbacks;
 mod covered;
 #[cfg(madsim)]
-#[cfg(madsim)]
 pub mod fs;
 mod liveness;
 mod plan;
