@@ -66,7 +66,7 @@ mod subject;
 mod tasks;
 #[cfg(all(test, madsim))]
 mod tests;
-#[cfg(all(madsim, unix))]
+#[cfg(madsim)]
 mod tokio_seed;
 #[cfg(madsim)]
 mod world;

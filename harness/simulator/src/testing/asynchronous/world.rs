@@ -26,6 +26,7 @@ use super::fs::Disks;
 use super::liveness::Liveness;
 use super::plan::{Plan, Rerun};
 use super::tasks::Tasks;
+use super::tokio_seed::with_tokio_seed;
 use hosts::supervise;
 
 /// The time after which the supervisor looks whether a node has ended, or all clients are done.
@@ -118,9 +119,11 @@ impl<S: Spec> World<S> {
         let mut draw = Draw::keyed(self.seed, Domain::Link, variation, 0);
         let runtime = Runtime::with_seed_and_config(draw.next_u64(), madsim::Config::default());
         runtime.add_simulator::<Disks>();
-        #[cfg(unix)]
-        super::tokio_seed::seed_thread(draw.next_u64());
+        with_tokio_seed(draw.next_u64(), || self.drive(&runtime));
+    }
 
+    /// Polls the tasks until the supervisor has ended, and resumes after each panic that is handled.
+    fn drive(self: &Arc<Self>, runtime: &Runtime) {
         // A panic of any task unwinds out of `block_on`, but the other tasks remain. So the supervisor is one of them.
         let mut supervisor = Some(supervise(Arc::clone(self), runtime.handle().clone()));
         while self.tasks.failure().is_none() {
