@@ -32,7 +32,6 @@ pub mod script;
 pub mod shrinking;
 pub mod spelling;
 pub mod steps;
-pub mod stored;
 pub mod subject;
 pub mod sweep;
 pub mod system;
@@ -40,5 +39,4 @@ pub mod totals;
 pub mod verdict;
 pub mod workload;
 
-pub use events as timeline;
-pub use events as story;
+pub use tribunal_histories::stored;

@@ -16,12 +16,12 @@ use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_histories::NodeId;
 
 use crate::coverage::Demands;
+use crate::events::Timeline;
 use crate::evidence::{Evidence, Omission};
 use crate::guide::{Corpus, Feedback};
 use crate::judge::Outcomes;
 use crate::script::Scripted;
 use crate::steps::Steps;
-use crate::timeline::Timeline;
 use crate::workload;
 
 /// A system under test with its workload and faults: everything that determines a run, except the seed.

@@ -3,12 +3,12 @@
 use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Demands;
+use tribunal_engine::events::Timeline;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
 use tribunal_engine::subject::{
     Affinity, Artifacts, Description, HistoryCheck, Observed, Repeat, Subject,
 };
-use tribunal_engine::timeline::Timeline;
 use tribunal_histories::NodeId;
 
 use super::failure::PROCESSES;

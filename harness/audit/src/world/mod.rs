@@ -265,7 +265,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         &self,
         run: &Outcomes,
         stop: &dyn Fn() -> bool,
-    ) -> Option<tribunal_engine::timeline::Timeline> {
+    ) -> Option<tribunal_engine::events::Timeline> {
         let made = timeline(&self.shown_folder(run.seed), stop);
         if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {
             note(&format!("warning: {failure}"));

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::command;
-use tribunal_engine::timeline::Timeline;
+use tribunal_engine::events::Timeline;
 use tribunal_histories::{EventRecord, History, NodeId};
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};

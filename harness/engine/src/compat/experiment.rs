@@ -8,11 +8,11 @@ use tribunal_histories::NodeId;
 use super::finding::{Case, Finding, Investigation, RunRecord};
 use crate::coverage::Demands;
 pub use crate::divergence::Divergence;
+use crate::events::Story;
 use crate::evidence::Evidence;
 use crate::finding::Shrinking;
 use crate::guide::Feedback;
 use crate::judge::Outcomes;
-use crate::story::Story;
 use crate::subject::{Description, Observed, PlantedBug, Repeat, Sampling, Subject};
 use crate::{command, workload};
 

@@ -109,7 +109,7 @@ impl Regressions {
         for (index, line) in text.lines().map(str::trim).enumerate() {
             if let Some(version) = line.strip_prefix(VERSION_PREFIX) {
                 let version = version.parse().map_err(anyhow::Error::from);
-                let checked = version.and_then(Version::<VERSION>::check);
+                let checked = version.and_then(|version| Ok(Version::<VERSION>::check(version)?));
                 checked.map_err(|why| refused(format!("line {}: {why}", index + 1)))?;
             }
             if line.is_empty() || line.starts_with('#') {

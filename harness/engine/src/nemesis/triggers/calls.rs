@@ -44,7 +44,6 @@ pub struct CallTrigger {
 
 /// The calls that match a [`CallTrigger`].
 #[derive(Clone, Copy, Debug)]
-#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum CallFilter {
     /// One in `odds` of the points that a node has not reached for `silence_us`.
     Rare {
