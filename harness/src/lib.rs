@@ -9,7 +9,7 @@
 //! | a data structure, or a test of your own | [`Recorder`](#a-recorded-history) | none |
 //!
 //! With `default-features = false`, a first build is much shorter. The other features are `html` (pages that
-//! draw a simulated failure), `models` (all built-in checkers), `stateright`, `columnar` and `cli`.
+//! draw a simulated failure), `models` (dates in history files), `stateright`, `columnar` and `cli`.
 //!
 //! # The model
 //!
