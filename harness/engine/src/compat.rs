@@ -3,5 +3,6 @@
 pub(crate) mod aliases;
 pub mod experiment;
 pub mod finding;
+mod nemesis;
 pub mod sweep;
 pub mod table;

@@ -27,6 +27,5 @@ pub use recipe::{Part, Recipe};
 pub use steps::{StepClass, StepCoverage};
 pub(crate) use turns::{Guide, Turn};
 
-/// The former name of [`Feedback`].
-#[deprecated(note = "renamed to `Feedback`")]
-pub type Situations = Feedback;
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Situations;

@@ -60,5 +60,8 @@ pub use triggers::{
     AllowedFaults, CallFilter, CallTrigger, Sites, StepTriggers, SystemCall, Trigger,
 };
 
+#[expect(deprecated, reason = "a released path")]
+pub use crate::compat::aliases::Strikes;
+
 #[cfg(test)]
 mod tests;
