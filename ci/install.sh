@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Installs what tests and audits need, unless it is there already. Programs come from Debian's packages, and no service is
-# started: audits start their own servers. axe-core, the Python tools and those for the manual go into target/.
+# started: audits start their own servers. Tools that Debian lacks go into target/.
 # usage: ci/install.sh NAME...
 #   servers   etcd mariadb nats patroni postgres redis zookeeper
-#   tools     axe book chromium gdb go hosts java linters maturin slurm tools
+#   tools     actionlint axe book cargo-deny chromium gdb go hosts java linters locales maturin slurm tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
 
@@ -25,7 +25,8 @@ as_root() {
 
 apt_install() {
     has apt-get || fail "there is no apt-get: install $* with your package manager"
-    as_root apt-get update --quiet --quiet
+    [ -n "${is_updated:-}" ] || as_root apt-get update --quiet --quiet
+    is_updated=1
     # Debian's scripts do not start services in run level 1.
     as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
         apt-get install --quiet --quiet --yes --no-install-recommends "$@" >/dev/null
@@ -60,31 +61,58 @@ install_linters() {
         pip_install "$target/linters" 'ruff==0.17.8' 'mypy==2.5.0' 'pytest>=8,<10'
 }
 
-# mdBook and lychee, which checks links. Debian has neither, and building them takes minutes.
+# conda_install FOLDER PACKAGE...: conda-forge has binaries of tools that take minutes to build.
+conda_install() { micromamba create --yes --quiet --prefix "$1" --channel conda-forge "${@:2}"; }
+
+# mdBook, and lychee, which checks links.
 install_book() {
     local folder=$target/tools/book
     has "$folder"/bin/{mdbook,lychee} && return 0
     if has micromamba; then
-        micromamba create --yes --quiet --prefix "$folder" --channel conda-forge mdbook=0.5 lychee
+        conda_install "$folder" mdbook=0.5 lychee
     else
         cargo install --locked --quiet --debug --root "$folder" mdbook@0.5.2 lychee@0.23.0
     fi
 }
 
+install_actionlint() {
+    local folder=$target/tools/actionlint
+    has "$folder/bin/actionlint" && return 0
+    if has micromamba; then
+        conda_install "$folder" --no-deps actionlint=1.7.12
+    else
+        has go || fail "actionlint needs micromamba, or a current Go"
+        GOBIN=$folder/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+    fi
+}
+
+install_cargo_deny() {
+    local folder=$target/tools/cargo-deny
+    has "$folder/bin/cargo-deny" && return 0
+    if has micromamba; then
+        conda_install "$folder" cargo-deny=0.19
+    else
+        cargo install --locked --quiet --debug --root "$folder" cargo-deny@0.19.0
+    fi
+}
+
 install_one() {
     case $1 in
+    actionlint) install_actionlint ;;
     axe) install_axe ;;
     book) install_book ;;
+    cargo-deny) install_cargo_deny ;;
     chromium) has chromium || apt_install chromium ;;
     etcd) has etcd || apt_install etcd-server ;;
     gdb) has gdb || apt_install gdb ;;
     go) has go || apt_install golang-go ;;
-    hosts) has sshd nft ip || apt_install openssh-server nftables iproute2 ;;
+    hosts) has sshd nft ip pgrep || apt_install openssh-server nftables iproute2 procps ;;
     java)
         { has mvn javac && [ -d /usr/share/maven-repo/org/junit/jupiter ] && [ -d /usr/share/maven-repo/org/apache/maven/surefire ]; } ||
             apt_install default-jdk-headless maven junit5 libsurefire-java libmaven-{compiler,resources}-plugin-java
         ;;
     linters) install_linters ;;
+    locales) [ -e /usr/share/i18n/locales/de_DE ] || apt_install locales ;;
     mariadb) { has /usr/sbin/mariadbd && has_python_module pymysql; } || apt_install mariadb-server-core python3-pymysql ;;
     maturin) has "$target/tools/maturin/bin/maturin" || pip_install "$target/tools/maturin" 'maturin==1.16.0' ;;
     nats) has nats-server || apt_install nats-server ;;
@@ -96,8 +124,8 @@ install_one() {
     postgres) install_postgres ;;
     redis) has redis-server || apt_install redis-server ;;
     tools)
-        { has cc unshare && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||
-            apt_install gcc libc6-dev python3-pip python3-venv util-linux
+        { has cc curl jq unshare && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||
+            apt_install curl gcc jq libc6-dev python3-pip python3-venv util-linux
         ;;
     slurm) has slurmd ip || apt_install slurmctld slurmd slurm-client iproute2 ;;
     zookeeper)
