@@ -5,6 +5,7 @@
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
 set -euo pipefail
 cd "$(dirname "$0")/.."
+. ci/lib.sh
 tribunal=$(realpath "${1:-target/release/tribunal}")
 servers=("${@:2}")
 [ ${#servers[@]} -gt 0 ] || servers=(etcd mariadb nats postgres redis sqlite zookeeper)
@@ -12,6 +13,8 @@ out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 number=0
 failed=()
+# The shim of a version manager would start dozens of processes for each client.
+PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
 
 # audit EXPECTED SUBJECT ARGUMENTS…
 audit() {
@@ -22,8 +25,7 @@ audit() {
     # Nobody reads the failures, so they need not be small.
     if "$tribunal" audit "$@" --out "$out" --expect "$expected" --shrink off >"$out/answer" 2>"$out/notes"; then
         echo "$expected as expected, in $((SECONDS - began)) s"
-        sed -n 's/^/    /; 1p; /nodes wrote agree\|^  effects/p' "$out/answer"
-        sed -n 's/^/    /; /does without it/d; /loopback, behind\|without /p' "$out/notes"
+        jq --raw-output '.conclusion | "    \(.what)", "    effects: \(.effects // empty)"' "$out/latest/verdict.json"
     else
         echo "not $expected, after $((SECONDS - began)) s"
         cat "$out/notes" "$out/answer"
@@ -35,7 +37,7 @@ levels() { audit "$@" --nemesis none --time-limit 8 --concurrency 6 --rate 200; 
 
 # The same where servers speak German.
 german() {
-    localedef --inputfile de_DE --charmap UTF-8 "$out/de_DE.UTF-8" || true # it warns
+    exits '0|1' localedef --inputfile de_DE --charmap UTF-8 "$out/de_DE.UTF-8" # 1 means warnings
     LOCPATH=$out LANG=de_DE.UTF-8 LC_ALL='' "$@"
 }
 
@@ -76,7 +78,7 @@ nats() {
 }
 
 postgres() {
-    ci/install.sh postgres patroni
+    ci/install.sh postgres patroni locales
     audit valid postgres --self-test
     levels valid postgres/read-committed --consistency-models strong-read-committed
     levels invalid postgres/read-committed --consistency-models snapshot-isolation

@@ -3,6 +3,7 @@
 # seeds, with `--learn off` and with `--learn on`. Runs use one processor; a search that finds nothing counts as its limit.
 # usage: ci/bench/learning.sh [PROTOCOL:BUG...]      (a number for BUG is a change in the build of ci/tests/mutants.sh)
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 cd "$(dirname "$0")/../.."
 if [ -z "${TRIBUNAL:-}" ]; then
     cargo build --release --quiet --package tribunal
@@ -21,16 +22,18 @@ median() {
     local bug=(--bugs "$2")
     case $2 in [0-9]*) bug=() ;; esac
     for first in $(seq 1000000 1000000 20000000); do
-        TRIBUNAL_MUTANT=$2 "$TRIBUNAL" simulate "$1" "${bug[@]}" --learn "$3" --seeds "$first.." --budget "${limit}s" \
-            --jobs 1 --runtime plain --check-determinism 0 --shrink off --expect invalid --out "$runs" \
-            --message-format json 2>/dev/null | tail -n 1 | grep -o '"elapsed_ms":[0-9]*' | head -n 1 | cut -d: -f2 || true
+        TRIBUNAL_MUTANT=$2 quietly exits '0|1|2' "$TRIBUNAL" simulate "$1" "${bug[@]}" --learn "$3" --seeds "$first.." \
+            --budget "${limit}s" --jobs 1 --runtime plain --check-determinism 0 --shrink off --expect invalid --out "$runs" || exit
+        jq .conclusion.elapsed_ms "$runs/latest/verdict.json"
         rm -rf "${runs:?}"/*
     done | sort -n | sed -n '10,11p' | awk '{ sum += $1 } END { print sum / 2 }'
 }
 
 printf '%-24s %8s %8s %6s\n' bug 'off ms' 'on ms' ratio
 for bug in "$@"; do
-    echo "$bug $(median "${bug%:*}" "${bug#*:}" off) $(median "${bug%:*}" "${bug#*:}" on)"
+    off=$(median "${bug%:*}" "${bug#*:}" off)
+    on=$(median "${bug%:*}" "${bug#*:}" on)
+    echo "$bug $off $on"
 done | awk '
     { printf "%-24s %8d %8d %6.1f\n", $1, $2, $3, $2 / $3; fflush(); logs += log($2 / $3) }
     END { printf "%-42s %6.1f\n", "geometric mean", exp(logs / NR) }'

@@ -1,4 +1,5 @@
-# Sourced by benchmarks of whole programs.
+# Sourced by benchmarks of whole programs, which set $files to a temporary folder.
+# shellcheck shell=bash disable=SC2154
 
 # measured COMMAND…: its exit code, its seconds and its peak of memory in MB, which is looked at every 20 ms. What it prints goes
 # to $files/out.

@@ -6,6 +6,7 @@
 #        ci/bench/search.sh TRIBUNAL ablation BUDGET SUBJECT [FLAG…]
 # SEARCHES is the number of searches (3). Each line has the runs until the first failure, or >N for a miss.
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 tribunal=$(realpath "${1:?path to the tribunal binary}")
 canary=$(dirname "$(realpath "$0")")/../tests/search/subject.toml
 out=$(mktemp -d)
@@ -16,10 +17,10 @@ searches() {
     local search runs began=$SECONDS
     printf '%-34s' "$1"
     for search in $(seq "${SEARCHES:-3}"); do
-        "$tribunal" audit "${@:3}" --virtual-time --seeds "$((search * 100000)).." --budget "$2" --jobs 1 --shrink off \
-            --expect invalid --message-format json --out "$out/runs" >"$out/events" 2>"$out/notes" || true
-        runs=$(grep -c '^{"event":"run"' "$out/events") || { cat "$out/notes"; exit 1; }
-        grep -q '^{"event":"failure"' "$out/events" || runs=">$runs"
+        quietly exits '0|1|2' "$tribunal" audit "${@:3}" --virtual-time --seeds "$((search * 100000)).." --budget "$2" \
+            --jobs 1 --shrink off --expect invalid --out "$out/runs"
+        runs=$(jq --raw-output '.conclusion | if .answer == "invalid" then .totals.runs else ">\(.totals.runs)" end' \
+            "$out/runs/latest/verdict.json")
         printf '%7s' "$runs"
         rm -rf "$out/runs"
     done

@@ -49,7 +49,12 @@ choose() {
     audit+=(--seed 0 --shrink off)
 }
 
-verdict() { grep -om1 -E 'INVALID|VALID|UNKNOWN|NONDETERMINISTIC' "$1" || echo failed; }
+# verdict LOG ARGUMENT...: runs Tribunal, and prints the verdict that its exit code stands for.
+verdict() {
+    local code=0 verdicts=(valid invalid unknown nondeterministic)
+    "$tribunal" "${@:2}" >"$1" 2>&1 || code=$?
+    echo "${verdicts[code]:-failed ($code)}"
+}
 
 echo "| Server | Virtual time | Real time | Identical replays | Snapshot | CPU-seconds |"
 echo "|---|---|---|--:|---|--:|"
@@ -57,13 +62,14 @@ for server in "${servers[@]}"; do
     choose "$server"
     own=$out/$server
     mkdir -p "$own/copy/0"
-    { time "$tribunal" audit "${audit[@]}" --virtual-time --out "$own/virtual" >"$own/virtual.txt" 2>&1 || true; } 2>"$own/time"
+    { time virtual=$(verdict "$own/virtual.txt" audit "${audit[@]}" --virtual-time --out "$own/virtual"); } 2>"$own/time"
 
     recorded=$own/virtual/latest/nodes/0
     identical=0
     for _ in $(seq "${REPLAYS:-10}"); do
-        "$tribunal" replay "$recorded" --out "$own/replays" >"$own/replay.txt" 2>&1 || true
-        if grep -q 'identical:' "$own/replay.txt"; then identical=$((identical + 1)); fi
+        case $(verdict "$own/replay.txt" replay "$recorded" --out "$own/replays") in
+        valid | invalid) identical=$((identical + 1)) ;;
+        esac
     done
     cp "$recorded/world.json" "$own/copy/0"
     if "$tribunal" world "$own/copy/0" --snapshot 2s --length 2s --compare >"$own/snapshot.txt" 2>&1; then
@@ -72,8 +78,8 @@ for server in "${servers[@]}"; do
         snapshot=$(tail -1 "$own/snapshot.txt")
     fi
     # This comes last, because it may leave files that a world would see. Consul creates /tmp/consul-test.
-    [ -n "${ONLY_VIRTUAL:-}" ] || "$tribunal" audit "${audit[@]}" --real-time --out "$own/real" >"$own/real.txt" 2>&1 || true
-    touch "$own/real.txt"
-    echo "| $server | $(verdict "$own/virtual.txt") | $(verdict "$own/real.txt") | $identical of ${REPLAYS:-10} | $snapshot |" \
+    real=-
+    [ -n "${ONLY_VIRTUAL:-}" ] || real=$(verdict "$own/real.txt" audit "${audit[@]}" --real-time --out "$own/real")
+    echo "| $server | $virtual | $real | $identical of ${REPLAYS:-10} | $snapshot |" \
         "$(awk '{ printf "%.1f", $1 + $2 }' "$own/time") |"
 done

@@ -19,11 +19,8 @@ zab ZB19 --nodes 3
 primary_backup PB3
 two_phase_commit TP5
 membership GM1 --set style=redis
-gossip GD12
+gossip GD11
 '
-
-# The value of a field in a line of JSON.
-field() { sed -E "s/.*\"$1\":\"?([^,\"}]*).*/\1/" <<<"$json"; }
 
 printf '| failure | violates | simulated | shrunk | shortest | searched to the end | states | CPU seconds |\n'
 printf '|---|---|--:|--:|--:|---|--:|--:|\n'
@@ -41,8 +38,7 @@ while read -r protocol bug flags; do
   code=0
   "$tribunal" replay "$out/$bug.jsonl" >/dev/null || code=$?
   [ "$code" = 1 ] || { echo "$bug: the shortest trace does not fail when it is replayed" >&2; exit 1; }
-  states=$(grep -o '"distinct":[0-9]*' <<<"$json" | cut -d: -f2 | paste -sd+ | bc)
-  printf '| %s %s | %s | %s | %s | %s | %s | %s | %s |\n' "$protocol" "$bug" "$(field violated)" "$(field found)" \
-    "$(field shrunk)" "$(field shortest)" "$(field complete)" "$states" \
-    "$(awk '{ printf "%.1f", $1 + $2 }' "$out/time")"
+  jq --raw-output --arg name "$protocol $bug" --arg cpu "$(awk 'END { printf "%.1f", $1 + $2 }' "$out/time")" '
+    [$name, .violated, (.steps | .found, .shrunk, .shortest), .complete, ([.searches[].progress.distinct] | add), $cpu]
+    | "| \(map(tostring) | join(" | ")) |"' <<<"$json"
 done <<<"$failures"

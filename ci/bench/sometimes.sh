@@ -28,7 +28,7 @@ for search in $(seq "${2:-10}"); do
         "$tribunal" audit subject.toml "${flags[@]}" --virtual-time --faults none --time-limit 10 --shrink off \
             --seeds "${search}0000.." --budget "${3:-10m}" --expect invalid --message-format json --jobs 1 --quiet >log &&
             result=found || result=missed
-        echo "search $search, $arm: $result in $(grep -c '^{"event":"run"' log) runs"
+        echo "search $search, $arm: $result in $(jq '.conclusion.totals.runs // empty' log) runs"
         rm -rf target
     done
 done

@@ -2,6 +2,7 @@
 # The checker of transactions beside adya (crates.io), whole programs on the same files in the same run.
 # usage: ci/bench/transactions.sh [part of a row's name ...]
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 cd "$(dirname "$0")/../.."
 [ -n "${TRIBUNAL:-}" ] || cargo build --release --quiet --package tribunal
 tools=target/peers
@@ -15,7 +16,7 @@ trap 'rm -rf "$files"' EXIT
 # timed COMMAND…: its seconds.
 timed() {
     local begin=$EPOCHREALTIME
-    "$@" >"$files/out" 2>&1 || true
+    exits '0|1|2' "$@" >"$files/out"
     awk -v from="$begin" -v to="$EPOCHREALTIME" 'BEGIN { print to - from }'
 }
 
@@ -46,7 +47,7 @@ row() {
 
 only=("$@")
 printf '%-44s %4s %7s %6s   %4s %7s %6s   %6s %6s\n' "" ends s MB adya s MB faster smaller
-strict=strict-serializable
+strict='strict-serializable'
 row "lists, 10,000" list-append $strict --ops 10000
 row "lists, 100,000" list-append $strict --ops 100000
 row "lists, 100,000, one fault late" list-append $strict --ops 100000 --invalid late --level snapshot-isolation

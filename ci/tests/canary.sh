@@ -2,6 +2,7 @@
 # Planted bugs that must be found, a correct cluster that must not be accused, and the same seeds twice.
 # usage: ci/tests/canary.sh path/to/tribunal
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 bin=${1:?path to the tribunal binary}
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
@@ -16,12 +17,13 @@ must_find RF4 --seeds 0..100
 must_find CL5 --seeds 0..100 --workload append
 
 # The canary of the canary: without a bug, `--expect invalid` must go red.
-if "$bin" simulate --expect invalid --seeds 0..20 --quiet --out "$out" >/dev/null 2>&1; then
-    echo "CANARY: --expect invalid was green without a bug"
-    exit 1
-fi
+quietly exits 1 "$bin" simulate --expect invalid --seeds 0..20 --quiet --out "$out"
 
 # The same seeds twice: the same digests.
-digests() { "$bin" simulate --seeds 0..40 --message-format json --out "$out" 2>/dev/null | grep -o '"digest":"[0-9a-f]*"'; }
-[ "$(digests | sort)" = "$(digests | sort)" ] || { echo "CANARY: two runs of the same seeds differ"; exit 1; }
+digests() {
+    quietly "$bin" simulate --seeds 0..40 --out "$out" &&
+        jq --exit-status --slurp '.[] | select(.event == "run").digest' "$out/latest/events.jsonl" | sort
+}
+first=$(digests)
+[ "$first" = "$(digests)" ] || { echo "CANARY: two runs of the same seeds differ"; exit 1; }
 echo "40 seeds ran twice, identical"

@@ -3,6 +3,7 @@
 # shrunk and replayed, and the correct version must pass.
 # usage: ci/tests/compose.sh path/to/tribunal
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 tribunal=$(realpath "${1:?path to the tribunal binary}")
 top=$(realpath "$(dirname "$0")/../..")
 out=$(mktemp -d)
@@ -29,16 +30,16 @@ fail() {
 
 flags=(--virtual-time --time-limit 5 --jobs 1)
 run audit compose.yaml "${flags[@]}" --set BUG=1 --budget 2m --shrink-budget 20s --expect invalid || fail "the bug was not found"
-grep -q "assertion failed: each place is free or has a job" log || fail "another failure was found"
-grep -q "nodes/.*-smaller" log || fail "the failure was not shrunk"
-seed=$(grep -o -m 1 'reproduce.*--seed [0-9]*' log | grep -o '[0-9]*$')
-cat log
+verdict=target/tribunal/latest/verdict.json
+holds '.findings[0].violated == "assertion: each place is free or has a job"' $verdict || fail "another failure was found"
+seed=$(python3 -c 'import json, sys; print(json.load(sys.stdin)["findings"][0]["seed"])' <$verdict) # jq would round it
+[ -d "target/tribunal/latest/nodes/$seed-smaller" ] || fail "the failure was not shrunk"
 
-# A replay unpacks the image again.
+# A replay unpacks the image again. If it differs from the recorded run, it exits with 3.
 rm -r .cache
-run replay target/tribunal/latest || true
-grep -q identical log || fail "the failure does not replay"
+exits 1 run replay target/tribunal/latest || fail "the failure does not replay"
 
 run audit compose.yaml "${flags[@]}" --seed "$seed" --accept-untested faults,operations || fail "the correct broker is not valid"
-grep -q "a worker gets a job *held" log || fail "the Python SDK was not heard"
+holds '.conclusion.assertions[] | .message == "a worker gets a job" and .held.runs > 0' $verdict ||
+    fail "the Python SDK was not heard"
 echo "the bug was found in seed $seed, shrunk and replayed"

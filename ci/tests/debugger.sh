@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # A replay must stop a C, a Go and a Rust server at a log line, where gdb finds the function that wrote it. Breakpoints
 # and more logging must not change the run. Needs `ci/install.sh gdb go tools`.
+# The debugging flags of `replay` have no JSON output, so this test also covers their messages.
 # usage: ci/tests/debugger.sh path/to/tribunal [c|go|rust]...
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 tribunal=$(realpath "${1:?path to the tribunal binary}")
 shift
 [ $# -gt 0 ] || set -- c go rust
@@ -50,16 +52,16 @@ check() { # a server, its function that logs, and the expression for its count o
     debug 'write 2 stored' backtrace 'info threads' "break $2" continue "print $3" next next 'monitor time' delete continue
     expect "^#[0-9]+ .*$2 \(" "^#[0-9]+ .*serve \(" 'waits in (accept|futex|epoll)' "Breakpoint 1, .*$2 \(" '^[$]1 = 2$' \
         'stopped at [0-9.]+s'
-    grep -q 'as n2 logs: .*write 2 stored' replay.log || fail "the replay did not name the line"
+    grep -q 'n2 .*write 2 stored' replay.log || fail "the replay did not name the line"
     grep -q 'was identical' replay.log || fail "gdb has changed the run"
 
     replay --at 'write 2 stored' --node n2 --core || fail "no core file"
     gdb -nx -batch -ex backtrace "server-$1" n2.core >log 2>&1 || fail "gdb cannot read the core file"
     expect "^#[0-9]+ .*$2 \("
 
-    replay --set log=debug --expect invalid || fail "the replay with more logging did not fail"
+    replay target/tribunal/latest --set log=debug --out-dir verbose --expect invalid || fail "the replay with more logging did not fail"
     expect 'identical history'
-    grep -q 'request of' "$(sed -n 's/^ *logs  *//p' log)/n2.log" || fail "the replay did not log more"
+    grep -q 'request of' verbose/latest/nodes/*/n2.log || fail "the replay did not log more"
     echo "$1: a backtrace with $2 from gdb and from a core file; breakpoints and logging left the run as it was"
 }
 
@@ -93,19 +95,19 @@ check_more() {
     replay --at 'n2/write 2 stored/' --exec 'echo "$NODE has $(cat writes)"; tail -n 1 ../n2.log
         bash -c "exec 3<>/dev/tcp/$HOST/$PORT; printf \"*1\r\n\\\$3\r\nGET\r\n\" >&3; head -n 2 <&3"' || fail "--exec failed"
     expect '^n2 has 1$' "^$(sed -n 's/^write 2 stored //p' log)"$'\r$'
-    ! replay --at 1s --exec 'exit 3' || fail "a command that failed was not reported"
-    expect 'stopped the cluster at 1.000000s' 'exited with code 3'
+    exits 69 replay --at 1s --exec 'exit 3' || fail "a command that failed was not reported"
+    expect '1\.000000s' ' 3$'
 
-    ! replay --at 'no such line' --core || fail "a line that was never logged was found"
-    expect 'no line .* matches'
-    ! replay --at 1h --core || fail "a time after the end was reached"
-    expect 'the run ends before'
-    ! replay --debug n3 || fail "a node that does not exist was accepted"
-    expect 'expected one of: n1, n2$'
-    ! replay --set colour=red || fail "an unknown parameter was accepted"
-    expect 'no parameter .colour.'
+    exits 64 replay --at 'no such line' --core || fail "a line that was never logged was found"
+    exits 64 replay --at 1h --core || fail "a time after the end was reached"
+    exits 64 replay --debug n3 || fail "a node that does not exist was accepted"
+    expect 'n1, n2'
+    exits 64 replay --set colour=red || fail "an unknown parameter was accepted"
+    expect colour
+    rm n2.core
     replay --core || fail "no core files at the failure"
-    expect 'as n[12] calls write' 'wrote n1.core' 'wrote n2.core'
+    expect 'as n[12] calls write'
+    [[ -s n1.core && -s n2.core ]] || fail "a core file is missing"
 
     # The steps are those of the timeline: a log line, and the write to a file after it.
     for step in "$(step_of 'write 2 stored')" "$(step_of 'writes 2 bytes to writes' 2)"; do

@@ -7,8 +7,6 @@ set -euo pipefail
 tribunal=$1
 table=$(dirname "$0")/states.tsv
 
-count() { grep -o "\"$1\":[0-9]*" <<<"$2" | head -1 | cut -d: -f2; }
-
 expected=$(mktemp)
 found=$(mktemp)
 trap 'rm -f "$expected" "$found"' EXIT
@@ -16,7 +14,7 @@ most=$([ "${2:-}" = short ] && echo 250000 || echo 1000000000)
 awk -F'\t' -v most="$most" '$3 <= most' "$table" >"$expected"
 while IFS=$'\t' read -r protocol row _; do
   json=$("$tribunal" explore "$protocol" --row "$row" --threads 2 --message-format json --time 10m)
-  printf '%s\t%s\t%s\n' "$protocol" "$row" "$(count distinct "$json")"
+  printf '%s\t%s\t%s\n' "$protocol" "$row" "$(jq .exploration.progress.distinct <<<"$json")"
 done <"$expected" >"$found"
 if [ "${2:-}" = --write ]; then
   cp "$found" "$table"

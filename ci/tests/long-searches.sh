@@ -2,6 +2,7 @@
 # A search must end alike if it is killed ten times, and if it is divided into eight shards.
 # usage: ci/tests/long-searches.sh TRIBUNAL [FLAG...]      (the flags of the correct search; it must take some seconds)
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 tribunal=$1
 shift
 search=("$@")
@@ -10,11 +11,11 @@ place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 common=(--threads 1 --out "$place/runs" --message-format json)
 
-field() { grep -o "\"$1\":[^,}]*" | head -1 | cut -d: -f2 | tr -d '"'; }
+distinct() { jq --exit-status .exploration.progress.distinct; }
 same() { echo "$1: $2 (expected $3)" && [ "$2" = "$3" ]; }
 
 start=$(date +%s%3N)
-states=$("$tribunal" explore "${search[@]}" "${common[@]}" --checkpoint "$place/whole" | field distinct)
+states=$("$tribunal" explore "${search[@]}" "${common[@]}" --checkpoint "$place/whole" | distinct)
 milliseconds=$(($(date +%s%3N) - start))
 echo "uninterrupted: $states states in $milliseconds ms"
 
@@ -24,12 +25,12 @@ for _ in {1..10}; do
   "$tribunal" "${resumed[@]}" &
   sleep "$((milliseconds / 20 + RANDOM % 50))e-3"
   kill -9 $!
-  wait $! 2>/dev/null || true
+  exits 137 wait $! 2>/dev/null
 done
 json=$("$tribunal" "${resumed[@]}")
-same "killed ten times, last at $(field resumed_from <<<"$json") states" "$(field distinct <<<"$json")" "$states"
+same "killed ten times, last at $(jq .resumed_from <<<"$json") states" "$(distinct <<<"$json")" "$states"
 
-# Prints the exit code of a campaign of eight shards, and its report.
+# Prints the exit code of a campaign of eight shards.
 divided() {
   local exit=0
   rm -rf "$place/night"
@@ -38,7 +39,7 @@ divided() {
   # A missing shard must never be valid.
   if "$tribunal" campaign merge "$place/night" >/dev/null; then return; fi
   "$tribunal" campaign run-shard "$place/night" 7 >/dev/null
-  "$tribunal" campaign merge "$place/night" >&2 || exit=$?
+  "$tribunal" campaign merge "$place/night" >/dev/null || exit=$?
   echo "$exit"
 }
 same "eight shards, exit code" "$(divided "${search[@]}")" 0

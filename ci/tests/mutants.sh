@@ -60,13 +60,18 @@ look() {
     70) explored=panicked ;;
     *) explored=late ;;
   esac
-  method=$(grep -o '"found_by":"[^"]*' "$answer.json" | cut -d'"' -f4) || true
+  method=$(jq --raw-output 'first(.. | .found_by? | strings)' "$answer.json")
 
   if [ "$explored" != INVALID ] && [ "$explored" != panicked ]; then
+    exit=0
     timeout -k 1 $((seconds + 8)) "$tribunal" simulate "$protocol" --seeds 0.. --budget "${seconds}s" --jobs 1 \
-      --runtime plain --check-determinism 0 --shrink off --expect invalid --out-dir "$runs" >"$answer.txt" 2>&1 || true
-    simulated=$(grep -m1 -oE 'INVALID|UNKNOWN|VALID|panicked' "$answer.txt" | head -1) || true
-    if grep -q 'UNKNOWN  *interrupted' "$answer.txt"; then simulated=late; fi
+      --runtime plain --check-determinism 0 --shrink off --expect invalid --out-dir "$runs" \
+      --message-format json >"$answer.jsonl" 2>/dev/null || exit=$?
+    simulated=$(jq --raw-output --slurp --argjson exit "$exit" '
+      if any(.answer == "invalid") then "INVALID"
+      elif any(.event == "panicked") or $exit == 70 then "panicked"
+      elif $exit >= 124 then "late"
+      else last.conclusion.answer // empty | ascii_upcase end' "$answer.jsonl")
   fi
   rm -rf "$runs" "$runs".*
   printf '%s\t%s\t%s\t%s\t%s\n' "$number" "${simulated:-late}" "$explored" "${used##*$'\n'}" "${method:--}"

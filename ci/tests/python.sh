@@ -3,6 +3,7 @@
 # test pass, plant the bug, and see the test fail. Then runs the tests of the package against the installed wheel.
 # usage: ci/tests/python.sh TRIBUNAL
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 root=$(cd "$(dirname "$0")/../.." && pwd)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
@@ -19,12 +20,14 @@ began=$SECONDS
 pip install --quiet --disable-pip-version-check "$folder"/*.whl pytest
 tribunal init python
 pytest --quiet
-status=0
-BUG=stale-reads pytest --quiet | tee failure.txt || status=$?
-echo "from the wheel to the failing test: $((SECONDS - began)) s"
 
-[ "$status" = 1 ]
-grep -q 'INVALID  .*read' failure.txt
-[ -s "$(sed -n 's|^E  *Open file://||p' failure.txt)" ]
+# The failure is expected, so its output is shown only if something is wrong with it. It must link to the report.
+finds_bug() {
+    BUG=stale-reads exits 1 pytest --quiet >failure.txt 2>&1 &&
+        holds '.conclusion.answer == "invalid"' target/tribunal/*/latest/verdict.json &&
+        [ -s "$(sed -n 's|^E .*file://||p' failure.txt)" ]
+}
+finds_bug || { cat failure.txt && exit 1; }
+echo "from the wheel to the planted bug: $((SECONDS - began)) s"
 
 pytest --quiet -p no:cacheprovider --rootdir "$folder" "$root/python/tests"

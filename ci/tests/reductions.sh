@@ -1,38 +1,39 @@
 #!/usr/bin/env bash
-# Hunts every planted bug that exploration finds with all reductions, without each, and with none, and prints the violated
-# property. No search gets more than ten seconds. A bug that is found only without a reduction is hidden by it, and the script
-# fails; a bug that is found only with it ran out of time (-).
-# usage: ci/tests/reductions.sh TRIBUNAL
+# No reduction may hide a planted bug. Searches for each bug that exploration finds with all reductions, without each one,
+# and with none, and prints the violated property. A dash means that a search reached its limit, or ten CPU-seconds.
+# usage: ci/tests/reductions.sh TRIBUNAL [N]      (only each Nth bug; 1 by default)
 set -euo pipefail
 tribunal=$1
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 columns=(all -nodes -absorb -moot -inert -history -order none)
 
-# The property that a bug was found by with these reductions; a dash if it was missed.
-hunt() {
-    local found
-    found=$(timeout 10 "$1" bugs "$2" --by exploration --reduce="$3" --message-format json 2>/dev/null |
-        sed -nE 's/^.*"violated":"([^"]*)".*$/\1/p') || true
-    echo "${found:--}" >"$4/$2.$3"
+# search TRIBUNAL FOLDER BUG REDUCTIONS: writes the violated property or a dash to a file.
+search() {
+    local result=$2/$3.$4 code=0
+    { (ulimit -t 10 && exec "$1" bugs "$3" --method exploration --reduce="$4" --message-format json \
+        --out-dir "$result.runs") >"$result.json" || code=$?; } 2>"$result.log"
+    case $code in
+    0) jq --raw-output --exit-status '.attempts[0].found.violated' "$result.json" >"$result" ;;
+    1 | 137) echo - >"$result" ;;
+    *) cat "$result.log" && echo "$3 with $4: exit code $code" && return 1 ;;
+    esac
 }
-export -f hunt
+export -f search
 
-bugs=$("$tribunal" list bugs | awk '/^[A-Z]+[0-9]+ / { bug = $1 } /^ +explored by / { print bug }')
+bugs=$("$tribunal" list bugs --message-format json |
+    jq --raw-output --slurp "map(select(.explored_by).id) | .[range(0; length; ${2:-1})]")
+[ -n "$bugs" ] || { echo "no bug is listed as found by exploration"; exit 1; }
 for bug in $bugs; do
     for column in "${columns[@]}"; do echo "$bug $column"; done
-done | xargs -P "$(nproc)" -n 2 bash -c 'hunt "$0" "$2" "$3" "$1"' "$tribunal" "$out"
+done | xargs -P "$(nproc)" -n 2 bash -c 'search "$@"' - "$tribunal" "$out"
 
-echo "| bug |$(printf ' `%s` |' "${columns[@]}")"
-echo "| --- |$(printf ' --- |%.0s' "${columns[@]}")"
-hidden=0
+row() { printf '%-16s' "$@" && echo; }
+row bug "${columns[@]}"
+missed=()
 for bug in $bugs; do
-    row="| $bug |"
-    for column in "${columns[@]}"; do
-        found=$(cat "$out/$bug.$column")
-        row="$row $found |"
-        [ "$(cat "$out/$bug.all")" != - ] || [ "$found" = - ] || hidden=$((hidden + 1))
-    done
-    echo "$row"
+    mapfile -t found < <(cat "${columns[@]/#/$out/$bug.}")
+    row "$bug" "${found[@]}"
+    [ "${found[0]}" != - ] || missed+=("$bug")
 done
-[ "$hidden" = 0 ]
+[ ${#missed[@]} = 0 ] || { echo "missed with all reductions: ${missed[*]}"; exit 1; }

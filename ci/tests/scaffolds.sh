@@ -2,13 +2,16 @@
 # The projects of `tribunal init`: the test of each passes, and fails with the planted bug. python.sh covers Python's.
 # usage: ci/tests/scaffolds.sh TRIBUNAL [LANGUAGE...]      (default: go java rust)
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 root=$(cd "$(dirname "$0")/../.." && pwd)
-PATH=$(cd "$(dirname "$1")" && pwd):$PATH
+tribunal=$(realpath "$1")
 shift
 [ $# -gt 0 ] || set -- go java rust
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 unset CARGO_TARGET_DIR
+ln -s "$tribunal" "$folder/tribunal"
+PATH=$folder:$PATH
 
 for language; do
     tribunal init "$language" "$folder/$language"
@@ -30,7 +33,8 @@ for language; do
 
     began=$SECONDS
     "${test[@]}"
-    if BUG=stale-reads "${test[@]}" >failure.txt 2>&1 || ! grep -m1 'INVALID  ' failure.txt; then
+    if BUG=stale-reads "${test[@]}" >failure.txt 2>&1 ||
+        ! holds '.conclusion.answer == "invalid"' target/tribunal/latest/verdict.json; then
         cat failure.txt
         echo "$language: the planted bug was not found"
         exit 1

@@ -3,6 +3,7 @@
 # same runs on any number of threads. Its corpus must reach the next search.
 # usage: ci/tests/search.sh path/to/tribunal
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 tribunal=$(realpath "${1:?path to the tribunal binary}")
 subject=$(dirname "$(realpath "$0")")/search/subject.toml
 out=$(mktemp -d)
@@ -18,14 +19,14 @@ fail() {
 }
 flags=(--virtual-time --clients 2 --time-limit 4 --shrink off)
 audit() { "$tribunal" audit "$subject" "${flags[@]}" "$@" >log 2>&1; }
-seeds() { grep -o '^{"event":"run","seed":[0-9]*' log | grep -o '[0-9]*$'; }
+events() { jq --compact-output 'select(.event == "run")' target/tribunal/latest/events.jsonl; }
 
 must_find() { # a bug, then flags
-    audit --set "bug=$1" --seeds 1.. --budget 2m --expect invalid --message-format json "${@:2}" ||
+    audit --set "bug=$1" --seeds 1.. --budget 2m --expect invalid "${@:2}" ||
         fail "planted bug $1 was not found"
-    echo "found $1 in run $(seeds | wc -l)"
-    "$tribunal" replay "target/tribunal/latest/nodes/$(seeds | tail -n 1)" >log 2>&1 || true
-    grep -q identical log || fail "the failure of $1 does not replay"
+    echo "found $1 in run $(events | wc -l)"
+    # A replay that differs from the recorded run exits with 3.
+    exits 1 "$tribunal" replay >log 2>&1 || fail "the failure of $1 does not replay"
 }
 must_find early-ack --faults kill
 must_find log-first --faults kill
@@ -37,20 +38,21 @@ audit --seeds 0..3 --faults corruption,sync-error --rate 300 || fail "the correc
 
 # The first search learns enough for the second to branch.
 audit --seeds 0..8 --corpus corpus.json || fail "the correct server is not valid"
+# jq would round the 64-bit numbers in the corpus.
 sed -i 's/"runs":[0-9]*/"runs":1000/' corpus.json
 runs() {
     cp corpus.json "$1.json"
-    audit --seeds 9..13 --corpus "$1.json" --jobs "$1" --message-format json || fail "the correct server is not valid"
-    grep '^{"event":"run"' log >"$1.runs"
+    audit --seeds 9..13 --corpus "$1.json" --jobs "$1" || fail "the correct server is not valid"
+    events >"$1.runs"
 }
 runs 1
 runs 3
 { cmp 1.runs 3.runs && cmp 1.json 3.json; } || fail "a search differs between one and three threads"
-[ "$(seeds | wc -l)" -gt 4 ] || fail "a search with a corpus did not branch"
-echo "$(seeds | wc -l) runs with branches were the same on one and three threads"
+[ "$(events | wc -l)" -gt 4 ] || fail "a search with a corpus did not branch"
+echo "$(events | wc -l) runs with branches were the same on one and three threads"
 
 "$tribunal" campaign plan first --shards 2 -- audit "$subject" "${flags[@]}" --rate 300 --seeds 0..2 >log
 "$tribunal" campaign run first >log 2>&1 || fail "a campaign of the correct server is not valid"
 "$tribunal" campaign next first second >log
-grep -q '"next_seed":2' second/corpus/0.json || fail "the next round of a campaign has no corpus"
+holds '.. | .next_seed? == 2' second/corpus/0.json || fail "the next round of a campaign has no corpus"
 echo "a campaign passed its corpus on"

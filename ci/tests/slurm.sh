@@ -3,9 +3,11 @@
 # of the first, and a third campaign must find a planted bug. Slurm runs in a network of its own, which needs root.
 # usage: ci/tests/slurm.sh path/to/tribunal
 set -euo pipefail
+. "$(dirname "$0")/../lib.sh"
 tribunal=$(realpath "${1:?path to the tribunal binary}")
 here=$(dirname "$(realpath "$0")")
 if [ "${2:-}" != isolated ]; then
+    unshare --net true || unavailable "only root can create a network namespace"
     "$here/../install.sh" slurm
     exec unshare --net "$0" "$tribunal" isolated
 fi
@@ -53,23 +55,22 @@ plan() {
     "$tribunal" campaign plan "$1" --shards 2 -- \
         audit "$here/search/subject.toml" --virtual-time --clients 2 --rate 300 --time-limit 4 --shrink off "${@:2}" >plan.log
 }
-# The exit code of a job is that of its worst shard.
+# run NAME EXIT_CODE: the exit code of a job is that of its worst shard, which alone may test too little.
 run() {
-    timeout 600 sbatch --wait "$1/slurm.sh" >sbatch.log 2>&1 || true
-    "$tribunal" campaign merge "$1" | tee merge.log
+    exits '0|1|2' timeout 600 sbatch --wait "$1/slurm.sh" >sbatch.log 2>&1 &&
+        exits "$2" "$tribunal" campaign merge "$1" >merge.log 2>&1
 }
-count() { grep -o "\"$1\":[0-9]*" "$2" | cut -d: -f2; }
+runs() { jq --exit-status 'first(.. | .runs? | numbers)' "$1"; }
 
 plan first --seeds 0..4
-run first || fail "the first round is not valid"
+run first 0 || fail "the first round is not valid"
 "$tribunal" campaign next first second >plan.log
-run second || fail "the second round is not valid"
+run second 0 || fail "the second round is not valid"
 "$tribunal" campaign next second third >plan.log
-before=$(count runs second/corpus/0.json)
-after=$(count runs third/corpus/0.json)
+before=$(runs second/corpus/0.json)
+after=$(runs third/corpus/0.json)
 [ "$after" -gt "$before" ] || fail "the second round did not continue from the corpus of the first"
 echo "the corpus grew from $before to $after runs"
 
 plan planted --seeds 0..8 --set bug=early-ack --faults kill
-run planted || true
-grep -q INVALID merge.log || fail "the planted bug was not found"
+run planted 1 || fail "the planted bug was not found"
