@@ -1,26 +1,25 @@
 #!/usr/bin/env bash
 # An audit of nodes behind ssh: three machines, each a network namespace with an address and an sshd of its own. Its nodes
 # are cut off, killed and paused, and `kill -9` of the audit leaves no process and no rule there. It takes root.
-# usage: ci/tests/hosts.sh [TRIBUNAL]      (default target/release/tribunal)
+# usage: ci/tests/hosts.sh TRIBUNAL SERVER      (SERVER is the example `subject`)
 set -euo pipefail
-cd "$(dirname "$0")/../.."
-tribunal=$(realpath "${1:-target/release/tribunal}")
-if [ "$(id -u)" != 0 ] || ! unshare --net true 2>/dev/null; then
-    echo "skipped: only root can create the network namespaces" >&2
-    [ -z "${CI:-}" ] # a failure in CI
-    exit
+. "$(dirname "$0")/../lib.sh"
+tribunal=$(realpath "$1") server=$(realpath "$2")
+
+# The bridge and the names of the machines exist only in these namespaces, and disappear with them.
+if [ "${3:-}" != isolated ]; then
+    unshare --net --mount true || unavailable "only root can create the network namespaces"
+    "$(dirname "$0")/../install.sh" hosts
+    exec unshare --net --mount "$0" "$tribunal" "$server" isolated
 fi
-ci/install.sh hosts
+mount -t tmpfs tmpfs /run
+ip link set lo up
 
 folder=$(mktemp -d)
-bridge=tb$$
+bridge=br0
 hosts=(h1 h2 h3)
 clean() {
-    for host in "${hosts[@]}"; do
-        kill "$(cat "$folder/$host.pid" 2>/dev/null)" 2>/dev/null || true
-        ip netns delete "$bridge-$host" 2>/dev/null || true
-    done
-    ip link delete "$bridge" 2>/dev/null || true
+    find "$folder" -maxdepth 1 -name '*.pid' -exec pkill --pidfile {} \;
     rm -rf "$folder"
 }
 trap clean EXIT
@@ -66,14 +65,12 @@ command = ["$folder/server", "client", "{host}:{port}"]
 timeout_ms = 1000
 workloads = ["register"]
 FILE
-example=$(dirname "$tribunal")/examples/subject
-[ -x "$example" ] || cargo build --quiet --package tribunal --profile "$([[ $tribunal = */debug/* ]] && echo dev || echo release)" --example subject
-cp "$example" "$folder/server"
+cp "$server" "$folder/server"
 
 # The first node has everything, so that the others never go on without it.
 audit=("$tribunal" audit file "$folder/subject.toml" --out "$folder/runs" --accept-untested faults)
-"${audit[@]}" --time-limit 30 --nemesis partition,kill,pause -v | tee "$folder/answer"
-grep -q 'partition [1-9]' "$folder/answer" && grep -q 'kill [1-9]' "$folder/answer" && grep -q 'pause [1-9]' "$folder/answer"
+"${audit[@]}" --time-limit 30 --nemesis partition,kill,pause
+holds '.conclusion.totals.faults | .partition > 0 and .kill > 0 and .pause > 0' "$folder/runs/latest/verdict.json"
 
 # An audit that is killed in the middle of a cut.
 "${audit[@]}" --time-limit 60 --nemesis partition >"$folder/killed" 2>&1 &
@@ -85,9 +82,9 @@ for _ in $(seq 300); do
 done
 [ -n "$(rules)" ] || { cat "$folder/killed"; echo "no link was cut"; exit 1; }
 kill -9 "$running"
-wait "$running" 2>/dev/null || true
+exits 137 wait "$running" 2>/dev/null
 for _ in $(seq 50); do
-    left=$(rules; pgrep -af "^$folder/server node" || true)
+    left=$(rules; exits '0|1' pgrep -af "^$folder/server node")
     [ -n "$left" ] || break
     sleep 0.1
 done
