@@ -1,21 +1,48 @@
 #!/usr/bin/env bash
-# Builds the program for a release: stripped, in an archive with its licences, manual and completions, and a checksum beside it.
+# Builds the archive, its checksum and the Python wheel from one binary, and tests both outside the checkout.
 # usage: ci/release.sh [TARGET [DIRECTORY]]      (default: this machine, target/release-archives)
+#   TRIBUNAL  a binary to pack, instead of `cargo build --release`
+# For another machine's TARGET, the archive has no man pages or completions, and nothing is tested.
 set -euo pipefail
+binary=${TRIBUNAL:+$(realpath "$TRIBUNAL")}
 cd "$(dirname "$0")/.."
-host=$(rustc -vV | sed -n 's/^host: //p')
+host=$(rustc --print host-tuple)
 target=${1:-$host} directory=${2:-target/release-archives}
-cargo build --quiet --profile dist --locked --bin tribunal --target "$target"
-contents=$(mktemp -d)
-trap 'rm -rf "$contents"' EXIT
-cp "target/$target/dist/tribunal" README.md LICENSE-APACHE LICENSE-MIT "$contents"
+archive=tribunal-$target.tar.gz
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+
+if [ -z "$binary" ] && [ "$target" = "$host" ]; then
+    cargo build --release --locked
+    binary=${CARGO_TARGET_DIR:-target}/release/tribunal
+elif [ -z "$binary" ]; then
+    # The host's `strip` may not know the target, so the profile strips instead.
+    cargo build --profile dist --locked --target "$target"
+    binary=${CARGO_TARGET_DIR:-target}/$target/dist/tribunal
+fi
+
+contents=$stage/contents
+mkdir "$contents"
+cp "$binary" "$contents/tribunal"
+cp README.md LICENSE-APACHE LICENSE-MIT "$contents"
 if [ "$target" = "$host" ]; then
+    strip "$contents/tribunal"
     "$contents/tribunal" manual "$contents/man"
     for shell in bash fish zsh; do "$contents/tribunal" completions "$shell" >"$contents/tribunal.$shell"; done
 fi
+
+checksum() { if command -v sha256sum >/dev/null; then sha256sum "$1"; else shasum --algorithm 256 "$1"; fi; }
+(cd "$contents" && tar czf "../$archive" -- *)
+(cd "$stage" && checksum "$archive" >"$archive.sha256")
+ci/release/wheel.sh "$stage" "$contents/tribunal" --target "$target"
+
+if [ "$target" = "$host" ]; then
+    ci/release/smoke.sh "$stage/$archive"
+    ci/release/smoke.sh "$stage"/*.whl
+else
+    echo "not tested: this machine cannot run $target"
+fi
+
 mkdir -p "$directory"
-cd "$directory"
-archive=tribunal-$target.tar.gz
-(cd "$contents" && tar czf - -- *) >"$archive"
-if command -v sha256sum >/dev/null; then sha256sum "$archive"; else shasum --algorithm 256 "$archive"; fi >"$archive.sha256"
-ls -l "$PWD/$archive"
+mv "$stage/$archive"{,.sha256} "$stage"/*.whl "$directory"
+ls -l "$directory"

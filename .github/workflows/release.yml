@@ -17,12 +17,13 @@ jobs:
           - {runner: macos-15, container: '', target: aarch64-apple-darwin}
           - {runner: macos-15-intel, container: '', target: x86_64-apple-darwin}
     runs-on: ${{ matrix.runner }}
-    container: ${{ matrix.container }}
+    container:
+      image: ${{ matrix.container }}
+      # The smoke test's audit needs namespaces.
+      options: --privileged
     steps:
       - uses: actions/checkout@v6
       - run: ci/release.sh ${{ matrix.target }} archives
-      - run: target/${{ matrix.target }}/release/tribunal simulate --seeds 0..20
-      - run: ci/release/wheel.sh archives target/${{ matrix.target }}/release/tribunal
       - uses: actions/upload-artifact@v7
         with: {name: '${{ matrix.target }}', path: archives}
   publish:
@@ -36,7 +37,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
+      - uses: actions/checkout@v6
       - uses: actions/download-artifact@v8
         with: {path: archives, merge-multiple: true}
-      - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes
-      - run: gh release upload "$GITHUB_REF_NAME" archives/* --clobber
+      - run: ci/release/publish.sh "$GITHUB_REF_NAME" archives

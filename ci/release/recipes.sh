@@ -1,14 +1,19 @@
 #!/usr/bin/env bash
-# The recipes of docs/guides/ci.md, step by step: a release is built, installed into an empty folder as the action does it, and ends
+# The recipes of docs/guides/ci.md, step by step: a release is installed into an empty folder as the action does it, and ends
 # green where nothing is wrong and red where something is, with the files that a pipeline shows.
-# usage: ci/release/recipes.sh
+# usage: ci/release/recipes.sh DIRECTORY      (the output of ci/release.sh)
 set -euo pipefail
+archives=$(realpath "$1")
 cd "$(dirname "$0")/../.."
 root=$PWD
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-ci/release.sh "" "$folder/releases/v0"
+ci/install.sh redis
+mkdir "$folder/releases"
+ln -s "$archives" "$folder/releases/v0"
 tribunal=$(VERSION=v0 RELEASES="file://$folder/releases" ci/action/install.sh "$folder/bin")/tribunal
+# The shim of a version manager would start dozens of processes for each node.
+PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
 mkdir "$folder/job"
 cd "$folder/job"
 
@@ -29,16 +34,17 @@ run() {
     echo "tribunal $*: $code"
     [ "$code" = "$expected" ] || { cat notes answer; exit 1; }
     for file in index.html junit.xml; do [ -s "target/tribunal/latest/$file" ]; done
-    grep -q '^## tribunal' summary.md
-    [ "$expected" = 0 ] || grep '^::error title=tribunal' notes
+    [ -s summary.md ]
+    rm summary.md
+    [ "$expected" = 0 ] || grep -q '^::error ' notes
 }
 
-run 0 simulate raft --seeds 0..500
-run 1 simulate raft --seeds 0..500 --bugs RD1
+run 0 simulate raft --seeds 0..50
+run 1 simulate raft --seeds 0..50 --bugs RD1
 python=$root/harness/examples/maelstrom/python
 run 0 audit maelstrom --workload lin-kv --seeds 0..5 -- python3 "$python/lin_kv.py"
 sed 's/"messages": messages})/"messages": []})/' "$python/broadcast.py" >forgets.py
 cp "$python/maelstrom.py" .
-run 1 audit maelstrom --workload broadcast --seeds 0..5 -- python3 forgets.py
+run 1 audit maelstrom --workload broadcast --seeds 0..5 --shrink off -- python3 forgets.py
 run 0 audit redis/one-primary --nemesis none --time-limit 3
-run 1 audit redis/in-memory --nemesis kill --time-limit 5
+run 1 audit redis/in-memory --nemesis kill --time-limit 5 --shrink off

@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
-# Builds the Python wheel. With a BINARY, packs that instead of compiling one, which takes seconds.
-# usage: ci/release/wheel.sh DIRECTORY [BINARY]
+# Packs a binary and the Python package into a wheel, without compiling.
+# usage: ci/release/wheel.sh DIRECTORY BINARY [MATURIN-FLAG...]
 set -euo pipefail
-root=$(cd "$(dirname "$0")/../.." && pwd)
 mkdir -p "$1"
-directory=$(cd "$1" && pwd)
-"$root/ci/install.sh" maturin
+directory=$(realpath "$1") binary=$(realpath "$2")
+cd "$(dirname "$0")/../.."
+ci/install.sh maturin
 
-if [ $# = 2 ]; then
-    # maturin cannot share the build of `cargo test`, whose dependencies have more features.
-    TRIBUNAL_BINARY=$(cd "$(dirname "$2")" && pwd)/$(basename "$2")
-    export TRIBUNAL_BINARY CARGO=$root/ci/release/prebuilt-cargo.sh
-fi
-cd "$root"
-target/tools/maturin/bin/maturin build --profile dist --out "$directory"
+# The file must have the name of the installed program.
+copy=$(mktemp -d)
+trap 'rm -rf "$copy"' EXIT
+cp "$binary" "$copy/tribunal"
+TRIBUNAL_BINARY=$copy/tribunal CARGO=$PWD/ci/release/prebuilt-cargo.sh \
+    target/tools/maturin/bin/maturin build --out "$directory" "${@:3}"
