@@ -1,66 +1,244 @@
 #!/usr/bin/env bash
-# What is too long for every push: many seeds, every planted bug from the command line, the whole grid of explorations,
-# failures brought to the shortest trace, benchmarks (some beside checkers of others), memory over 100,000 runs, a
-# minute of real processes, audits of real servers and of nodes behind ssh, libraries of others, histories in columns,
-# the slow cells of the fault matrix, and the supply chain.
-# usage: ci/nightly.sh [SEEDS]      (default 100000)
+# The tests that take too long for every push. Runs all steps even if some fail, and then prints their results.
+# usage: ci/nightly.sh [--quick] [STEP|GROUP]...      (default: all)
+#        ci/nightly.sh --list
+#   --quick   fewer seeds and cases, to see whether the steps work
+#   TRIBUNAL  an optimised binary, instead of `cargo build --release`
+#   EXAMPLES  a folder with the examples `maelstrom` and `subject`, instead of those of the test build
+#   SEED      the seed of random tests (default: the date)
+# Logs and run folders go to target/nightly. A step that the machine cannot run is a failure only if CI is set.
 set -euo pipefail
+[ -z "${TRIBUNAL:-}" ] || TRIBUNAL=$(realpath "$TRIBUNAL")
+[ -z "${EXAMPLES:-}" ] || EXAMPLES=$(realpath "$EXAMPLES")
 cd "$(dirname "$0")/.."
+. ci/lib.sh
 unset RUSTFLAGS
-seeds=${1:-100000}
+logs=$PWD/target/nightly
 
-step() { printf '\n== %s\n' "$*"; "$@"; }
+# A step is stopped after its MINUTES. Those of a group add up to at most 320, to fit into one job of the workflow.
+steps() {
+    cat <<'END'
+STEP            GROUP      MINUTES  TESTS
+simulate        protocols  60       Raft on 100,000 seeds
+bugs            protocols  10       all planted bugs, and gossip against theory
+states          protocols  30       the golden state counts, and the default search of each protocol
+searches        protocols  60       all large recommended searches
+long-searches   protocols  15       checkpoints and shards
+reductions      protocols  60       that no reduction hides a planted bug
+shortest        protocols  5        shrinking to the shortest trace
+live            protocols  10       a cluster of real processes
+hard-histories  protocols  40       verdicts on histories with many clients, crashes and bursts
+long-histories  protocols  20       ten million operations in each format
+heuristics      protocols  10       that each heuristic of the linearizability checker is needed
+etcd            audits     40       the etcd rows of docs/guides/servers.md
+mariadb         audits     20       the MariaDB rows
+nats            audits     10       the NATS rows
+postgres        audits     60       the PostgreSQL and Patroni rows
+redis           audits     15       the Redis rows
+sqlite          audits     20       the SQLite row
+zookeeper       audits     30       the ZooKeeper rows
+debugger        audits     10       gdb on replays of Go and Rust servers
+scaffolds       audits     20       the Go, Java and Rust projects of `tribunal init`
+slurm           audits     20       a campaign on Slurm
+release         audits     20       the archive, the wheel and the CI recipes
+matrix          tests      90       the slow cells of the fault matrix
+matrix-fuse     tests      20       its disk faults in real time
+random          tests      60       property tests with more cases and a new seed
+specifications  tests      60       exploration against the state counts of TLA+ specifications
+maelstrom       tests      45       that runs of Maelstrom programs are deterministic
+hosts           tests      30       nodes behind ssh
+libraries       packages   90       known bugs of raft-rs, omnipaxos and openraft
+crates          packages   30       the output of `cargo package`, and the library's examples
+installs        packages   30       `cargo install --git` and `pip install`
+axum            packages   30       audits from a #[test]
+cached          packages   20       the library's example on madsim
+columns         packages   20       Parquet against DuckDB, pandas and Polars
+tools           packages   20       the mutation tool, and that the benchmarks of other libraries compile
+licences        packages   20       the licences and sources of dependencies
+advisories      packages   20       dependencies against the RustSec database
+END
+}
 
-step ci/install.sh tools linters
-matrix=(matrix:: --ignored --test-threads 1) # cells in real time must not disturb each other
-if [ ! -w /dev/fuse ]; then
-    echo "warning: without /dev/fuse, the fault matrix leaves out disk faults in real time"
-    matrix+=(--skip with_fuse)
+# size FULL QUICK
+size() { if [ -n "${QUICK:-}" ]; then echo "$2"; else echo "$1"; fi; }
+
+tribunal() { "$TRIBUNAL" "$@" --out-dir "$logs/runs"; }
+
+# All steps select the whole workspace and so share one build. With -p, cargo would build again with other features.
+cargo_test() { cargo test --workspace --locked --quiet "$@"; }
+
+build_examples() {
+    [ -n "${EXAMPLES:-}" ] || cargo_test --no-run
+    EXAMPLES=${EXAMPLES:-$PWD/target/debug/examples}
+}
+
+random_tests() {
+    local tests test
+    tests=$(cargo_test --no-run --message-format json-render-diagnostics | jq --raw-output --exit-status --slurp '
+        .[] | select(.profile.test and (.package_id | test("#tribunal-(histories|checkers)@"))) | .executable')
+    while read -r test; do
+        PROPTEST_RNG_SEED=$SEED HISTORIES=$(size 100000 1500) TRANSACTIONS=$(size 1000000 2000) "$test" --quiet
+    done <<<"$tests"
+}
+
+check_tools() {
+    local package
+    for package in ci/tests/mutants ci/bench/peers; do
+        cargo clippy --manifest-path $package/Cargo.toml --target-dir target --locked --quiet --all-targets -- -D warnings
+    done
+    cargo test --manifest-path ci/tests/mutants/Cargo.toml --target-dir target --locked --quiet
+    ci/bench/comparisons.sh check
+}
+
+run_step() {
+    ci/install.sh tools
+    case $1 in
+    simulate)
+        tribunal simulate --workload register,kv,append --seeds "0..$(size 100000 300)"
+        tribunal simulate --workload any --seeds "0..$(size 10000 30)"
+        ;;
+    bugs)
+        tribunal bugs
+        tribunal spread --quiet --nodes 8,16,64 --trials 100
+        ;;
+    states) ci/tests/exploration.sh "$TRIBUNAL" ${QUICK:+short} ;;
+    searches) tribunal explore "$(size all gossip)" --all-searches --time 30m ;;
+    long-searches) ci/tests/long-searches.sh "$TRIBUNAL" ;;
+    reductions) ci/tests/reductions.sh "$TRIBUNAL" "$(size 1 20)" ;;
+    shortest) ci/bench/shortest.sh "$TRIBUNAL" ;;
+    live)
+        tribunal simulate --runtime live --nodes 3 --faults kill --time-limit 60s
+        quietly tribunal simulate --runtime live --nodes 3 --faults kill --time-limit 60s --bugs CL5 --expect invalid
+        ;;
+    hard-histories)
+        ci/bench/answered.sh "$(size 7 101)"
+        ci/bench/bursts.py "$SEED" ${QUICK:+--only register}
+        ;;
+    long-histories) MILLION=$(size 1000000 10000) ci/bench/lengths.sh ;;
+    heuristics) ci/bench/ablation.py ${QUICK:+queue-pairing} ;;
+
+    etcd | mariadb | nats | postgres | redis | sqlite | zookeeper) ci/servers.sh "$TRIBUNAL" "$1" ;;
+    debugger)
+        ci/install.sh gdb go
+        ci/tests/debugger.sh "$TRIBUNAL" go rust
+        ;;
+    scaffolds) ci/tests/scaffolds.sh "$TRIBUNAL" ;;
+    slurm) ci/tests/slurm.sh "$TRIBUNAL" ;;
+    release)
+        ci/release.sh
+        ci/release/recipes.sh target/release-archives
+        ;;
+
+    # Cells in real time must not disturb each other.
+    matrix)
+        ci/install.sh linters
+        cargo_test --test it -- matrix:: --skip with_fuse --ignored --test-threads 1
+        ;;
+    matrix-fuse)
+        [ -w /dev/fuse ] || unavailable "no access to /dev/fuse"
+        cargo_test --test it -- with_fuse --ignored --test-threads 1
+        ;;
+    random) random_tests ;;
+    specifications)
+        cargo_test --test it -- reductions:: state_counts:: --ignored
+        cargo_test --bench exploration -- "$(size '4 ballots' '4 ballots, packed')"
+        ;;
+    maelstrom)
+        build_examples
+        ci/bench/audit.sh "$TRIBUNAL" "$EXAMPLES/maelstrom" "$(size 1000 10)"
+        ;;
+    hosts)
+        build_examples
+        ci/tests/hosts.sh "$TRIBUNAL" "$EXAMPLES/subject"
+        ;;
+
+    libraries) ci/tests/libraries.sh "$(size 1000 50)" "$(size release dev)" ;;
+    crates) ci/release/packages.sh ;;
+    installs) ci/release/installs.sh ;;
+    axum) ci/tests/axum.sh ${QUICK:+mistakes a_missing_sync} ;;
+    cached) cargo test --manifest-path harness/examples/library/Cargo.toml --target-dir target --locked --quiet -p cached ;;
+    columns) ci/tests/columns.sh ;;
+    tools) check_tools ;;
+    licences)
+        ci/install.sh cargo-deny
+        target/tools/cargo-deny/bin/cargo-deny --all-features check licenses bans sources
+        ;;
+    advisories)
+        ci/install.sh cargo-deny
+        target/tools/cargo-deny/bin/cargo-deny fetch db || unavailable "the advisory database cannot be fetched"
+        target/tools/cargo-deny/bin/cargo-deny --all-features check advisories
+        ;;
+    *) usage "step '$1' has no commands" ;;
+    esac
+}
+
+usage() {
+    echo "ci/nightly.sh: $*" >&2
+    exit 64
+}
+
+# supervise STEP MINUTES: runs a step in a new shell, because `set -e` has no effect in a function whose status is tested.
+supervise() {
+    timeout --kill-after 1m "$2m" ci/nightly.sh --step "$1" </dev/null >"$logs/$1.log" 2>&1 &
+    local pid=$!
+    # timeout has its own process group, which Ctrl-C does not reach.
+    trap 'kill $pid; exit 130' INT TERM
+    tail --lines +1 --follow --sleep-interval 0.2 --pid $pid "$logs/$1.log" &
+    wait $!
+    wait $pid
+}
+
+# Runs the steps on standard input, and prints their results.
+run_all() {
+    local step minutes code result elapsed user system rows=() failures=0 TIMEFORMAT='%0R %0U %0S'
+    mkdir -p "$logs"
+    while read -r step _ minutes _; do
+        printf '\n== %s\n' "$step"
+        : >"$logs/$step.log"
+        code=0
+        { time supervise "$step" "$minutes" || code=$?; } 2>"$logs/$step.time"
+
+        case $code in
+        0) result=passed ;;
+        "$UNAVAILABLE") result=unavailable ;;
+        124) result='TIMED OUT' ;;
+        *) result="FAILED ($code)" ;;
+        esac
+        [[ $result = passed || ($result = unavailable && -z ${CI:-}) ]] || failures=$((failures + 1))
+        read -r elapsed user system < <(tail -n 1 "$logs/$step.time")
+        rows+=("$step" "$result" "$elapsed" $((user + system)))
+    done
+
+    printf '\n== results at %s size, with SEED=%s\n' "$(size full quick)" "$SEED"
+    printf '%-16s %-13s %8s %12s\n' step result seconds CPU-seconds "${rows[@]}"
+    [ $failures = 0 ]
+}
+
+if [ "${1:-}" = --step ]; then
+    run_step "$2"
+    exit
 fi
-step cargo test --quiet -p tribunal --test it -- "${matrix[@]}"
-step cargo build --release --quiet
-step target/release/tribunal simulate --workload register,kv,append --seeds "0..$seeds"
-step target/release/tribunal simulate --workload any --seeds "0..$((seeds / 10))"
-step target/release/tribunal bugs
-step target/release/tribunal spread --quiet --nodes 8,16,64 --trials 100
-step ci/bench/learning.sh
-step target/release/tribunal bugs --by searches --quiet || true # a score, not a test
-step ci/tests/exploration.sh target/release/tribunal
-step ci/tests/long-searches.sh target/release/tribunal
-step target/release/tribunal explore all --grid --time 30m --threads 2
-step ci/tests/reductions.sh target/release/tribunal
-step ci/bench/shortest.sh
-step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s
-step target/release/tribunal simulate --runtime live --nodes 3 --nemesis kill --live-time 60s --bugs CL5 --expect invalid
-step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" cargo test --quiet -p tribunal-histories
-step env PROPTEST_RNG_SEED="$(date +%Y%m%d)" HISTORIES=100000 TRANSACTIONS=1000000 cargo test --quiet -p tribunal-checkers
-step cargo test --quiet -p tribunal-exploration -- --include-ignored
-step cargo build --release --quiet --example maelstrom
-step ci/bench/audit.sh
-step ci/servers.sh
-step ci/bench/search.sh target/release/tribunal canary
-step ci/tests/slurm.sh target/release/tribunal
-step ci/tests/hosts.sh
-step ci/tests/libraries.sh
-step ci/tests/axum.sh
-step ci/release/packages.sh
-step ci/release/recipes.sh
-step ci/release/installs.sh
-step ci/tests/scaffolds.sh target/release/tribunal
-step ci/bench/comparisons.sh
-step env -C harness/examples/library cargo test --quiet -p cached
-step ci/tests/columns.sh
-step cargo bench -p tribunal-histories --bench reading
-step cargo bench -p tribunal-exploration --bench exploration
-step cargo clippy --quiet --locked --all-targets --manifest-path ci/bench/peers/Cargo.toml -- -D warnings
-step ci/bench/linearizability.sh
-step ci/bench/transactions.sh
-step ci/bench/lengths.sh
-step ci/bench/answered.sh 7
-step ci/bench/bursts.py "$(date +%Y%m%d)"
-step ci/bench/ablation.py
-step ci/tests/specifications.sh
-step cargo bench -p tribunal --bench throughput
-step cargo bench -p tribunal --bench memory
-command -v cargo-deny >/dev/null || step cargo install --locked cargo-deny
-step cargo deny check
+
+export QUICK='' SEED=${SEED:-$(date +%Y%m%d)}
+# Packages outside the workspace get its dev profile, so that they share its compiled dependencies.
+export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
+chosen=()
+for argument; do
+    case $argument in
+    --list) steps && exit ;;
+    --quick) QUICK=1 ;;
+    *)
+        matching=$(steps | awk -v name="$argument" 'NR > 1 && ($1 == name || $2 == name)')
+        [ -n "$matching" ] || usage "unknown step or group '$argument'; see --list"
+        chosen+=("$matching")
+        ;;
+    esac
+done
+[ ${#chosen[@]} -gt 0 ] || chosen=("$(steps | tail -n +2)")
+
+# The steps of `packages` build their own programs.
+if [ -z "${TRIBUNAL:-}" ] && [ -n "$(printf '%s\n' "${chosen[@]}" | awk '$2 != "packages"')" ]; then
+    cargo build --release --locked --quiet
+    export TRIBUNAL=$PWD/target/release/tribunal
+fi
+run_all < <(printf '%s\n' "${chosen[@]}")

@@ -7,6 +7,10 @@ permissions:
   contents: read
 jobs:
   nightly:
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [protocols, audits, tests, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     # The audits expect Debian 12's versions of the servers, and need root, namespaces and FUSE.
@@ -15,5 +19,8 @@ jobs:
       options: --privileged
     steps:
       - uses: actions/checkout@v6
-      - run: git config --global --add safe.directory "$PWD"
-      - run: ci/nightly.sh
+      - run: git config --global --add safe.directory '*'
+      - run: ci/nightly.sh ${{ matrix.group }}
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with: {name: '${{ matrix.group }}', path: target/nightly}

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Long histories beside a tenth of their length: every form that is read, and the objects that are hardest to judge.
 # usage: ci/bench/lengths.sh [part of a row's name ...]      (needs python3, and 4 GB for files)
+# MILLION=10000 makes all histories a hundred times shorter than their names say.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 [ -n "${TRIBUNAL:-}" ] || cargo build --release --quiet --package tribunal
@@ -68,16 +69,17 @@ row() {
 
 echo '| history | a tenth | | all of it | |'
 echo '|---|---|---|---|---|'
-ten=10000000 one=1000000
+one=${MILLION:-1000000}
+ten=$((10 * one))
 row '10M register operations, JSON Lines' $ten jsonl register --unique
 row '10M register operations, EDN' $ten edn register --unique
 row '10M register operations, a JSON array' $ten json register --unique
 row "10M register operations, Jepsen's log" $ten log register --unique
 row '10M register operations, one JSON object each' $ten operations register --unique
 row '10M register operations, CSV' $ten csv register --unique
-row '1M operations on a pool, one client' $one jsonl unordered-queue --unique --concurrency 1
-row '1M operations on a set, one client' $one jsonl linearizable-set --unique --concurrency 1
-row '1M operations on a FIFO queue, values repeat' $one jsonl fifo-queue --concurrency 10
-row '1M register operations, `--follow`' $one follow register --concurrency 10
-row '1M register operations, unique values, `--follow`' $one follow register --unique --concurrency 10
-row '1M operations on 50 keys, `--follow`' $one follow kv --keys 50 --concurrency 10
+row '1M operations on a pool, one client' "$one" jsonl unordered-queue --unique --concurrency 1
+row '1M operations on a set, one client' "$one" jsonl linearizable-set --unique --concurrency 1
+row '1M operations on a FIFO queue, values repeat' "$one" jsonl fifo-queue --concurrency 10
+row '1M register operations, --follow' "$one" follow register --concurrency 10
+row '1M register operations, unique values, --follow' "$one" follow register --unique --concurrency 10
+row '1M operations on 50 keys, --follow' "$one" follow kv --keys 50 --concurrency 10

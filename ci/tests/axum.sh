@@ -4,6 +4,5 @@
 # usage: ci/tests/axum.sh [TEST...]
 set -euo pipefail
 cd "$(dirname "$0")/../../harness/examples/axum-store"
-export RUSTFLAGS="" TRIBUNAL_REGRESSIONS=off CARGO_TARGET_DIR=$PWD/../../../target/axum-store
-cargo fmt --check
-cargo test --quiet --test linearizable -- "$@"
+export RUSTFLAGS="" TRIBUNAL_REGRESSIONS=off CARGO_TARGET_DIR=$PWD/../../../target/outside
+cargo test --locked --quiet --test linearizable -- "$@"

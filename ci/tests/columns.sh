@@ -3,22 +3,23 @@
 # usage: ci/tests/columns.sh      (needs python3 with pip; the packages go to target/columns)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-unset RUSTFLAGS
 here=target/columns
 mkdir -p "$here"
 if [ ! -x "$here/venv/bin/python" ]; then
     python3 -m venv "$here/venv"
     "$here/venv/bin/pip" install --quiet duckdb pandas pyarrow polars || { rm -rf "$here/venv"; exit 1; }
 fi
-cargo test --quiet -p tribunal-histories --features columnar parquet
-cargo build --release --quiet --features columnar
-bin=target/release/tribunal
+# The build is unoptimised, and in a folder where it does not replace the binary of other tests.
+export RUSTFLAGS="" CARGO_TARGET_DIR=$PWD/target/outside
+cargo test --profile dev --locked --quiet -p tribunal-histories --features columnar parquet
+cargo build --locked --quiet -p tribunal --features columnar
+bin=$CARGO_TARGET_DIR/debug/tribunal
 "$bin" generate --model kv --ops 100000 --keys 50 --unique --crashed 100 -q -o "$here/history.jsonl"
 "$bin" convert "$here/history.jsonl" "$here/history.parquet"
 "$bin" convert "$here/history.parquet" "$here/back.jsonl" -q
 cmp "$here/history.jsonl" "$here/back.jsonl"
 "$bin" check "$here/history.parquet" --model kv
-ls -l "$here"/history.* | awk '{ print $5, $9 }'
+wc -c "$here"/history.*
 "$here/venv/bin/python" - "$here/history.parquet" <<'PYTHON'
 import sys
 
