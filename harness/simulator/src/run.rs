@@ -47,7 +47,7 @@ pub(crate) fn run(
         plan.nemesis(protocol, seed).expect("the plan was checked"),
     );
 
-    let setup = Setup::fresh(protocol, config, SyncMode::Explicit);
+    let setup = Setup::fresh(protocol, config, SyncMode::Explicit).with_rules(plan.properties);
     let mut cluster = Simulation::new(&setup, settings, orchestrator, record);
     cluster.pace = plan.pace();
     cluster.observer = RunObserver::of(protocol.name(), plan.properties);
