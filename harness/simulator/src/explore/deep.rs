@@ -313,8 +313,7 @@ impl DeepSearch {
         };
         let has_leases: Vec<_> = self.plans.iter().map(trusts_clocks).collect();
         let mut candidates: Vec<_> = reached.iter().collect();
-        candidates
-            .sort_by(|(_, one), (_, other)| (one.runs, one.first).cmp(&(other.runs, other.first)));
+        candidates.sort_by_key(|(_, known)| (known.runs, known.first));
 
         let (mut places, mut chosen) = (Vec::new(), BTreeMap::<Run, Vec<u64>>::new());
         for (

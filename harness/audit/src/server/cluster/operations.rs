@@ -371,7 +371,7 @@ impl SystemUnderTest for Cluster {
     fn idle_faults(&self) -> SortedMap<&'static str, u64> {
         let mut idle = self.damages.idle.clone();
         idle.extend(self.network.idle());
-        idle
+        idle.into_iter().collect()
     }
 
     fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
