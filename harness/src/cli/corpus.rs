@@ -4,20 +4,22 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use tribunal_engine::guide::Corpus;
-use tribunal_report::directory::write_whole;
+use tribunal_engine::guide::{CORPUS_VERSION, Corpus};
+use tribunal_report::directory::{refuse_newer, write_whole};
 
 use super::Failure;
 
 /// Reads a corpus. It is empty if the file does not exist.
 pub(crate) fn read(path: &Path) -> Result<Corpus, Failure> {
+    refuse_newer::<CORPUS_VERSION>(path)?;
+
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Corpus::default()),
         bytes => bytes.map_err(Failure::cannot("read", path))?,
     };
     serde_json::from_slice(&bytes).map_err(|error| {
         Failure::usage(format!(
-            "{} is not a corpus that can be read ({error}); remove it, or choose another file",
+            "{} is not a corpus ({error}); remove it, or choose another file",
             path.display()
         ))
     })

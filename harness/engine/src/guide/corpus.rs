@@ -18,6 +18,9 @@ use super::mutator::Choice;
 use super::{Feedback, Recipe};
 use crate::stored::Version;
 
+/// The newest format version of a stored [`Corpus`].
+pub const CORPUS_VERSION: u32 = 2;
+
 /// The highest share of branches among all runs, per million. It is reached after [`EARLY_RUNS`]. Before that, nearly
 /// every feature is rare, and new seeds find more.
 const BRANCHES_PPM: u64 = 500_000;
@@ -31,7 +34,7 @@ const GOALS_PPM: u32 = 600_000;
 pub struct Corpus {
     /// Version 1 also listed basic blocks, which are not needed to continue from it.
     #[serde(default)]
-    version: Version<2>,
+    version: Version<CORPUS_VERSION>,
     /// The seed after the last new one that was run.
     pub next_seed: u64,
     runs: u64,

@@ -20,7 +20,7 @@ mod recipe;
 mod steps;
 mod turns;
 
-pub use corpus::{Corpus, Searched};
+pub use corpus::{CORPUS_VERSION, Corpus, Searched};
 pub use feedback::Feedback;
 pub use lineage::Lineage;
 pub use recipe::{Part, Recipe};
