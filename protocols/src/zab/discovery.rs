@@ -11,6 +11,7 @@ use super::history::{Epoch, Write};
 use super::message::{AckEpoch, Message, Timer};
 use super::{Cx, ServerPhase, Zab, ZabBug, last_place, probes};
 use crate::contract::TimerRange;
+use crate::variation::Variation;
 
 impl Zab {
     /// Repeats what the leader has not answered.
@@ -59,6 +60,9 @@ impl Zab {
             let (epoch, informed, me) = (leading.epoch, leading.informed, cx.me());
             self.accept_epoch(epoch, me, cx);
             let promise = self.ack_epoch(epoch, me, cx);
+            if cx.varies(Variation::Retransmit) {
+                cx.send(me, promise.clone());
+            }
             cx.send(me, promise);
             for follower in informed.iter().filter(|node| *node != me) {
                 cx.send(follower, Message::NewEpoch { epoch });

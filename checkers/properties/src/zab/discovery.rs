@@ -43,7 +43,9 @@ impl Property for Discovery {
 
     fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
         let mut tested = false;
-        for sent in context.now.sent {
+        // Consecutive copies of a message count once.
+        for copies in context.now.sent.chunk_by(PartialEq::eq) {
+            let sent = &copies[0];
             match sent.claims.first() {
                 Some(Claim::ReportsEpoch(epoch)) => self.report(context, sent.to, *epoch)?,
                 Some(Claim::ReportsHistory(current, last)) => {
