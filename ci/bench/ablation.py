@@ -18,10 +18,10 @@ HISTORIES: dict[str, list[tuple[Case, int] | str]] = {
     "queue-pairing": ["fifo-queue --concurrency 25 --ops 1000 --crashed 50"],
     "stack-pairing": ["stack --concurrency 5 --ops 1000 --crashed 15 --seed 2"],
     "priority-queue-pairing": ["priority-queue --concurrency 50 --ops 30000"],
-    "sums": [(Case("linearizable-bank", 60_000, 8, timeouts=False, unique=False), 1)],
+    "sums": [(Case("linearizable-bank", 12_000, 4, timeouts=True, unique=False), 3)],
     "serial-order": [(Case("multi-register", 75_000, 10, timeouts=True, unique=True), 1)],
     "annealing": ["stack --concurrency 50 --ops 3000"],
-    "likely-orders": [(Case("deque", 1000, 8, timeouts=True, unique=True), 1)],
+    "likely-orders": [(Case("deque", 1000, 8, timeouts=True, unique=True), 3)],
 }
 
 
