@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, Value};
 
-pub use odds::Odds;
+pub use crate::events::Odds;
 pub use shrink::{ShrinkProgress, Shrunk, shrink};
 
 use crate::judge::Outcomes;

@@ -8,6 +8,7 @@
 //! Both put their entries on lanes: first the nodes, and then the clients in order of appearance.
 
 mod labels;
+mod odds;
 mod snapshot;
 mod step_kind;
 mod story;
@@ -15,6 +16,7 @@ mod timeline;
 pub mod words;
 
 pub use labels::{changes, listed};
+pub use odds::Odds;
 pub use snapshot::{NodeSnapshot, StepReport};
 pub use step_kind::StepKind;
 pub use story::{DOWN, NO_RETURN, Progress, Standing, Story, StoryStep};

@@ -13,7 +13,7 @@
 use serde::{Deserialize, Serialize};
 use tribunal_histories::History;
 
-use crate::script::Odds;
+use super::odds::Odds;
 use crate::stored::Version;
 
 /// The newest format version of a stored [`Timeline`].
