@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::command;
-use tribunal_engine::events::Timeline;
+use tribunal_engine::events::{TIMELINE_VERSION, Timeline};
 use tribunal_histories::{EventRecord, History, NodeId};
+use tribunal_report::directory::refuse_newer;
 use tribunal_report::exit::Failure;
 use tribunal_virtual_time::{Difference, Ending, FIRST_DIFFERENCE};
 
@@ -67,6 +68,7 @@ pub fn timeline(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Timeline, Fail
     if let Ok(stored) = timeline::read(folder) {
         return Ok(stored);
     }
+    refuse_newer::<TIMELINE_VERSION>(&folder.join(timeline::FILE))?;
 
     let recipe = Recipe::read(folder)?;
     let mut again = recipe.clone();
