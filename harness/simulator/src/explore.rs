@@ -328,10 +328,13 @@ fn search_config(
     request: &ExploreRequest,
 ) -> Result<SearchConfig, ExploreError> {
     let config = config_of(protocol, request)?;
-    let setup = Setup::fresh(protocol, config.with_bugs(request.bugs), request.sync);
+    let properties = properties_of(protocol.name(), request.properties.as_deref())?;
+    let setup = Setup::fresh(protocol, config.with_bugs(request.bugs), request.sync)
+        .with_rules(!properties.is_empty());
+
     Ok(SearchConfig {
         reductions: request.reductions,
-        properties: properties_of(protocol.name(), request.properties.as_deref())?,
+        properties,
         limits: request.limits,
         strategy: request.strategy,
         threads: request.threads,
