@@ -10,7 +10,8 @@ tribunal=$(realpath "${1:-target/release/tribunal}")
 servers=("${@:2}")
 [ ${#servers[@]} -gt 0 ] || servers=(etcd mariadb nats postgres redis sqlite zookeeper)
 out=$(mktemp -d)
-trap 'rm -rf "$out"' EXIT
+# Runs stay after a failure: they depend on their path and environment, so the seed alone may not repeat them.
+trap '[ $? != 0 ] || rm -rf "$out"' EXIT
 number=0
 failed=()
 # The shim of a version manager would start dozens of processes for each client.
@@ -113,7 +114,8 @@ sqlite() {
 
 zookeeper() {
     ci/install.sh zookeeper
-    audit valid zookeeper --time-limit 20 --seed 2
+    # Debian's ZooKeeper is 3.8.0, which can lose committed writes if a follower's synchronisation is interrupted.
+    audit valid zookeeper --nemesis pause,packet --time-limit 20 --seed 2
     audit invalid zookeeper --nemesis disk --time-limit 20 --seeds 0..5
     audit invalid zookeeper/local --nemesis partition --time-limit 12 --concurrency 2n --seeds 0..5
     # It comes with the Java that runs this one.
