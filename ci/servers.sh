@@ -94,7 +94,7 @@ postgres() {
     # A cut takes at most half of the time limit, and this one has to outlast a lock of 20 seconds.
     audit invalid postgres/asynchronous --nemesis partition:primaries --time-limit 60 --rate 20 --seeds 0..5
     # Debian's Patroni is 3.0.2, in which an old primary may take the lock of the new one (docs/findings.md).
-    audit invalid postgres/patroni --nemesis partition:primaries --time-limit 30 --seeds 0..5
+    audit invalid postgres/patroni --nemesis partition:primaries --time-limit 30 --seeds 5..30
 }
 
 redis() {
