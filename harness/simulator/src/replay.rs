@@ -302,6 +302,10 @@ pub fn replay(
 }
 
 /// Like [`replay`], but returns `None` if `stop` returns true first.
+#[expect(
+    clippy::mutable_key_type,
+    reason = "a packet only caches what it derives from its content"
+)]
 pub(crate) fn replay_until(
     protocol: &'static dyn Implementation,
     trace: &Trace,
@@ -313,10 +317,6 @@ pub(crate) fn replay_until(
     let mut observed = ObservedCluster::new(&setup, trace.header.properties);
     let mut before = observed.snapshots();
     // For each packet in flight, the step that sent it. Packets that were sent at the start are missing.
-    #[expect(
-        clippy::mutable_key_type,
-        reason = "a packet only caches what it derives from its content"
-    )]
     let mut sent: BTreeMap<SharedPacket, usize> = BTreeMap::new();
     observed.cluster.take_sent();
     let mut steps = Vec::new();
