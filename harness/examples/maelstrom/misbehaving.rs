@@ -36,7 +36,6 @@ pub(crate) const PROGRAMS: &[Program] = &[
         when_asked(node, |_| thread::sleep(Duration::from_secs(3_600)));
     }),
     ("does-not-answer-init", |_| {
-        say_when();
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
     }),
     ("is-an-impostor", |node| {
@@ -49,7 +48,6 @@ pub(crate) const PROGRAMS: &[Program] = &[
     }),
     ("answers-something-else", |node| {
         node.run(|node, _, message| {
-            say_when();
             node.reply(message, json!({"type": "read_ok", "value": 1}));
         });
     }),
@@ -62,12 +60,6 @@ pub(crate) const PROGRAMS: &[Program] = &[
     ("uses-a-timer", uses_a_timer),
 ];
 
-/// Reports on standard error that the violation happens now. `ci/bench/audit.sh` measures how long it takes until it is
-/// noticed.
-fn say_when() {
-    eprintln!("it happens at {} ms", since_1970().as_millis());
-}
-
 fn since_1970() -> Duration {
     let now = std::time::SystemTime::now();
     now.duration_since(std::time::UNIX_EPOCH)
@@ -77,7 +69,6 @@ fn since_1970() -> Duration {
 /// Answers `init`, and does `deed` at the first echo.
 fn when_asked(node: Node, deed: impl Fn(&Node)) {
     node.run(|node, _, _| {
-        say_when();
         deed(node);
         let _ = io::stdout().flush();
     });
