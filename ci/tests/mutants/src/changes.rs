@@ -249,6 +249,10 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     }
 
     fn visit_stmt(&mut self, statement: &'ast Stmt) {
+        if matches!(statement, Stmt::Expr(Expr::MethodCall(call), _) if call.method == "assert") {
+            return;
+        }
+
         if let Stmt::Expr(Expr::MethodCall(_) | Expr::Assign(_), Some(_)) = statement {
             self.leave_out(statement.span());
         }
@@ -389,11 +393,12 @@ impl Finder<'_> {
         }
     }
 
-    /// Returns whether this holds only with a planted bug.
+    /// Returns whether this holds only with a planted bug or a legal variation.
     fn plants(&self, condition: &Expr) -> bool {
         match condition {
             Expr::MethodCall(call) => {
-                call.method == "has" && self.text(call.args.span()).contains("Bug::")
+                call.method == "varies"
+                    || call.method == "has" && self.text(call.args.span()).contains("Bug::")
             }
             Expr::Binary(ExprBinary {
                 left,

@@ -29,7 +29,7 @@ use crate::slips::Variants;
 use crate::variables::Fields;
 
 /// The protocols that come with Tribunal, and what is no part of how they work: bugs that are planted already, searches,
-/// settings, and texts. Subfolders, such as that of the step rules, are not read.
+/// settings, texts and step rules.
 const PROTOCOLS: [&str; 8] = [
     "gossip",
     "membership",
@@ -40,12 +40,13 @@ const PROTOCOLS: [&str; 8] = [
     "two_phase_commit",
     "zab",
 ];
-const SKIPPED: [&str; 7] = [
+const SKIPPED: [&str; 8] = [
     "bugs.rs",
     "config.rs",
     "explored.rs",
     "message.rs",
     "probes.rs",
+    "rules.rs",
     "staged.rs",
     "tests.rs",
 ];
