@@ -1,6 +1,6 @@
 //! Exploration counts as many states as TLC does, for models that follow their TLA+ specifications.
 //!
-//! A search that disagrees is a bug of ours. Paxos with 4 ballots takes minutes: `ci/tests/specifications.sh`.
+//! A search that disagrees is a bug of ours. Paxos with 4 ballots takes minutes: `ci/nightly.sh specifications`.
 
 use tribunal_exploration::Strategy;
 
