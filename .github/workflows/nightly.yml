@@ -20,6 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory '*'
+      - run: rustup component add clippy
       - run: ci/nightly.sh ${{ matrix.group }}
       - uses: actions/upload-artifact@v7
         if: failure()
