@@ -10,7 +10,7 @@ import time
 
 os.chdir("/tmp/world")
 os.umask(0o027)
-for name in ["b", "gone", "a", "/tmp/c"]:
+for name in ["b", "gone", "a", "/tmp/snapshot-sockets"]:
     os.mkdir(name)
 os.rmdir("gone")
 log = os.open("log", os.O_RDWR | os.O_CREAT)
@@ -22,7 +22,7 @@ os.unlink("deleted")
 shared = mmap.mmap(-1, 4096)
 shared[:6] = b"shared"
 listener = socket.socket(socket.AF_UNIX)
-listener.bind("/tmp/c/socket")
+listener.bind("/tmp/snapshot-sockets/socket")
 listener.listen()
 signal.signal(signal.SIGUSR1, lambda *_: print("handled"))
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
@@ -55,7 +55,7 @@ with open("/dev/world-hosts", "w") as hosts:
 time.sleep(3)
 
 client = socket.socket(socket.AF_UNIX)
-client.connect("/tmp/c/socket")
+client.connect("/tmp/snapshot-sockets/socket")
 print(client.recv(9), shared[:6], os.lseek(log, 0, os.SEEK_CUR), os.pread(deleted, 99, 0), os.getsid(child))
 signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGUSR1])
 thread.join()
@@ -65,3 +65,6 @@ print(os.waitpid(zombie, 0), os.waitpid(child, 0), os.urandom(4), id(bytearray(1
 with open("branch-0") as note:
     print(note.read())
 os.system("echo $$")
+
+# With this many races, two seeds are sure to give different runs.
+os.system("for _ in 1 2 3 4 5 6 7 8; do sleep 1 & done; wait")
