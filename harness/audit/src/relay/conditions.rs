@@ -41,7 +41,15 @@ impl Conditions {
         if faults.is_lost {
             return Vec::new();
         }
-        vec![Duration::from_nanos(faults.delay_ns); 1 + usize::from(faults.is_duplicated)]
+
+        // A duplicate has its own delay, so that other messages can come between the two.
+        let duplicate = faults
+            .is_duplicated
+            .then(|| PacketFaults::draw(self.rates.now, &mut rng));
+        let copies = [faults].into_iter().chain(duplicate);
+        copies
+            .map(|copy| Duration::from_nanos(copy.delay_ns))
+            .collect()
     }
 
     /// Adds the messages that faults have hit so far to the evidence.
