@@ -4,8 +4,12 @@ use std::env;
 use std::fs::{self, File};
 use std::process::Command;
 
+/// The programs that the shell scripts in tests may use.
+const SHELL_PROGRAMS: &str = "bash cat cp dirname env grep mkfifo printf setsid sh sleep tar true";
+
 fn main() {
-    let has_namespaces = succeeds("unshare -Urnmpf --mount-proc true");
+    let has_shell = SHELL_PROGRAMS.split(' ').all(is_on_path);
+    let has_namespaces = has_shell && succeeds("unshare -Urnmpf --mount-proc true");
     let required_in_ci = [
         ("cc", succeeds("cc --version")),
         ("chromium", is_on_path("chromium")),
@@ -13,6 +17,7 @@ fn main() {
         ("namespaces", has_namespaces),
         ("npm", is_on_path("npm")),
         ("ptrace", has_namespaces && can_trace()),
+        ("shell", has_shell),
         ("python3", succeeds("python3 --version")),
     ];
     // A CI job cannot give itself these.
@@ -44,7 +49,8 @@ fn succeeds(command: &str) -> bool {
 }
 
 fn is_on_path(program: &str) -> bool {
-    succeeds(&format!("command -v {program}"))
+    let path = env::var_os("PATH").unwrap_or_default();
+    env::split_paths(&path).any(|folder| folder.join(program).is_file())
 }
 
 /// Returns whether this is Linux 5.12 or later on x86-64, and a process may trace its children through seccomp.

@@ -174,6 +174,8 @@ pub fn latest(out: &Path, directory: &Path) -> PathBuf {
 mod tests {
     use std::os::unix::fs::{FileTypeExt, symlink};
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
     #[test]
@@ -189,6 +191,7 @@ mod tests {
         }
     }
 
+    #[needs(shell)]
     #[test]
     fn a_pipe_stays_one_and_is_written_to() {
         let folder = tempfile::tempdir().unwrap();

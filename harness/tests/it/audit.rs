@@ -167,6 +167,7 @@ fn programs_that_break_the_protocol_are_told_so() {
     breaks_the_protocol(flags, "stops-reading", &parts);
 }
 
+#[needs(shell)]
 #[test]
 fn a_node_that_asks_a_stranger_again_and_again_floods() {
     let program = r#"
@@ -182,6 +183,7 @@ fn a_node_that_asks_a_stranger_again_and_again_floods() {
     );
 }
 
+#[needs(shell)]
 #[test]
 fn a_program_that_cannot_be_started_is_unavailable() {
     let place = Place::new();

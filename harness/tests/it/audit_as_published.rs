@@ -70,6 +70,7 @@ fn a_copy_that_is_on_its_way_is_missed() {
     says(&ended.out, &["not linearizable"]);
 }
 
+#[needs(shell)]
 #[test]
 fn a_program_that_ends_while_it_starts_cannot_be_started() {
     let place = Place::with("late.sh", "sleep 1; echo no configuration >&2; exit 1");

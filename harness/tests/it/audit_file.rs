@@ -56,6 +56,7 @@ pub(crate) fn audit(place: &Place, file: &str, flags: &str) -> Ended {
     place.run(&format!("audit file subject.toml -v {flags}"))
 }
 
+#[needs(shell)]
 #[test]
 fn a_correct_store_passes_under_every_fault() {
     let place = Place::new();
@@ -97,6 +98,7 @@ fn nodes_may_have_addresses_of_their_own() {
     says(&ended.says("✓ VALID  linearizable").out, &parts);
 }
 
+#[needs(shell)]
 #[test]
 fn a_file_that_asks_for_namespaces_is_audited_on_any_machine() {
     let (place, apart) = (Place::new(), apart());
@@ -128,21 +130,25 @@ fn fails(fault: &str, nemesis: &str) {
     }
 }
 
+#[needs(shell)]
 #[test]
 fn a_store_that_forgets_is_found_when_it_is_killed() {
     fails("forgets", "kill");
 }
 
+#[needs(shell)]
 #[test]
 fn a_node_that_answers_itself_is_found_without_faults() {
     fails("answers-itself", "none");
 }
 
+#[needs(shell)]
 #[test]
 fn a_cut_parts_nodes_that_speak_by_sockets_of_ipv6() {
     fails("remembers", "partition");
 }
 
+#[needs(shell)]
 #[test]
 fn what_says_nothing_of_the_store_is_not_judged() {
     let past = "listening port; give it {port.n1.client} instead of {listen.client}";
@@ -157,6 +163,7 @@ fn what_says_nothing_of_the_store_is_not_judged() {
     }
 }
 
+#[needs(shell)]
 #[test]
 fn a_client_may_take_longer_to_start_than_an_operation() {
     let place = Place::new();
@@ -175,6 +182,7 @@ const CANNOT_BEGIN: &str = r#"
     client speaks-rubbish:     warning: I am not sure about JSON
     client ends: the client exited before its first reply (exit status: 4) …     panic: I have no idea"#;
 
+#[needs(shell)]
 #[test]
 fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
     let assert_says = |file: &str, parts: &[&str]| {
@@ -204,6 +212,7 @@ fn what_cannot_be_started_is_unavailable_and_shows_what_it_wrote() {
     assert_says(&missing, &[part]);
 }
 
+#[needs(shell)]
 #[test]
 fn a_node_that_ends_by_itself_is_a_finding() {
     let flags = "--faults none --time-limit 3";
@@ -217,6 +226,7 @@ fn a_node_that_ends_by_itself_is_a_finding() {
     says(&ended.out, &["violates processes"]);
 }
 
+#[needs(shell)]
 #[test]
 fn what_a_node_lost_comes_before_its_end() {
     // The run ends when the node exits, after 60 operations, however slow the machine is.
@@ -235,6 +245,7 @@ fn what_a_node_lost_comes_before_its_end() {
     );
 }
 
+#[needs(shell)]
 #[test]
 fn a_read_of_what_was_answered_fail_names_that_write() {
     let flags = "--faults none --time-limit 3";
@@ -246,6 +257,7 @@ fn a_read_of_what_was_answered_fail_names_that_write() {
     says(&ended.out, &["ended in `fail`. Had it taken effect"]);
 }
 
+#[needs(shell)]
 #[test]
 fn each_node_is_started_once_a_run() {
     let place = Place::new();
@@ -259,6 +271,7 @@ fn each_node_is_started_once_a_run() {
     assert_eq!(place.read("starts").lines().count(), 6);
 }
 
+#[needs(shell)]
 #[test]
 fn nodes_may_start_in_order() {
     // The first node starts slowly, and the others end if it does not serve yet.
@@ -282,6 +295,7 @@ const LEADERS: &str = r#"
     echo 127.0.0.1:7001 → without naming a leader; it wrote `127.0.0.1:7001` … the leader's name (n1, n2, n3)
     sleep 60 → the [leader] program ran for 3 s without naming a leader"#;
 
+#[needs(shell)]
 #[test]
 fn a_program_that_does_not_say_who_leads_is_told() {
     for line in LEADERS.trim().lines() {
@@ -329,6 +343,7 @@ fn a_missing_subject_is_explained() {
     says(&blocked.err, &["target/tribunal/subjects", "--out-dir"]);
 }
 
+#[needs(shell)]
 #[test]
 fn former_names_of_flags_keep_their_meaning() {
     let place = Place::with("subject.toml", file("", ""));
@@ -343,6 +358,7 @@ fn former_names_of_flags_keep_their_meaning() {
     says(&ended.out, &["1 node, workload register, faults none"]);
 }
 
+#[needs(shell)]
 #[test]
 fn a_client_log_has_the_number_of_the_client_in_the_history() {
     // Every write has an unknown outcome, so that another client takes over.

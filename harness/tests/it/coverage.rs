@@ -1,10 +1,13 @@
 //! Nothing counts as valid that was not tested. Clients see no errors in these subjects, and the reports must say what
 //! is missing.
 
+use tribunal_test_needs::needs;
+
 use crate::audit::{audit as audit_program, rust, says};
 use crate::audit_file::{audit, file};
 use crate::invocation::Place;
 
+#[needs(shell)]
 #[test]
 fn a_node_that_hangs_is_named_with_the_time_and_the_reason() {
     let flags = "--faults none --time-limit 5";
@@ -27,6 +30,7 @@ fn unreached() -> String {
     format!("{nodes}[client]\n{command} {clients}")
 }
 
+#[needs(shell)]
 #[test]
 fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
     let flags = "--faults none --time-limit 3";
@@ -41,6 +45,7 @@ fn clients_that_never_succeed_are_told_unless_the_user_accepts_that() {
     says(&ended.out, &parts);
 }
 
+#[needs(shell)]
 #[test]
 fn faults_for_leaders_need_somebody_who_knows_them() {
     let flags = "--faults pause:primaries --time-limit 3";

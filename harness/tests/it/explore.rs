@@ -103,6 +103,7 @@ fn a_checkpoint_is_resumed_only_by_its_own_search() {
 
 /// Linux runs an executable with further bytes at its end, which makes a second build.
 #[cfg(target_os = "linux")]
+#[needs(shell)]
 #[test]
 fn checkpoints_and_shards_are_tied_to_the_content_of_the_executable() {
     use std::process::Command;

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use serde_json::Value as Json;
+use tribunal_test_needs::needs;
 
 use crate::audit::says;
 use crate::invocation::Place;
@@ -75,6 +76,7 @@ pub(crate) fn kept(place: &Place, finding: &Json, files: &str) -> (String, Strin
     (folder, text)
 }
 
+#[needs(shell)]
 #[test]
 fn a_failure_is_told_in_the_same_words_everywhere() {
     let place = Place::new();

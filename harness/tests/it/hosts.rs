@@ -2,6 +2,8 @@
 
 use std::process::{Child, Command};
 
+use tribunal_test_needs::needs;
+
 use crate::audit::says;
 use crate::audit_file::{apart, audit, subject};
 use crate::invocation::Place;
@@ -14,6 +16,7 @@ addresses = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 run = ["env", "MACHINE={host}"]
 "#;
 
+#[needs(shell)]
 #[test]
 fn nodes_are_started_killed_and_paused_by_a_prefix() {
     let place = Place::new();
@@ -28,6 +31,7 @@ fn nodes_are_started_killed_and_paused_by_a_prefix() {
     says(&ended.out, &told);
 }
 
+#[needs(shell)]
 #[test]
 fn nodes_that_run_already_are_audited_and_left_alone() {
     let place = Place::new();

@@ -9,6 +9,7 @@ use tribunal::audit::{Kill, SystemUnderTest};
 use tribunal::runtime::live::{ClusterOptions, LiveCluster};
 use tribunal_histories::NodeId;
 use tribunal_protocols::registry::implementation_of;
+use tribunal_test_needs::needs;
 
 use crate::audit::says;
 use crate::invocation::{Place, send_signal};
@@ -70,6 +71,7 @@ fn cluster(directory: &TempDir, program: &str) -> anyhow::Result<LiveCluster> {
     LiveCluster::start(options)
 }
 
+#[needs(shell)]
 #[test]
 fn a_program_that_is_no_node_is_reported() {
     let error = cluster(&TempDir::new().unwrap(), "true").unwrap_err();

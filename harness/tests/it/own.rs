@@ -1,5 +1,7 @@
 //! Faults, operations and checkers that users define in a subject's file.
 
+use tribunal_test_needs::needs;
+
 use crate::audit::says;
 use crate::audit_file::{audit, file};
 use crate::invocation::{Ended, Place};
@@ -25,6 +27,7 @@ fn judged(answer: &str) -> Ended {
     audit(&Place::new(), &checker(answer), flags)
 }
 
+#[needs(shell)]
 #[test]
 fn the_worst_answer_of_all_checkers_counts() {
     judged(r#"{"valid": true}"#).with(0);
@@ -45,6 +48,7 @@ fn the_worst_answer_of_all_checkers_counts() {
     );
 }
 
+#[needs(python3)]
 #[test]
 fn clients_do_what_the_users_program_says() {
     let place = Place::new();
@@ -66,6 +70,7 @@ fn clients_do_what_the_users_program_says() {
 }
 
 /// The same server is audited by a built-in workload.
+#[needs(python3)]
 #[test]
 fn a_lock_is_had_by_one_client_at_a_time() {
     let place = Place::new();
@@ -84,6 +89,7 @@ fn a_lock_is_had_by_one_client_at_a_time() {
     says(&bad.out, &["acquire"]);
 }
 
+#[needs(shell)]
 #[test]
 fn faults_of_the_file_are_drawn_like_others() {
     let place = Place::new();
@@ -107,6 +113,7 @@ fn faults_of_the_file_are_drawn_like_others() {
     );
 }
 
+#[needs(shell)]
 #[test]
 fn faults_come_when_the_file_wants_them() {
     let schedule = "\n[[schedule]]\nat = \"1s\"\nfault = \"kill\"\nof = \"n2\"\nfor = \"1s\"\n";

@@ -353,6 +353,8 @@ fn time_ns(process: i32, address: u64, fraction_ns: i64) -> Option<i64> {
 mod tests {
     use std::process::{Child, Command, Stdio};
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
     fn start(program: &str, arguments: &[&str]) -> (Child, QuiescenceProbe) {
@@ -363,6 +365,7 @@ mod tests {
         (child, probe)
     }
 
+    #[needs(shell)]
     #[test]
     fn a_program_that_reads_is_at_rest_and_one_that_sleeps_has_a_timer() {
         for (program, arguments, timer) in [
@@ -382,6 +385,7 @@ mod tests {
         }
     }
 
+    #[needs(shell)]
     #[test]
     fn a_child_that_runs_keeps_its_parent_from_rest() {
         let (mut child, mut probe) = start("sh", &["-c", "while :; do :; done & wait"]);

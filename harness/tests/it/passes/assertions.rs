@@ -49,7 +49,7 @@ fn a_failed_assertion_arrives_in_virtual_time() {
     failed_assertions_arrive("--virtual-time");
 }
 
-#[needs(cc)]
+#[needs(cc, shell)]
 #[test]
 fn a_failed_assertion_arrives_in_real_time() {
     failed_assertions_arrive("--real-time");

@@ -73,8 +73,11 @@ mod tests {
     use std::os::fd::OwnedFd;
     use std::process::Command;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
+    #[needs(shell)]
     #[test]
     fn direct_connections_between_nodes_are_found() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();

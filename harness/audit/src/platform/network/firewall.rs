@@ -138,8 +138,11 @@ impl Drop for Firewall {
 mod tests {
     use std::net::Ipv4Addr;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
+    #[needs(shell)]
     #[test]
     fn a_failure_to_heal_a_partition_is_reported() {
         // A shell without a PATH finds no `nft`.

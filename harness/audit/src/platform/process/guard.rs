@@ -56,6 +56,8 @@ impl Drop for Guard {
 mod tests {
     use std::os::unix::process::ExitStatusExt;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
     fn sleeper(mark: &str) -> Child {
@@ -64,6 +66,7 @@ mod tests {
         command.spawn().unwrap()
     }
 
+    #[needs(shell)]
     #[test]
     fn a_node_and_its_daemons_end_with_us() {
         let mark = format!("{}-guarded/n1", std::process::id());

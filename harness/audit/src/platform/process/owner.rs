@@ -206,6 +206,8 @@ mod tests {
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener, TcpStream};
     use std::process::Command;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
     #[test]
@@ -234,6 +236,7 @@ mod tests {
         }
     }
 
+    #[needs(shell)]
     #[test]
     fn children_are_owned_through_their_parents_and_daemons_through_their_mark() {
         let processes = Processes::new(true);

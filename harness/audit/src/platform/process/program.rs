@@ -226,8 +226,11 @@ impl Drop for Program {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_test_needs::needs;
+
     use super::*;
 
+    #[needs(shell)]
     #[test]
     fn the_listener_gets_every_line() {
         let folder = tempfile::tempdir().unwrap();

@@ -151,6 +151,8 @@ pub(crate) fn fetch(host: &RemoteHost, folder: &Path) -> Result<(), String> {
 mod tests {
     use std::net::Ipv4Addr;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
     /// Returns a host that is this machine.
@@ -162,6 +164,7 @@ mod tests {
         }
     }
 
+    #[needs(shell)]
     #[test]
     fn a_program_ends_with_whoever_started_it() {
         let folder = tempfile::tempdir().unwrap();
@@ -197,6 +200,7 @@ mod tests {
         shell.wait().unwrap();
     }
 
+    #[needs(shell)]
     #[test]
     fn errors_name_the_host() {
         assert_eq!(host().run("echo one; echo two").unwrap(), "one\ntwo\n");

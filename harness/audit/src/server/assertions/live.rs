@@ -138,8 +138,11 @@ impl LiveFile {
 mod tests {
     use std::process::Command;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
 
+    #[needs(shell)]
     #[test]
     fn a_line_is_either_read_or_reported_as_lost() {
         for (scripts, expected, may_have_lost) in [

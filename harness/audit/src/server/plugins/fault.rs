@@ -115,6 +115,8 @@ mod tests {
 
     use std::collections::BTreeMap;
 
+    use tribunal_test_needs::needs;
+
     use super::*;
     use crate::platform::process::owner::Processes;
     use crate::platform::process::program::TICK;
@@ -127,6 +129,7 @@ mod tests {
         }
     }
 
+    #[needs(shell)]
     #[test]
     fn programs_wait_for_a_node_that_was_killed() {
         let folder = tempfile::tempdir().unwrap();
