@@ -46,6 +46,22 @@ fn no_cycle_has_more_than_three_modules() {
     assert!(errors.is_empty(), "{}", errors.join("\n"));
 }
 
+#[test]
+fn the_layers_of_audits_use_only_those_below() {
+    let layers = ["config", "platform", "world", "server"];
+    for (index, layer) in layers.iter().enumerate() {
+        for (path, code) in modules::sources(&workspace().join("harness/audit/src").join(layer)) {
+            for above in &layers[index + 1..] {
+                assert!(
+                    !code.contains(&format!("crate::{above}")),
+                    "{} uses {above}",
+                    path.display()
+                );
+            }
+        }
+    }
+}
+
 const PLANTED_CYCLE: &str = "app/src: net::a, net::b, net::c, net::d, net::e";
 
 /// Returns a workspace with a nested cycle, in which each edge is written in a different way.
