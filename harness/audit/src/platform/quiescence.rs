@@ -353,6 +353,7 @@ fn time_ns(process: i32, address: u64, fraction_ns: i64) -> Option<i64> {
 mod tests {
     use std::process::{Child, Command, Stdio};
 
+    use rustix::process::{Pid, Signal, kill_process};
     use tribunal_test_needs::needs;
 
     use super::*;
@@ -395,8 +396,7 @@ mod tests {
         }
         assert!((0..200).all(|_| probe.activity() == ProgramActivity::Running));
         let running = *probe.root.children.keys().next().unwrap();
-        let mut kill = Command::new("kill");
-        let _ = kill.args(["-9", &running.to_string()]).status();
+        kill_process(Pid::from_raw(running).unwrap(), Signal::KILL).unwrap();
         child.kill().unwrap();
         child.wait().unwrap();
     }
