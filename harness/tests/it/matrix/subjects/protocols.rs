@@ -28,7 +28,6 @@ fn bug(fault: &str) -> &str {
 fn visible_bug(fault: &str) -> &str {
     match fault {
         "kill" => "failover-loses-state",
-        "packet" => "no-sessions",
         _ => "reply-before-commit",
     }
 }
