@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use tribunal_simulator::testing::Asked;
+use tribunal::testing::Asked;
 
 #[path = "../../../../harness/examples/library/abd/src/register.rs"]
 mod register;
@@ -26,7 +26,7 @@ mod theirs {
 }
 
 fn explore(clients: usize) -> usize {
-    let mut explore = tribunal_simulator::explore::<register::Register<true>>().nodes(2);
+    let mut explore = tribunal::explore::<register::Register<true>>().nodes(2);
     for value in 1..=clients {
         explore = explore.client(&format!("write x {value}; read x"));
     }
