@@ -25,6 +25,7 @@ pub mod packed;
 pub mod partition;
 pub mod primaries;
 mod process;
+pub mod protocol_events;
 pub mod quorum;
 pub mod recorder;
 mod renamings;

@@ -1,0 +1,339 @@
+//! Finds events in the output of a node.
+//!
+//! An event is recognised by its marker, here `"tribunal":"raft/1"`. It may be anywhere in a line:
+//!
+//! ```text
+//! 12:00:01 INFO {"event":"commit","index":7,"tribunal":"raft/1"}
+//! ```
+
+use std::borrow::Cow;
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
+
+use super::fields::Fields;
+use super::{
+    NodeNames, PaxosEvent, Payload, Protocol, ProtocolEvent, RaftEvent, VERSION, ZabEvent,
+};
+
+const MARKER_KEY: &str = "tribunal";
+
+/// How many braces before the marker are tried as the start of its object. The limit keeps the time linear.
+const STARTS_MAX: usize = 16;
+
+/// An event, with the fields that any line may have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EventLine<'a> {
+    /// The protocol in its marker.
+    pub protocol: Protocol,
+    /// The event.
+    pub event: ProtocolEvent,
+    /// The name of the node that reports it.
+    pub node: Option<Cow<'a, str>>,
+    /// Its number among the events of this node since its start.
+    pub seq: Option<u64>,
+}
+
+/// Why a line with a marker has no event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LineError {
+    /// It is not JSON, perhaps because the node was killed while it printed.
+    Syntax(String),
+    /// It is JSON, but not an event.
+    Content(String),
+}
+
+/// Returns whether a line has the marker of an event.
+pub fn has_event(line: &str) -> bool {
+    find_marker(line).is_some()
+}
+
+/// Returns the offset of the first marker. Near misses count too, so that they get an error instead of being skipped.
+fn find_marker(line: &str) -> Option<usize> {
+    static FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(MARKER_KEY));
+    const QUOTES: [char; 3] = ['"', '\'', '\\'];
+
+    let is_marker = |after: &str| {
+        let after = after.strip_prefix(QUOTES)?.trim_start_matches(QUOTES);
+        let value = after.trim_start().strip_prefix(':')?.trim_start();
+        let value = value.trim_start_matches(QUOTES);
+        let rest =
+            value.trim_start_matches(|it: char| it.is_ascii_alphabetic() || it == '-' || it == '_');
+        let name = &value[..value.len() - rest.len()];
+
+        let has_version = rest
+            .trim_start_matches('\\')
+            .strip_prefix('/')
+            .is_some_and(|it| it.starts_with(|it: char| it.is_ascii_digit()));
+        (has_version || name.parse::<Protocol>().is_ok()).then_some(())
+    };
+    FINDER
+        .find_iter(line.as_bytes())
+        .find(|at| is_marker(&line[at + MARKER_KEY.len()..]).is_some())
+}
+
+/// Parses the first event in `text`, and advances `text` past it. Two threads may have printed on the same line.
+pub fn next_event<'a>(
+    text: &mut &'a str,
+    names: &mut NodeNames,
+) -> Option<Result<EventLine<'a>, LineError>> {
+    let line = *text;
+    let marker = find_marker(line)?;
+
+    let mut syntax_error = None;
+    for (start, _) in line[..marker].match_indices('{').take(STARTS_MAX) {
+        let mut objects =
+            serde_json::Deserializer::from_str(&line[start..]).into_iter::<Fields<'_>>();
+        match objects.next()? {
+            Ok(fields) if fields.has(MARKER_KEY) => {
+                *text = &line[start + objects.byte_offset()..];
+                return Some(event_line(&fields, names).map_err(LineError::Content));
+            }
+            Ok(_) => {}
+            Err(error) => syntax_error = syntax_error.or(Some((start, error))),
+        }
+    }
+
+    *text = &line[marker + MARKER_KEY.len()..];
+    let place = syntax_error.map(|(start, error)| format!(" (column {})", start + error.column()));
+    Some(Err(LineError::Syntax(format!(
+        "the event is not valid JSON{}; print each event as one object on one line, with one write",
+        place.unwrap_or_default()
+    ))))
+}
+
+fn event_line<'a>(fields: &Fields<'a>, names: &mut NodeNames) -> Result<EventLine<'a>, String> {
+    let marker = fields.text(MARKER_KEY)?;
+    let (protocol, version) = marker.split_once('/').unwrap_or((&marker, ""));
+    let protocol: Protocol = protocol.parse()?;
+    if version.parse() != Ok(VERSION) {
+        return Err(format!(
+            "unknown format `{marker:.40}`; this version of Tribunal reads `{protocol}/{VERSION}`"
+        ));
+    }
+    fields.reject_unknown()?;
+
+    let name = fields.text("event")?;
+    let event = match protocol {
+        _ if name == "start" => ProtocolEvent::Start {
+            wiped: fields.optional("wiped", Fields::flag)?.unwrap_or_default(),
+        },
+        Protocol::Raft => raft_event(&name, fields, names)?.into(),
+        Protocol::Paxos => paxos_event(&name, fields, names)?.into(),
+        Protocol::Zab => zab_event(&name, fields)?.into(),
+    };
+
+    Ok(EventLine {
+        protocol,
+        event,
+        node: fields.optional("node", Fields::text)?,
+        seq: fields.optional("seq", Fields::number)?,
+    })
+}
+
+fn unknown_event(protocol: Protocol, name: &str) -> String {
+    format!(
+        "{protocol} has no event `{name:.40}`; expected {}",
+        protocol.events().join(", ")
+    )
+}
+
+fn raft_event(name: &str, fields: &Fields<'_>, names: &mut NodeNames) -> Result<RaftEvent, String> {
+    let (index, term) = (|| fields.number("index"), || fields.number("term"));
+    Ok(match name {
+        "term" => RaftEvent::Term { term: term()? },
+        "vote" => RaftEvent::Vote {
+            term: term()?,
+            candidate: names.resolve(&fields.text("candidate")?)?,
+        },
+        "role" => RaftEvent::Role {
+            term: term()?,
+            role: fields.role("role")?,
+        },
+        "append" => RaftEvent::Append {
+            index: index()?,
+            term: term()?,
+            value: if fields.has("value") {
+                fields.payload()?
+            } else {
+                Payload::UNKNOWN
+            },
+        },
+        "truncate" => RaftEvent::Truncate { index: index()? },
+        "commit" => RaftEvent::Commit { index: index()? },
+        "apply" => RaftEvent::Apply {
+            index: index()?,
+            value: fields.payload()?,
+        },
+        "snapshot" => RaftEvent::Snapshot {
+            index: index()?,
+            term: fields.optional("term", Fields::number)?,
+        },
+        "configuration" => RaftEvent::Configuration {
+            voters: fields.nodes("voters", names)?,
+            outgoing: fields
+                .optional("outgoing", |fields, name| fields.nodes(name, names))?
+                .unwrap_or_default(),
+        },
+        _ => return Err(unknown_event(Protocol::Raft, name)),
+    })
+}
+
+fn paxos_event(
+    name: &str,
+    fields: &Fields<'_>,
+    names: &mut NodeNames,
+) -> Result<PaxosEvent, String> {
+    // Otherwise, a promise for one slot would be taken for a promise for all.
+    if fields.has("index") && !fields.has("slot") {
+        return Err("Paxos events have a `slot`, not an `index`".to_owned());
+    }
+
+    let slot = || fields.number("slot");
+    Ok(match name {
+        "promise" => PaxosEvent::Promise {
+            slot: fields.optional("slot", Fields::number)?,
+            ballot: fields.ballot()?,
+        },
+        "accept" => PaxosEvent::Accept {
+            slot: slot()?,
+            ballot: fields.ballot()?,
+            value: fields.payload()?,
+        },
+        "learn" => PaxosEvent::Learn {
+            slot: slot()?,
+            value: fields.payload()?,
+        },
+        "apply" => PaxosEvent::Apply {
+            slot: slot()?,
+            value: fields.payload()?,
+        },
+        "role" => PaxosEvent::Role {
+            role: fields.role("role")?,
+        },
+        "snapshot" => PaxosEvent::Snapshot { slot: slot()? },
+        "configuration" => PaxosEvent::Configuration {
+            voters: fields.nodes("voters", names)?,
+            quorum: fields
+                .optional("quorum", Fields::number)?
+                .map(|size| size as usize),
+        },
+        _ => return Err(unknown_event(Protocol::Paxos, name)),
+    })
+}
+
+fn zab_event(name: &str, fields: &Fields<'_>) -> Result<ZabEvent, String> {
+    Ok(match name {
+        "epoch" => ZabEvent::Epoch {
+            epoch: fields.number("epoch")?,
+            role: fields.role("role")?,
+        },
+        "propose" => {
+            let ((epoch, counter), value) = (fields.zxid()?, fields.payload()?);
+            ZabEvent::Propose {
+                epoch,
+                counter,
+                value,
+            }
+        }
+        "deliver" => {
+            let ((epoch, counter), value) = (fields.zxid()?, fields.payload()?);
+            ZabEvent::Deliver {
+                epoch,
+                counter,
+                value,
+            }
+        }
+        "snapshot" => {
+            let (epoch, counter) = fields.zxid()?;
+            ZabEvent::Snapshot { epoch, counter }
+        }
+        _ => return Err(unknown_event(Protocol::Zab, name)),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns each event of a line as Tribunal prints it, or its error.
+    fn parsed(mut line: &str) -> Vec<String> {
+        let mut names = NodeNames::numbered(3);
+        let events = std::iter::from_fn(|| next_event(&mut line, &mut names));
+        let texts = events.map(|event| match event {
+            Ok(line) => line.event.to_json(line.protocol),
+            Err(LineError::Syntax(why) | LineError::Content(why)) => why,
+        });
+        texts.collect()
+    }
+
+    #[test]
+    fn events_survive_a_round_trip() {
+        for line in [
+            r#"{"tribunal":"raft/1","event":"start","wiped":true}"#,
+            r#"{"tribunal":"raft/1","event":"vote","term":2,"candidate":"n3"}"#,
+            r#"{"tribunal":"raft/1","event":"role","term":2,"role":"pre-candidate"}"#,
+            r#"{"tribunal":"raft/1","event":"append","index":1,"term":2}"#,
+            r#"{"tribunal":"raft/1","event":"configuration","voters":["n1","n2"],"outgoing":["n3"]}"#,
+            r#"{"tribunal":"paxos/1","event":"promise","ballot":[3,1]}"#,
+            r#"{"tribunal":"zab/1","event":"deliver","epoch":1,"counter":2,"value":"é \"x\""}"#,
+        ] {
+            assert_eq!(parsed(line), [line]);
+        }
+    }
+
+    #[test]
+    fn loggers_and_encoders_do_not_change_an_event() {
+        let plain = r#"{"tribunal":"raft/1","event":"apply","index":16,"value":{"a":1,"b":[2]}}"#;
+        for line in [
+            &format!("12:00 INFO node{{id=1}}: {plain} (raft.go:7)\r"),
+            &format!(r#"{{"level":"INFO","fields":{plain}}}"#),
+            r#"{"event": "apply", "value": {"b": [2], "a": 1}, "index": "0x10", "tribunal": "raft\/1", "ts": 1}"#,
+        ] {
+            assert_eq!(parsed(line), parsed(plain), "{line}");
+        }
+        assert_eq!(
+            parsed(&plain.repeat(2)),
+            [parsed(plain), parsed(plain)].concat()
+        );
+    }
+
+    #[test]
+    fn other_output_is_not_an_event() {
+        for line in [
+            r#"{"event":"apply"}"#,
+            r#"{"tribunal":"history"}"#,
+            "/srv/tribunal: raft/1 is up",
+        ] {
+            assert_eq!(parsed(line), [""; 0], "{line}");
+        }
+    }
+
+    #[test]
+    fn errors_name_their_cause() {
+        for (line, cause) in [
+            ("{'tribunal': 'raft/1'}", "not valid JSON (column 2)"),
+            (r#"{"msg":"{\"tribunal\":\"raft/1\"}"}"#, "not valid JSON"),
+            (r#"{"tribunal":"raft/2"}"#, "reads `raft/1`"),
+            (r#"{"tribunal":"Raft/1"}"#, "unknown protocol `Raft`"),
+            (
+                r#"{"tribunal":"raft/1","event":"learn"}"#,
+                "raft has no event `learn`",
+            ),
+            (
+                r#"{"tribunal":"raft/1","event":"commit","index":-1}"#,
+                "`index` is -1",
+            ),
+            (
+                r#"{"tribunal":"raft/1","event":"apply","index":1}"#,
+                "`value` is missing",
+            ),
+            (
+                r#"{"tribunal":"raft/1","event":"append","vaule":1}"#,
+                "unknown field `vaule`",
+            ),
+        ] {
+            assert!(parsed(line)[0].contains(cause), "{:?}", parsed(line));
+        }
+    }
+}
