@@ -21,16 +21,16 @@ pub mod committed;
 pub mod common;
 pub mod context;
 pub mod diagnostic;
+#[doc(hidden)]
+pub mod events;
 #[cfg(feature = "protocols")]
 pub mod gossip;
-#[cfg(feature = "protocols")]
 mod kept;
 #[cfg(feature = "protocols")]
 pub mod membership;
 pub mod monitor;
 #[cfg(feature = "protocols")]
 pub mod multi_paxos;
-#[cfg(feature = "protocols")]
 pub mod paxos;
 #[cfg(feature = "protocols")]
 pub mod primary_backup;
@@ -45,7 +45,6 @@ pub mod states;
 pub mod step_rules;
 #[cfg(feature = "protocols")]
 pub mod two_phase_commit;
-#[cfg(feature = "protocols")]
 pub mod zab;
 
 use tribunal_histories::Additions;
@@ -71,8 +70,10 @@ pub fn properties_for(protocol: &str) -> Option<&'static [&'static PropertyInfo]
 /// Returns the property with this code, such as `RI1`.
 pub fn property(id: &str) -> Option<&'static PropertyInfo> {
     let families = FAMILIES.iter().copied().chain(REGISTERED.all());
-    let mut properties = families.flat_map(|(_, properties)| properties);
-    properties.find(|info| info.id == id).copied()
+    let properties = families.flat_map(|(_, properties)| properties).copied();
+    properties
+        .chain(events::properties())
+        .find(|info| info.id == id)
 }
 
 /// A protocol's name, and its properties.

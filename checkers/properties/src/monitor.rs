@@ -4,9 +4,11 @@ use std::hash::{BuildHasher, Hasher};
 use std::sync::{Arc, OnceLock};
 
 use foldhash::quality::FixedState;
+use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_histories::{Fingerprints, Observation, Renamings};
 
 use super::context::{Ghost, StepContext};
+use super::events::{EventChecker, Origin};
 use super::{Property, PropertyInfo, Violation, properties_for};
 
 /// How often a run tested a property.
@@ -90,6 +92,8 @@ impl SharedProperty {
 pub struct Monitor {
     ghost: Ghost,
     watched: Vec<SharedProperty>,
+    /// Judges protocol events, if the nodes report any.
+    events: Option<Arc<EventChecker>>,
     observations: u64,
     violations: Vec<Violation>,
 }
@@ -135,6 +139,44 @@ impl Monitor {
         self.ghost.remember(observation, kept);
     }
 
+    /// Sets the checker for protocol events.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_events(self, checker: EventChecker) -> Self {
+        Self {
+            events: Some(Arc::new(checker)),
+            ..self
+        }
+    }
+
+    /// Returns what protocol events have shown.
+    #[doc(hidden)]
+    pub fn events(&self) -> Option<&EventChecker> {
+        self.events.as_deref()
+    }
+
+    pub(crate) fn events_mut(&mut self) -> &mut EventChecker {
+        Arc::make_mut(self.events.get_or_insert_default())
+    }
+
+    /// Judges a protocol event. The events of each node must come in order.
+    #[doc(hidden)]
+    pub fn observe_event(&mut self, origin: Origin, event: &ProtocolEvent) {
+        if self.violations.is_empty() {
+            let result = self.events_mut().observe(origin, event);
+            self.violations.extend(result.err());
+        }
+    }
+
+    /// Judges the properties that count quorums, once the events of all nodes up to `time` have been observed.
+    #[doc(hidden)]
+    pub fn settle_events(&mut self, time: u64) {
+        if self.violations.is_empty() {
+            let result = self.events_mut().settle(time);
+            self.violations.extend(result.err());
+        }
+    }
+
     /// Shares memory again with the monitor that this one was cloned from, for the properties that still remember the
     /// same. That saves memory and fingerprints. The comparisons cost something too, so call it only after several
     /// observations.
@@ -154,6 +196,9 @@ impl Monitor {
                     .property
                     .fingerprint(watched.info.id, renamings, which),
             );
+        }
+        if let Some(events) = &self.events {
+            hasher.write_u64(renamings[which].fingerprint(events));
         }
         hasher.finish()
     }
@@ -175,9 +220,10 @@ impl Monitor {
 
     /// Returns how often each property was tested.
     pub fn exercised(&self) -> impl Iterator<Item = PropertyCoverage> + '_ {
-        self.watched.iter().map(|watched| PropertyCoverage {
-            property: watched.info.id,
-            count: watched.exercised,
-        })
+        let of_views = self.watched.iter().map(|it| (it.info.id, it.exercised));
+        let of_events = self.events().into_iter().flat_map(EventChecker::exercised);
+        of_views
+            .chain(of_events)
+            .map(|(property, count)| PropertyCoverage { property, count })
     }
 }

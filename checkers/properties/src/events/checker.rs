@@ -1,0 +1,343 @@
+//! The part of a [`Monitor`](crate::Monitor) that judges events.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tribunal_histories::protocol_events::{NodeNames, Protocol, ProtocolEvent};
+use tribunal_histories::{Digest, NODES_MAX, NodeId, NodeSet};
+
+use super::context::{Checked, Context, Origin, Position, Problem};
+use super::coverage::{EventCoverage, Unchecked};
+use super::diagram::LogDiagram;
+use super::family::{Action, Family, action_of};
+use super::rules::rules;
+use crate::{DiagnosticOnly, Violation};
+
+/// How many events pass between two attempts to free memory.
+const FORGET_EVERY: u64 = 1_024;
+
+/// The events that show a violation.
+#[derive(Clone, Debug)]
+pub struct Breach {
+    pub origins: Vec<Origin>,
+    pub diagram: Option<LogDiagram>,
+}
+
+/// A malformed or inconsistent event.
+#[derive(Clone, Debug)]
+pub struct EventError {
+    pub origin: Origin,
+    /// What is wrong, and what to do.
+    pub why: String,
+}
+
+/// Judges the events of one run.
+#[derive(Clone, Debug, Default, Hash)]
+pub struct EventChecker {
+    /// `None` until the protocol is known.
+    family: Option<Family>,
+    /// The nodes that have reported an event other than their start.
+    active: NodeSet,
+    /// True after an error that makes later events meaningless.
+    pub(super) has_error: bool,
+    details: DiagnosticOnly<Details>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Details {
+    cx: Context,
+    sources: Vec<String>,
+    /// The texts of the lines that a violation or an error names, by source and line.
+    quotes: BTreeMap<(u16, u64), String>,
+    nodes: Vec<Progress>,
+    count: u64,
+    breach: Option<Breach>,
+    error: Option<EventError>,
+}
+
+/// How far a node has come.
+#[derive(Clone, Copy, Debug, Default)]
+struct Progress {
+    /// The term and position of the last entry that it stored.
+    stored: (u64, Position),
+    committed: Position,
+    snapshot: Option<Position>,
+    reports_starts: bool,
+    has_ended: bool,
+}
+
+impl EventChecker {
+    /// Returns a checker for a cluster that Tribunal runs. The caller reports restarts, and [settles](crate::Monitor::settle_events).
+    pub fn of_cluster(nodes: usize) -> Self {
+        let mut checker = Self::default();
+        checker.details.0.cx = Context {
+            cluster_size: Some(nodes),
+            has_clock: true,
+            names: Arc::new(NodeNames::numbered(nodes)),
+            ..Context::default()
+        };
+        checker.details.0.nodes.resize(nodes, Progress::default());
+        checker
+    }
+
+    /// Accepts only the events of one protocol. By default, the first event decides.
+    #[must_use]
+    pub fn with_protocol(mut self, protocol: Protocol) -> Self {
+        self.family = Some(Family::new(protocol, self.details.0.nodes.len()));
+        self
+    }
+
+    /// Sets the names of the nodes, if they are not `n1`, `n2` and so on.
+    #[must_use]
+    pub fn with_names(mut self, names: NodeNames) -> Self {
+        self.details.0.cx.names = Arc::new(names);
+        self
+    }
+
+    /// Leaves out the properties that need a common clock.
+    #[must_use]
+    pub fn without_clock(mut self) -> Self {
+        self.details.0.cx.has_clock = false;
+        self
+    }
+
+    pub(crate) fn observe(&mut self, at: Origin, event: &ProtocolEvent) -> Result<(), Violation> {
+        let result = self.check(at, event);
+        self.conclude(result)
+    }
+
+    fn check(&mut self, at: Origin, event: &ProtocolEvent) -> Checked {
+        let (
+            Details {
+                cx, nodes, count, ..
+            },
+            index,
+        ) = (&mut self.details.0, at.node.index());
+        if nodes.len().max(index + 1) > NODES_MAX && event.protocol().is_some() {
+            return Problem::error(&[at], format!("events can name at most {NODES_MAX} nodes"))
+                .fail();
+        }
+        if index >= nodes.len() {
+            nodes.resize(index + 1, Progress::default());
+            self.family
+                .iter_mut()
+                .for_each(|family| family.resize(index + 1));
+        }
+
+        let Some(protocol) = event.protocol() else {
+            nodes[index].reports_starts = true;
+            if let Some(family) = self
+                .family
+                .as_mut()
+                .filter(|_| self.active.contains(at.node))
+            {
+                family.restart(cx, at.node, *event == ProtocolEvent::Start { wiped: true });
+            }
+            return Ok(());
+        };
+        let family = self
+            .family
+            .get_or_insert_with(|| Family::new(protocol, nodes.len()));
+        self.active.insert(at.node);
+        cx.events.count(event.name());
+        *count += 1;
+
+        let (action, progress) = (action_of(event), &mut nodes[index]);
+        match action {
+            Some((position, Action::Store(term))) => progress.stored = (term, position),
+            Some((position, Action::Snapshot)) => {
+                progress.snapshot = progress.snapshot.max(Some(position))
+            }
+            Some((position, _)) => progress.committed = progress.committed.max(position),
+            None => {}
+        }
+        if self.has_error {
+            return Ok(());
+        }
+
+        if let Some((position, Action::Apply(_))) = action
+            && cx.cluster_size.is_none()
+            && !progress.reports_starts
+            && family.applied.is_repeated(at.node, position)
+        {
+            cx.unchecked.count(Unchecked::RepeatedEntries);
+            family.restart(cx, at.node, false);
+        }
+
+        if count.is_multiple_of(FORGET_EVERY) {
+            let running = self
+                .active
+                .iter()
+                .map(|node| nodes[node.index()])
+                .filter(|it| !it.has_ended);
+            let floor = running.map(|it| it.snapshot.unwrap_or(it.committed)).min();
+            family.forget_below(floor.unwrap_or_default());
+        }
+        family.observe(cx, at, event)
+    }
+
+    pub(crate) fn settle(&mut self, time: u64) -> Result<(), Violation> {
+        let Some(family) = self.family.as_mut().filter(|_| !self.has_error) else {
+            return Ok(());
+        };
+        let result = family.settle(&mut self.details.0.cx, time);
+        self.conclude(result)
+    }
+
+    fn conclude(&mut self, result: Checked) -> Result<(), Violation> {
+        let Err(problem) = result else {
+            return Ok(());
+        };
+        let Some(property) = problem.property else {
+            self.reject(problem.origins[0], problem.sentence);
+            self.has_error = !problem.is_recoverable;
+            return Ok(());
+        };
+
+        let details = &mut self.details.0;
+        let diagram = self
+            .family
+            .as_ref()
+            .and_then(|it| it.diagram(&details.cx, self.active, &problem));
+        details.breach = Some(Breach {
+            origins: problem.origins,
+            diagram,
+        });
+        Err(property.broken(problem.sentence))
+    }
+
+    /// Records an error in the instrumentation. Later events are not judged, because they could only seem wrong.
+    pub(super) fn reject(&mut self, origin: Origin, why: String) {
+        self.has_error = true;
+        self.details
+            .0
+            .error
+            .get_or_insert(EventError { origin, why });
+    }
+
+    pub(super) fn context(&mut self) -> &mut Context {
+        &mut self.details.0.cx
+    }
+
+    pub(super) fn add_source(&mut self, name: String) {
+        self.details.0.sources.push(name);
+    }
+
+    /// Records that a node has no more events, so that no memory is kept for it.
+    pub(super) fn end(&mut self, node: NodeId) {
+        if let Some(progress) = self.details.0.nodes.get_mut(node.index()) {
+            progress.has_ended = true;
+        }
+    }
+
+    #[cfg(test)]
+    pub(super) fn entries_in_memory(&self) -> usize {
+        self.family
+            .as_ref()
+            .map_or(0, |family| family.positions().len())
+    }
+
+    /// Returns the events that show the violation, if events have shown one.
+    pub fn breach(&self) -> Option<&Breach> {
+        self.details.0.breach.as_ref()
+    }
+
+    /// Returns the first error in the instrumentation.
+    pub fn error(&self) -> Option<&EventError> {
+        self.details.0.error.as_ref()
+    }
+
+    /// Returns the source and line of an event, such as `n2.log:17`, if it was read from a text.
+    pub fn locate(&self, origin: Origin) -> Option<String> {
+        let source = self.details.0.sources.get(usize::from(origin.source?))?;
+        Some(format!("{source}:{}", origin.line))
+    }
+
+    /// Returns the text of a line that the violation or the error names.
+    pub fn text_of(&self, origin: Origin) -> Option<&str> {
+        self.details
+            .0
+            .quotes
+            .get(&(origin.source?, origin.line))
+            .map(String::as_str)
+    }
+
+    pub(super) fn quote(&mut self, text_of: impl Fn(usize, u64) -> Option<String>) {
+        let Details {
+            breach,
+            error,
+            quotes,
+            ..
+        } = &mut self.details.0;
+        let origins = breach
+            .iter()
+            .flat_map(|it| &it.origins)
+            .chain(error.iter().map(|it| &it.origin));
+        quotes.extend(
+            origins.filter_map(|at| {
+                Some(((at.source?, at.line), text_of(at.source?.into(), at.line)?))
+            }),
+        );
+    }
+
+    /// Returns the nodes whose last report says that they lead.
+    pub fn leaders(&self) -> impl Iterator<Item = NodeId> {
+        self.active
+            .iter()
+            .filter(|node| self.family.as_ref().is_some_and(|it| it.is_leader(*node)))
+    }
+
+    /// Returns a digest of how the nodes stand to each other, without their names, terms and indexes. A search prefers
+    /// runs that reach a new one.
+    pub fn abstract_state(&self, acting: NodeId) -> Digest {
+        let (nodes, leaders) = (&self.details.0.nodes, NodeSet::from_iter(self.leaders()));
+        let own = nodes.get(acting.index()).copied().unwrap_or_default();
+        let relation = |node: NodeId| {
+            let other = nodes[node.index()];
+            (
+                leaders.contains(node),
+                other.stored.0.cmp(&own.stored.0),
+                other.stored.1.cmp(&own.stored.1),
+            )
+        };
+
+        let mut others = Vec::from_iter(
+            self.active
+                .iter()
+                .filter(|node| *node != acting)
+                .map(relation),
+        );
+        others.sort_unstable();
+        others.dedup();
+        Digest::default().then(&(
+            leaders.contains(acting),
+            own.stored.1 > own.committed,
+            others,
+        ))
+    }
+
+    /// Returns the id of each property that was checked, and how often.
+    pub fn exercised(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let rules = self.family.iter().flat_map(|family| rules(family.protocol));
+        let counts = rules.map(|rule| {
+            (
+                rule.property.id,
+                self.details.0.cx.checks.get(rule.property.name),
+            )
+        });
+        counts.filter(|(_, count)| *count > 0)
+    }
+
+    /// Returns what was checked, unless no event was reported or expected.
+    pub fn coverage(&self) -> Option<EventCoverage> {
+        let cx = &self.details.0.cx;
+        Some(EventCoverage {
+            protocol: self.family.as_ref()?.protocol,
+            has_clock: cx.has_clock,
+            nodes: self.active.len(),
+            events: cx.events.to_map(),
+            checks: cx.checks.to_map(),
+            unchecked: cx.unchecked.to_map(),
+        })
+    }
+}

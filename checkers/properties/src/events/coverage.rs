@@ -1,0 +1,112 @@
+//! What the events of one or more runs have checked, and what they could not.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tribunal_histories::protocol_events::Protocol;
+
+use super::rules::{Rule, rules};
+
+/// Something that the events did not allow to be checked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Unchecked {
+    /// A node that reports no snapshots skipped entries, so it may have installed one.
+    SkippedEntries,
+    /// A node that reports no starts applied an entry again, so it may have restarted.
+    RepeatedEntries,
+    /// An event was about an entry that had already been dropped from memory.
+    ForgottenEntries,
+    /// A line was cut off or missing when its node stopped.
+    LostLines,
+    /// An appended entry had no value.
+    MissingValues,
+    /// A node was elected, but no node had reported a term or the role of a follower.
+    UnreportedStepDowns,
+    /// Quorums were no longer counted, because the acceptors changed or one lost its disk.
+    ChangedAcceptors,
+}
+
+/// Counts of events and checks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventCoverage {
+    pub protocol: Protocol,
+    /// True if the nodes had a common clock.
+    pub has_clock: bool,
+    /// The number of nodes that reported events.
+    pub nodes: usize,
+    /// The number of events, by name.
+    pub events: BTreeMap<String, u64>,
+    /// The number of checks, by the name of the property.
+    pub checks: BTreeMap<String, u64>,
+    pub unchecked: BTreeMap<Unchecked, u64>,
+}
+
+impl EventCoverage {
+    /// Adds the counts of another run.
+    pub fn add(&mut self, run: &Self) {
+        fn add_counts<K: Clone + Ord>(sums: &mut BTreeMap<K, u64>, counts: &BTreeMap<K, u64>) {
+            for (key, count) in counts {
+                *sums.entry(key.clone()).or_default() += count;
+            }
+        }
+
+        self.has_clock |= run.has_clock;
+        self.nodes = self.nodes.max(run.nodes);
+        add_counts(&mut self.events, &run.events);
+        add_counts(&mut self.checks, &run.checks);
+        add_counts(&mut self.unchecked, &run.unchecked);
+    }
+
+    /// Returns every rule of the protocol with its number of checks.
+    pub fn rules(&self) -> impl Iterator<Item = (&'static Rule, u64)> {
+        let checks = |rule: &Rule| self.checks.get(rule.property.name).copied();
+        rules(self.protocol)
+            .iter()
+            .map(move |rule| (rule, checks(rule).unwrap_or(0)))
+    }
+
+    /// Returns the fewest further events that would enable a rule.
+    pub fn missing_events(&self, rule: &Rule) -> Vec<&'static str> {
+        let missing = rule.needs.iter().map(|events| {
+            let events = events.iter().copied();
+            events
+                .filter(|name| !self.events.contains_key(*name))
+                .collect()
+        });
+        missing.min_by_key(Vec::len).unwrap_or_default()
+    }
+}
+
+/// Counters for a few constant keys.
+#[derive(Clone, Debug)]
+pub(super) struct Counters<K>(Vec<(K, u64)>);
+
+impl<K> Default for Counters<K> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<K: Copy + PartialEq> Counters<K> {
+    pub(super) fn count(&mut self, key: K) {
+        match self.0.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, count)) => *count += 1,
+            None => self.0.push((key, 1)),
+        }
+    }
+
+    pub(super) fn get(&self, key: K) -> u64 {
+        self.0
+            .iter()
+            .find(|(known, _)| *known == key)
+            .map_or(0, |(_, count)| *count)
+    }
+
+    pub(super) fn to_map<T: From<K> + Ord>(&self) -> BTreeMap<T, u64> {
+        self.0
+            .iter()
+            .map(|(key, count)| ((*key).into(), *count))
+            .collect()
+    }
+}

@@ -1,0 +1,31 @@
+//! Checks the properties of Raft, Paxos and ZAB on [protocol events](tribunal_histories::protocol_events).
+//!
+//! ```text
+//! n1  append index 2 term 1 value a        n2  append index 2 term 1 value b
+//! ```
+//!
+//! These two events violate log matching, whichever is read first. Each check records facts that hold forever, and
+//! fails if two of them contradict each other. So it needs only the order of each node's own events, and a missing
+//! event can hide a violation but not cause one. The exceptions count quorums, and wait for a common clock.
+//!
+//! The properties in the other modules share their names and statements with these checks. They cannot judge events,
+//! because they need the complete state of a node after each step, in one global order, and remember the whole run.
+
+mod applied;
+mod checker;
+mod context;
+mod coverage;
+mod diagram;
+mod family;
+mod paxos;
+mod raft;
+mod reader;
+mod rules;
+mod zab;
+
+pub use checker::{Breach, EventChecker, EventError};
+pub use context::Origin;
+pub use coverage::{EventCoverage, Unchecked};
+pub use diagram::{Cell, LogDiagram, Row};
+pub use reader::EventReader;
+pub use rules::{Rule, properties, rules};

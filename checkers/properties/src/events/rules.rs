@@ -1,0 +1,132 @@
+//! The properties that events can show, and the events that each of them needs.
+
+use tribunal_histories::protocol_events::Protocol;
+
+use crate::{Memoryless, PropertyInfo, StepContext, paxos, raft, zab};
+
+pub(super) static TOTAL_ORDER: PropertyInfo = PropertyInfo {
+    id: "EV1",
+    name: "total-order",
+    statement: "all nodes apply the same entries in log order, each once",
+    source: "Raft §5.3; Lamport, Paxos Made Simple (2001) §3",
+    gated_by: &[],
+    // Only events exercise the properties in this file.
+    watch: || Box::new(Memoryless(|_: &StepContext<'_>| Ok(false))),
+};
+
+pub(super) static ELECTION_QUORUM: PropertyInfo = PropertyInfo {
+    id: "EV2",
+    name: "election-quorum",
+    statement: "a node leads a term only if a majority has voted for it in that term",
+    source: "Raft §5.2",
+    ..TOTAL_ORDER
+};
+
+pub(super) static COMMIT_QUORUM: PropertyInfo = PropertyInfo {
+    id: "EV3",
+    name: "commit-quorum",
+    statement: "a leader commits an entry only after a majority has appended it",
+    source: "Raft §5.3",
+    ..TOTAL_ORDER
+};
+
+/// What a property needs to be checked.
+#[derive(Debug)]
+pub struct Rule {
+    pub property: &'static PropertyInfo,
+    /// Sets of events, any one of which is enough.
+    pub needs: &'static [&'static [&'static str]],
+    /// True if the property is violated by the absence of another node's event, which only a common clock can show.
+    pub needs_clock: bool,
+}
+
+const fn rule(property: &'static PropertyInfo, needs: &'static [&'static [&'static str]]) -> Rule {
+    Rule {
+        property,
+        needs,
+        needs_clock: false,
+    }
+}
+
+const fn clocked(
+    property: &'static PropertyInfo,
+    needs: &'static [&'static [&'static str]],
+) -> Rule {
+    Rule {
+        needs_clock: true,
+        ..rule(property, needs)
+    }
+}
+
+static RAFT: &[Rule] = &[
+    rule(&raft::log_matching::INFO, &[&["append"]]),
+    rule(
+        &raft::state_machine_safety::INFO,
+        &[&["apply"], &["append", "commit"]],
+    ),
+    rule(&TOTAL_ORDER, &[&["apply"]]),
+    rule(&raft::election_safety::INFO, &[&["role"]]),
+    rule(&raft::leader_append_only::INFO, &[&["append", "role"]]),
+    rule(
+        &raft::leader_completeness::INFO,
+        &[&["append", "role", "commit"], &["append", "role", "apply"]],
+    ),
+    rule(&raft::vote_once::INFO, &[&["vote"]]),
+    rule(&raft::monotonic::INFO, &[&["term"]]),
+    clocked(&ELECTION_QUORUM, &[&["role", "vote", "configuration"]]),
+    clocked(
+        &COMMIT_QUORUM,
+        &[&["append", "role", "commit", "configuration"]],
+    ),
+    clocked(
+        &raft::current_term_commit::INFO,
+        &[&["append", "role", "commit", "configuration"]],
+    ),
+];
+
+static PAXOS: &[Rule] = &[
+    rule(
+        &paxos::agreement::INFO,
+        &[&["learn"], &["apply"], &["accept", "configuration"]],
+    ),
+    rule(&TOTAL_ORDER, &[&["apply"]]),
+    rule(&paxos::one_value_per_ballot::INFO, &[&["accept"]]),
+    rule(&paxos::promise_kept::INFO, &[&["accept", "promise"]]),
+    rule(&paxos::shows_safe::INFO, &[&["accept", "configuration"]]),
+    clocked(
+        &paxos::learn_only_chosen::INFO,
+        &[&["accept", "learn", "configuration"]],
+    ),
+];
+
+static ZAB: &[Rule] = &[
+    rule(&zab::total_order::INFO, &[&["deliver"]]),
+    rule(&zab::agreement::INFO, &[&["deliver"]]),
+    rule(&zab::local_primary_order::INFO, &[&["deliver"]]),
+    rule(&zab::global_primary_order::INFO, &[&["deliver"]]),
+    rule(&zab::integrity::INFO, &[&["deliver", "propose"]]),
+    rule(&zab::primary_uniqueness::INFO, &[&["epoch"], &["propose"]]),
+    rule(&zab::epoch_order::INFO, &[&["epoch"]]),
+    rule(
+        &zab::primary_integrity::INFO,
+        &[&["deliver", "propose", "snapshot"]],
+    ),
+];
+
+/// Returns the rules of a protocol, the best known first.
+pub fn rules(protocol: Protocol) -> &'static [Rule] {
+    match protocol {
+        Protocol::Raft => RAFT,
+        Protocol::Paxos => PAXOS,
+        Protocol::Zab => ZAB,
+        _ => &[],
+    }
+}
+
+/// Returns the properties of all protocols.
+pub fn properties() -> impl Iterator<Item = &'static PropertyInfo> {
+    [RAFT, PAXOS, ZAB]
+        .into_iter()
+        .flatten()
+        .map(|rule| rule.property)
+}
