@@ -7,6 +7,7 @@
 mod omission;
 
 use serde::{Deserialize, Serialize};
+use tribunal_checkers::properties::events::EventCoverage;
 use tribunal_histories::{SortedMap, SortedSet};
 
 pub use self::omission::Omission;
@@ -51,6 +52,9 @@ pub struct Evidence {
     pub omissions: SortedSet<Omission>,
     /// The results of the assertions inside the system.
     pub assertions: Assertions,
+    /// What protocol events have checked, if the nodes report any or were expected to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub events: Option<Box<EventCoverage>>,
 }
 
 impl Evidence {
@@ -86,6 +90,11 @@ impl Evidence {
     pub fn add(&mut self, run: &Self) {
         for (effect, count) in &run.effects {
             self.count(*effect, *count);
+        }
+        match (&mut self.events, &run.events) {
+            (Some(sum), Some(events)) => sum.add(events),
+            (sum @ None, events) => sum.clone_from(events),
+            (Some(_), None) => {}
         }
 
         // Each run may name other files or counts. The least example of each kind is the same in any order of runs.

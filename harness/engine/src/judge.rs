@@ -1,5 +1,7 @@
 //! Judges a run, by the cluster properties, by the checker of its history, and by liveness, and merges the verdicts.
 
+mod events;
+
 use tribunal_checkers::properties::{Monitor, Violation, property};
 use tribunal_checkers::transactions::level::Isolation;
 use tribunal_checkers::verdict::{Counterexample, Evidence, Judgement, Statistics};
@@ -10,6 +12,8 @@ use tribunal_protocols::any::AnyConfig;
 use crate::coverage::Coverage;
 use crate::workload::Entry;
 
+#[doc(hidden)]
+pub use self::events::{INSTRUMENTATION, log_diagram};
 pub use crate::coverage::Operations;
 
 /// The name of the violation if a cluster does not answer in time.
@@ -170,8 +174,12 @@ impl Judged {
                 monitor.observations(),
             ),
         });
+        let parts = match (verdict, monitor.and_then(Monitor::events)) {
+            (Some(verdict), Some(checker)) => events::complete(verdict, checker),
+            (verdict, _) => Vec::from_iter(verdict),
+        };
         Self {
-            parts: verdict.into_iter().collect(),
+            parts,
             violated: violation.map_or_else(String::new, |broken| broken.property.to_owned()),
         }
     }

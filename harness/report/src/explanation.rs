@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use tribunal_checkers::properties::events::LogDiagram;
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::anomaly::{Anomaly, decisive};
 use tribunal_engine::command;
@@ -53,6 +54,8 @@ pub struct Explanation<'a> {
     pub timeline: Option<(&'a Timeline, Vec<usize>)>,
     /// The difference between the values of the counterexample.
     pub difference: Option<Difference>,
+    /// The nodes' logs, if protocol events show the failure.
+    pub logs: Option<LogDiagram>,
     /// For each event of the history, its line in a file. Empty if there is no file.
     pub lines: &'a [u32],
     /// How the history was checked, if not with the defaults of its model.
@@ -111,6 +114,7 @@ impl<'a> Explanation<'a> {
             story,
             timeline: None,
             difference: Difference::of(history, verdict),
+            logs: tribunal_engine::judge::log_diagram(verdict),
             lines: &[],
             request: None,
         }

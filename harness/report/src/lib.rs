@@ -21,6 +21,7 @@ pub mod folder;
 pub mod json;
 #[cfg(feature = "cli")]
 pub mod junit;
+mod logs;
 #[cfg(feature = "cli")]
 pub mod markdown;
 #[cfg(feature = "html")]

@@ -2,6 +2,7 @@
 
 mod doubts;
 mod effects;
+pub mod events;
 mod omissions;
 mod statistics;
 
@@ -106,6 +107,14 @@ impl<'a> Report<'a> {
             .get(Fault::Partition(Grudge::default()).kind());
         evidence.extend(effects(&conclusion.totals.evidence, partitions.is_some()));
         evidence.extend(statistics::checks(conclusion));
+        evidence.extend(
+            conclusion
+                .totals
+                .evidence
+                .events
+                .iter()
+                .flat_map(|it| events::facts(it)),
+        );
         match failures.len() {
             0 => report.facts.extend(evidence),
             1 => report.statistics.extend(evidence),
@@ -201,11 +210,10 @@ fn held(conclusion: &Conclusion) -> String {
     if subjects.iter().all(|subject| subject.checks_liveness) {
         text += " and live";
     }
-    match conclusion
-        .totals
-        .exercised
-        .values()
-        .filter(|count| **count > 0)
+    let coverage = conclusion.totals.evidence.events.as_deref();
+    let exercised = conclusion.totals.exercised.iter();
+    match exercised
+        .filter(|(id, count)| **count > 0 && !events::has_checked(coverage, id))
         .count()
     {
         0 => {}
@@ -214,6 +222,9 @@ fn held(conclusion: &Conclusion) -> String {
     }
     if let Some(claim) = subjects.iter().find_map(|subject| subject.claim) {
         claim.clone_into(&mut text);
+    }
+    if let Some(held) = coverage.and_then(events::held) {
+        text += &format!(", {held}");
     }
 
     if !conclusion.refused.is_empty() {
@@ -281,8 +292,18 @@ fn checked_properties(conclusion: &Conclusion) -> Vec<Checked> {
         .subjects
         .first()
         .map_or(&[][..], |subject| subject.properties);
+    let of_events = conclusion
+        .totals
+        .evidence
+        .events
+        .iter()
+        .flat_map(|it| it.rules());
+    let of_events = of_events
+        .map(|(rule, _)| &rule.property)
+        .filter(|info| properties.iter().all(|it| it.id != info.id));
     let exercised = properties
         .iter()
+        .chain(of_events)
         .filter(|info| conclusion.totals.has_exercised(info.id));
     let checked = exercised.map(|info| Checked {
         id: info.id.to_owned(),

@@ -14,6 +14,7 @@ pub use stdout::{columns, print, print_report, print_styled};
 use crate::escape;
 use crate::explain::FailureSummary;
 use crate::explanation::Explanation;
+use crate::logs;
 use crate::paragraph::wrapped;
 use crate::report::{Fact, Report};
 
@@ -22,6 +23,9 @@ const FAILURES_MAX: usize = 3;
 
 /// The narrowest column in which text is wrapped.
 const COLUMNS_MIN: usize = 20;
+
+/// The width of the nodes' logs if that of the terminal is unknown.
+const LOGS_COLUMNS: usize = 120;
 
 const RED: &str = "\x1b[31m";
 const RESET: &str = "\x1b[0m";
@@ -141,6 +145,18 @@ impl Writer {
         self.paragraph(&failure.context_line());
         for note in notes.iter().chain(&failure.summary.because) {
             self.paragraph(note);
+        }
+        if let Some(logs) = &failure.logs {
+            self.gap();
+            let lines = logs::lines(
+                logs,
+                self.options
+                    .columns
+                    .unwrap_or(LOGS_COLUMNS)
+                    .saturating_sub(2),
+            );
+            self.lines
+                .extend(lines.iter().map(|line| format!("  {line}")));
         }
         self.moments(&failure.summary, failure.timeline.is_some());
         self.gap();

@@ -153,6 +153,13 @@ pub(super) fn omissions(described: &[Description], totals: &Totals) -> Vec<Doubt
     {
         omissions.insert(Omission::DiskUnused);
     }
+    if let Some(coverage) = evidence.events.as_ref().filter(|it| it.checks.is_empty())
+        && totals.answer() == Answer::Valid
+    {
+        omissions.insert(Omission::EventsUnused {
+            events: coverage.events.values().sum(),
+        });
+    }
     omissions.into_iter().map(Doubt::Omitted).collect()
 }
 

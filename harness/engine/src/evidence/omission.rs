@@ -66,6 +66,8 @@ pub enum Omission {
     CatalogUnread { group: String },
     /// A file with assertions was overwritten, perhaps before it was read.
     AssertionsOverwritten,
+    /// Protocol events were reported or expected, but exercised no property.
+    EventsUnused { events: u64 },
     /// The recorded run violated liveness, which its steps cannot show.
     LivenessNotReplayed,
 
@@ -97,7 +99,9 @@ impl Omission {
             Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
             Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),
             Self::LivenessNotReplayed => Some(Topic::Nodes),
-            Self::PropertiesNotExercised { .. } => Some(Topic::Operations),
+            Self::PropertiesNotExercised { .. } | Self::EventsUnused { .. } => {
+                Some(Topic::Operations)
+            }
             Self::FileOutsideDisk { .. }
             | Self::WrittenBack
             | Self::CoarseSyncs

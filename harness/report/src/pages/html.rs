@@ -9,7 +9,7 @@ use tribunal_histories::{History, Trace};
 use super::page::{because, page};
 use super::picture::{self, JudgedHistory};
 use super::scene::{self, capitalised};
-use super::{diagram, tested, timeline};
+use super::{diagram, logs, tested, timeline};
 use crate::explain::{Difference, FailureSummary};
 use crate::explanation::Explanation;
 use crate::report::{Fact, Report};
@@ -53,6 +53,9 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
 
 /// Renders the picture of a failure as a separate file, which any viewer can show.
 pub fn svg(failure: &Explanation<'_>) -> String {
+    if let Some(diagram) = &failure.logs {
+        return logs::file(diagram);
+    }
     picture(&failure.summary, &failure.context_line())
 }
 
@@ -70,6 +73,7 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
         article id=(failure.id) {
             h2 { (capitalised(headline)) }
             p.facts.of-one { (failure.context_line()) }
+            @if let Some(diagram) = &failure.logs { (logs::part(diagram, headline)) }
             (scene::part(&summary.scene, headline))
             @if let Some(node) = &summary.because { p.because { (capitalised(node)) } }
             @if let Some(values) = failure.difference.as_ref().filter(|it| it.is_hidden) { (difference(values)) }

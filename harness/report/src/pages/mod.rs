@@ -3,6 +3,7 @@
 pub mod diagram;
 pub mod html;
 pub mod load;
+pub(crate) mod logs;
 pub mod page;
 pub mod picture;
 pub mod run;

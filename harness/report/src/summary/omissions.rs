@@ -75,6 +75,8 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::AssertionsOverwritten => {
             "a program overwrote sdk.jsonl, so assertions may be lost: append to it, or use virtual time".to_owned()
         }
+        Omission::EventsUnused { events: 0 } => "no node reported a protocol event; check that the nodes flush their output, and that the patterns match".to_owned(),
+        Omission::EventsUnused { .. } => "the protocol events exercised no property; report more kinds of events, or run longer".to_owned(),
         Omission::LivenessNotReplayed => {
             "the recorded run violated liveness, which only its seed can show, because steps have no times".to_owned()
         }

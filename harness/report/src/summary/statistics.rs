@@ -7,7 +7,7 @@ use tribunal_engine::judge::Operations;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::totals::Totals;
 
-use super::untested;
+use super::{events, untested};
 use crate::explain::labelled;
 use crate::report::{Fact, Tested};
 
@@ -36,7 +36,12 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
         rows,
     };
     let mut tables = vec![
-        table("properties", "Property", "checks", properties(conclusion)),
+        table(
+            "properties",
+            "Property",
+            "checks",
+            properties(conclusion, |_| true),
+        ),
         table("operations", "Operations", "count", named(operations)),
         table("faults", "Fault", "injected", named(faults)),
         table(
@@ -57,12 +62,13 @@ pub(super) fn tested(conclusion: &Conclusion) -> Vec<Tested> {
 }
 
 /// Returns how often each property had something to check.
-fn properties(conclusion: &Conclusion) -> Vec<(String, u64)> {
+fn properties(conclusion: &Conclusion, is_wanted: impl Fn(&str) -> bool) -> Vec<(String, u64)> {
     let known = conclusion
         .subjects
         .first()
         .map_or(&[][..], |subject| subject.properties);
-    let exercised = &conclusion.totals.exercised;
+    let mut exercised = conclusion.totals.exercised.clone();
+    exercised.retain(|id, _| is_wanted(id));
     if known.is_empty() {
         // An audit learns its properties from the logs.
         let name = |id: &str| property(id).map_or(id.to_owned(), |info| labelled(info.name, id));
@@ -82,7 +88,9 @@ fn properties(conclusion: &Conclusion) -> Vec<(String, u64)> {
 pub(super) fn checks(conclusion: &Conclusion) -> Option<Fact> {
     const NAMED_MAX: usize = 2;
 
-    let mut counts = properties(conclusion);
+    // The properties of protocol events have their own line.
+    let coverage = conclusion.totals.evidence.events.as_deref();
+    let mut counts = properties(conclusion, |id| !events::has_checked(coverage, id));
     counts.sort_by_key(|(_, count)| *count);
     let (named, others) = counts.split_at(counts.len().min(NAMED_MAX));
     let mut parts: Vec<_> = named
