@@ -4,7 +4,7 @@ import json
 import sys
 from typing import Any
 
-_READS = ("read", "poll", "assign")
+_READS = ("read", "local-read", "poll", "assign")
 
 
 class DidNotHappen(Exception):

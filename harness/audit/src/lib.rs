@@ -26,6 +26,7 @@ mod compat;
 mod config;
 pub mod embedded;
 mod ending;
+mod events;
 pub mod live;
 pub mod maelstrom;
 mod output;
@@ -41,4 +42,5 @@ pub mod world;
 
 pub use ending::AVAILABILITY;
 pub use ending::Availability;
+pub use events::quote_line;
 pub use time::Time;

@@ -43,6 +43,9 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
     {
         json["left_out"] = skipped.into();
     }
+    if let Some(coverage) = &evidence.events {
+        json["protocol_events"] = json!(coverage);
+    }
     if !evidence.assertions.is_empty() {
         json["assertions"] = json!(evidence.assertions);
     }

@@ -14,6 +14,7 @@
 
 use std::time::Duration;
 
+use tribunal_checkers::properties::PropertyInfo;
 use tribunal_engine::verdict::Status;
 
 use crate::explanation::Explanation;
@@ -88,6 +89,16 @@ pub struct Checked {
     pub id: String,
     /// The name of its test case.
     pub name: String,
+}
+
+impl Checked {
+    /// Returns the test case of a cluster property.
+    pub fn of(info: &PropertyInfo) -> Self {
+        Self {
+            id: info.id.to_owned(),
+            name: format!("{} {}", info.id, info.name),
+        }
+    }
 }
 
 impl<'a> Report<'a> {

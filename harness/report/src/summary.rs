@@ -305,9 +305,5 @@ fn checked_properties(conclusion: &Conclusion) -> Vec<Checked> {
         .iter()
         .chain(of_events)
         .filter(|info| conclusion.totals.has_exercised(info.id));
-    let checked = exercised.map(|info| Checked {
-        id: info.id.to_owned(),
-        name: format!("{} {}", info.id, info.name),
-    });
-    checked.collect()
+    exercised.map(|info| Checked::of(info)).collect()
 }

@@ -9,7 +9,7 @@ use clap::{Args as _, Command};
 use tribunal_audit::maelstrom::codec::WorkloadCodec;
 use tribunal_audit::server::{built_in, operations};
 use tribunal_checkers::model::Shape;
-use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_checkers::properties::{PropertyInfo, events, properties_for};
 use tribunal_checkers::transactions::level::{LEVELS, LevelInfo};
 use tribunal_engine::nemesis::{FAMILIES, SELECTIONS};
 use tribunal_engine::workload::{self, System};
@@ -137,7 +137,8 @@ pub const SECTIONS: &[Section] = &[
     Section {
         name: "models",
         about: "What a history is checked against (tribunal check --model). Queues, stacks, lists and logs start empty, \
-                or with the list given by --initial: the top of a stack comes last, and the front of a deque first.",
+                or with the list given by --initial: the top of a stack comes last, and the front of a deque first. \
+                The models raft, paxos and zab check protocol events instead.",
         entries: models,
     },
     Section {
@@ -337,7 +338,7 @@ fn operation(shape: &Shape) -> String {
 fn properties() -> Vec<Entry> {
     let of = |protocol: &Protocol| properties_for(protocol.name).unwrap_or_default().iter();
     let name = |info: &PropertyInfo| (info.id, info.name);
-    let entry = |info: &&PropertyInfo| {
+    let entry = |info: &PropertyInfo| {
         let has = |protocol: &&Protocol| of(protocol).any(|other| name(other) == name(info));
         let sharing = protocols().filter(has).map(|protocol| protocol.name);
         Entry::new(info.name, info.statement)
@@ -349,7 +350,10 @@ fn properties() -> Vec<Entry> {
 
     // A property that several protocols share is listed only once.
     let mut listed = SortedSet::new();
-    let properties = protocols().flat_map(of);
+    let properties = protocols()
+        .flat_map(of)
+        .copied()
+        .chain(events::properties());
     properties
         .filter(|info| listed.insert(name(info)))
         .map(entry)

@@ -208,6 +208,9 @@ impl EventChecker {
 
     /// Records an error in the instrumentation. Later events are not judged, because they could only seem wrong.
     pub(super) fn reject(&mut self, origin: Origin, why: String) {
+        if self.details.0.breach.is_some() {
+            return;
+        }
         self.has_error = true;
         self.details
             .0
@@ -280,11 +283,12 @@ impl EventChecker {
         );
     }
 
-    /// Returns the nodes whose last report says that they lead.
-    pub fn leaders(&self) -> impl Iterator<Item = NodeId> {
-        self.active
-            .iter()
-            .filter(|node| self.family.as_ref().is_some_and(|it| it.is_leader(*node)))
+    /// Returns the nodes whose last report says that they lead, the one with the newest entry first.
+    pub fn leaders(&self) -> Vec<NodeId> {
+        let is_leader = |node: &NodeId| self.family.as_ref().is_some_and(|it| it.is_leader(*node));
+        let mut leaders = Vec::from_iter(self.active.iter().filter(is_leader));
+        leaders.sort_by_key(|node| std::cmp::Reverse(self.details.0.nodes[node.index()].stored));
+        leaders
     }
 
     /// Returns a digest of how the nodes stand to each other, without their names, terms and indexes. A search prefers

@@ -21,6 +21,8 @@ mod paxos;
 mod raft;
 mod reader;
 mod rules;
+#[cfg(test)]
+mod tests;
 mod zab;
 
 pub use checker::{Breach, EventChecker, EventError};

@@ -1,6 +1,7 @@
 //! Feeds lines of text to a monitor: finds their events, restores their order, and forgives lines that a crash cut off.
 
 use std::collections::BTreeMap;
+use std::io::{self, BufRead, Read};
 use std::sync::Arc;
 
 use tribunal_histories::protocol_events::{EventLine, LineError, ProtocolEvent, next_event};
@@ -17,6 +18,12 @@ const WAITING_MAX: usize = 10_000;
 
 /// The most gaps in `seq` that the death of a node explains: one for each thread.
 const GAPS_MAX: usize = 32;
+
+/// The longest line of a file.
+const LINE_BYTES_MAX: u64 = 64 << 20;
+
+/// How many lines are read between two reports of progress.
+const PROGRESS_EVERY: u64 = 1 << 14;
 
 /// Reads the output of the nodes of one run.
 #[derive(Clone, Debug)]
@@ -82,9 +89,50 @@ impl EventReader {
         self.monitor.violation().is_some() || self.monitor.events().is_some_and(|it| it.has_error)
     }
 
-    /// Returns how far a source has come in its log. Reading the slowest source first keeps few entries in memory.
-    pub fn position(&self, source: usize) -> Zxid {
-        self.sources[source].position
+    /// Reads a file for each source, until they end, the check fails, or `go_on` returns false for the number of lines.
+    ///
+    /// # Errors
+    /// With the source that cannot be read.
+    pub fn read_all(
+        &mut self,
+        files: &mut [impl BufRead],
+        go_on: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<(), (usize, io::Error)> {
+        let (mut open, mut line, mut lines) = (Vec::from_iter(0..files.len()), Vec::new(), 0_u64);
+
+        // The node that is furthest behind comes first, so that old entries can be dropped.
+        while let Some(&source) = open
+            .iter()
+            .min_by_key(|source| self.sources[**source].position)
+        {
+            line.clear();
+            let length = (&mut files[source])
+                .take(LINE_BYTES_MAX)
+                .read_until(b'\n', &mut line);
+            match length.map_err(|error| (source, error))? as u64 {
+                0 => {
+                    self.close(source);
+                    open.retain(|other| *other != source);
+                }
+                LINE_BYTES_MAX => {
+                    let (number, limit) = (self.sources[source].lines + 1, LINE_BYTES_MAX >> 20);
+                    return Err((
+                        source,
+                        io::Error::other(format!("line {number} is longer than {limit} MiB")),
+                    ));
+                }
+                _ => match str::from_utf8(&line) {
+                    Ok(text) => self.read_line(source, 0, text),
+                    Err(_) => self.read_line(source, 0, &String::from_utf8_lossy(&line)),
+                },
+            }
+
+            lines += 1;
+            if self.has_failed() || lines.is_multiple_of(PROGRESS_EVERY) && !go_on(lines) {
+                break;
+            }
+        }
+        Ok(())
     }
 
     pub fn has_events(&self, source: usize) -> bool {
@@ -257,8 +305,7 @@ impl EventReader {
         }
     }
 
-    /// Judges an event that needs no parsing.
-    pub fn observe(&mut self, at: Origin, event: &ProtocolEvent) {
+    fn observe(&mut self, at: Origin, event: &ProtocolEvent) {
         self.monitor.observe_event(at, event);
 
         // Replication without faults changes the state all the time, and shows nothing new.
@@ -288,7 +335,7 @@ impl EventReader {
     }
 
     /// Reports that a source has no more lines.
-    pub fn close(&mut self, source: usize) {
+    fn close(&mut self, source: usize) {
         self.resolve_torn(source, false);
         let own = self
             .orders

@@ -1,6 +1,6 @@
 //! The operations that the client of a server must understand.
 
-use tribunal_engine::workload::Entry;
+use tribunal_engine::workload::{Entry, System};
 
 /// The operations of each workload for servers, with their results, as a person would write them.
 const OPERATIONS: &str = r#"
@@ -13,6 +13,8 @@ kv               cas, key "x", value [3, 4] → ok, or fail if the value is not 
 kv               delete, key "x" → ok
 append           read, key "x" → a list of numbers, or null if the key is absent
 append           append, key "x", value 3 → ok
+broadcast        local-read → the list of numbers that this node has delivered, in order
+broadcast        append, value 3 → ok, once the message is committed
 set              read → a list of numbers
 set              add, value 3 → ok
 counter          read → a number
@@ -38,6 +40,11 @@ kafka            assign, value ["0"] → {"0": 8}: the committed offset, or null
 
 /// Returns the operations of a workload that a client must understand.
 pub fn operations(workload: &Entry) -> Vec<&'static str> {
+    // A subject file may have its own workload with the name of a built-in one.
+    if !Entry::all(System::Program).any(|built_in| built_in.about == workload.about) {
+        return Vec::new();
+    }
+
     let lines = OPERATIONS.lines().filter_map(|line| line.split_once(' '));
     let own = lines.filter(|(name, _)| *name == workload.name);
     own.map(|(_, operation)| operation.trim_start()).collect()

@@ -268,6 +268,10 @@ impl SystemUnderTest for Cluster {
         Some(NodeId::from_index(thread % self.nodes()))
     }
 
+    fn leaders(&self) -> Vec<NodeId> {
+        self.world.events.leaders()
+    }
+
     fn ledger(&mut self) -> &mut RunLog {
         self.world.run_log.now_ns = Some(self.now_ns());
         &mut self.world.run_log

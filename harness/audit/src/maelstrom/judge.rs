@@ -18,6 +18,7 @@ use super::setup::WorldSetup;
 use super::violation::PROTOCOL;
 use super::world::{EarlyEnd, MaelstromWorld};
 use crate::ending::{cut_short, ending, judge_availability};
+use crate::events::{self, JudgedEvents};
 
 /// A run whose programs have ended, and that was not judged yet.
 #[derive(Debug, Serialize, Deserialize)]
@@ -27,6 +28,7 @@ pub struct EndedRun {
     events: Vec<EventRecord>,
     /// The finding about a node that violated the protocol, if one did.
     violation: Option<Verdict>,
+    printed: JudgedEvents,
     /// Whether the run was completed, or why not.
     ending: Verdict,
     took_us: u64,
@@ -52,7 +54,12 @@ impl EndedRun {
             None => ending(&driven),
         };
 
+        world.events.end(took_us);
+        let printed = world.events.judged();
+        printed.add_evidence(&mut cluster.evidence);
+
         Self {
+            printed,
             events: world.run_log.events().to_vec(),
             violation: violation(world),
             ending,
@@ -67,7 +74,7 @@ impl EndedRun {
     /// Judges the run of a seed that has no recorded steps.
     pub(super) fn judge(self, plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         let (events, violation) = (self.events.clone(), self.violation.clone());
-        let (history, judged) = judge_events(&plan.world, events, violation, stop);
+        let (history, judged) = judge_events(&plan.world, events, violation, &self.printed, stop);
         self.outcomes(plan, seed, (history, judged), |_| None)
     }
 
@@ -80,7 +87,10 @@ impl EndedRun {
         (history, mut judged): (History, Judged),
         trace: impl FnOnce(&Judged) -> Option<Trace>,
     ) -> Observed {
-        if self.ending.answer() != Answer::Valid && self.violation.is_none() {
+        if self.ending.answer() != Answer::Valid
+            && self.violation.is_none()
+            && !self.printed.is_violated()
+        {
             // If a run was cut short, what is missing at its end is not lost.
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
             judged.violated = String::new();
@@ -101,7 +111,7 @@ impl EndedRun {
             verdict: Verdict::merge("run", judged.parts),
             tally: self.tally,
             faults: self.faults,
-            exercised: Default::default(),
+            exercised: events::exercised(&self.evidence).collect(),
             simulated_us: self.took_us,
         };
         Observed::new(outcomes, self.evidence)
@@ -126,6 +136,7 @@ fn judge_events(
     setup: &WorldSetup,
     events: Vec<EventRecord>,
     violation: Option<Verdict>,
+    printed: &JudgedEvents,
     stop: &dyn Fn() -> bool,
 ) -> (History, Judged) {
     let request = CheckRequest {
@@ -138,13 +149,20 @@ fn judge_events(
         judged.parts.insert(0, violation);
         judged.violated = PROTOCOL.to_owned();
     }
+    printed.add_verdicts(&mut judged);
     (history, judged)
 }
 
 /// Returns the history that clients saw in a world, and what is wrong with the history and the nodes.
 pub(super) fn judge(world: &MaelstromWorld, stop: &dyn Fn() -> bool) -> (History, Judged) {
     let events = world.run_log.events().to_vec();
-    let (history, mut judged) = judge_events(&world.setup, events, violation(world), stop);
+    let (history, mut judged) = judge_events(
+        &world.setup,
+        events,
+        violation(world),
+        &world.events.judged(),
+        stop,
+    );
     let is_complete = world.end.is_none() && !world.has_given_up;
     let timer = world.timer().filter(|_| world.setup.is_stepped());
     if let Some(timer) = timer.filter(|_| !world.is_violated())

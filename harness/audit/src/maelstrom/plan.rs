@@ -137,7 +137,7 @@ impl Plan {
             Faults::Selected(selection) => (selection.families(), selection.is_for_leaders()),
             Faults::Network => (Vec::new(), false),
         };
-        let remedy = "Maelstrom programs do not report a leader; choose other faults";
+        let remedy = "report `role` events on standard error, or choose other faults";
         Demands {
             families,
             clients_stay: true,

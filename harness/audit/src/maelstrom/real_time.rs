@@ -24,6 +24,9 @@ use crate::platform::quiescence::ProgramActivity;
 /// interpreter on a busy machine may need the time.
 const START_MAX: Duration = Duration::from_secs(60);
 
+/// How often standard error is read once a node has printed a protocol event.
+const EVENTS_EVERY_US: u64 = 20_000;
+
 /// How a node is watched.
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchedNode {
@@ -40,6 +43,16 @@ impl Cluster {
     /// Reads what nodes wrote, writes what did not fit into their pipes, and checks that they keep to the protocol.
     pub(super) fn poll_nodes(&mut self) {
         check_output(self.world.processes());
+
+        let (now_us, events) = (self.now_us(), &mut self.world.events);
+        let gap_us = if events.has_events() {
+            EVENTS_EVERY_US
+        } else {
+            10 * EVENTS_EVERY_US
+        };
+        if now_us >= events.polled_at() + gap_us {
+            events.poll(now_us);
+        }
 
         for node in self.world.members().all() {
             let Some(process) = self.world.process(node) else {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_checkers::transactions::level::RequiredLevels;
 
 use super::codec::WorkloadCodec;
-use super::members::Members;
+use super::members::{Members, Node};
 use super::topology::Topology;
 use crate::Time;
 
@@ -98,5 +98,9 @@ impl WorldSetup {
     /// Returns whether each step waits until its node is idle.
     pub(crate) fn is_stepped(&self) -> bool {
         self.time == Time::Stepped
+    }
+
+    pub(super) fn stderr_path(&self, node: Node) -> PathBuf {
+        self.folder.join(format!("{node}.stderr"))
     }
 }

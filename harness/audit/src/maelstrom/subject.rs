@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use tribunal_checkers::Answer;
+use tribunal_checkers::properties::property;
 use tribunal_engine::finding::{Replay, Shrinking};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Selection;
@@ -78,7 +79,7 @@ impl Subject for Plan {
         Artifacts {
             logs: Some(self.setup(run.seed).folder).filter(|logs| logs.exists()),
             recording: None,
-            check: (run.violated != PROTOCOL).then_some(check),
+            check: (run.violated != PROTOCOL && property(&run.violated).is_none()).then_some(check),
         }
     }
 }

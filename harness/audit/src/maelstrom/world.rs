@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 
+use tribunal_checkers::properties::events::EventChecker;
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::RunLog;
@@ -22,6 +23,7 @@ use super::service::Services;
 use super::setup::WorldSetup;
 use super::step::Step;
 use crate::Time;
+use crate::events::EventTail;
 use crate::platform::hosts::host_of_node;
 use clients::Client;
 use nodes::Program;
@@ -42,6 +44,7 @@ pub(super) enum EarlyEnd {
 pub(super) struct MaelstromWorld {
     pub(super) setup: WorldSetup,
     pub(super) run_log: RunLog,
+    pub(super) events: EventTail,
     programs: Vec<Program>,
     /// The messages in flight.
     pub(super) in_flight: BTreeMap<MessageKey, Message>,
@@ -76,8 +79,14 @@ impl MaelstromWorld {
         let mut run_log = RunLog::new(record);
         run_log.set_node_names(setup.config.members().names());
         let nodes = 0..setup.config.nodes;
+        let logs = setup
+            .config
+            .members()
+            .all()
+            .map(|node| (node.to_string(), setup.stderr_path(node)));
         Self {
             run_log,
+            events: EventTail::new(EventChecker::of_cluster(nodes.len()), Vec::new(), logs),
             programs: nodes.map(|_| Program::default()).collect(),
             in_flight: BTreeMap::new(),
             numbered: 0,
@@ -102,11 +111,13 @@ impl MaelstromWorld {
     }
 
     pub(super) fn is_violated(&self) -> bool {
-        matches!(self.end, Some(EarlyEnd::Violation { .. }))
+        matches!(self.end, Some(EarlyEnd::Violation { .. })) || self.events.is_violated()
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.end.is_some() || self.setup.is_trial && self.timer().is_some()
+        self.end.is_some()
+            || self.events.is_violated()
+            || self.setup.is_trial && self.timer().is_some()
     }
 
     pub(super) fn members(&self) -> Members {

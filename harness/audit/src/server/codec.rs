@@ -23,7 +23,7 @@ fn result(workload: &Entry, value: &Value) -> (&'static str, bool) {
     match workload.name {
         "register" | "kv" => ("a number, or null", is_number || is_null),
         "append" => ("a list of numbers, or null", is_list || is_null),
-        "set" => ("a list of numbers", is_list),
+        "set" | "broadcast" => ("a list of numbers", is_list),
         "counter" | "fenced-lock" => ("a number", is_number),
         "bank" => (
             "a map from account to balance",
@@ -79,6 +79,7 @@ pub(crate) fn warm_up_call(workload: &Entry) -> Call {
         [["send"], ..] => Call::new("assign", Value::Nil, Value::list(["0".into()])),
         // No client holds the lock yet.
         [["acquire"], ..] => Call::new("release", Value::Nil, Value::Nil),
+        [_, ["local-read"]] => Call::new("local-read", Value::Nil, Value::Nil),
         [["enqueue"], ..] => Call::new("dequeue", Value::Nil, Value::Nil),
         [["txn"], ..] => {
             let read = Value::list([Value::text("r"), Value::Int(0), Value::Nil]);
@@ -157,7 +158,7 @@ pub(crate) fn has_result(workload: &Entry, call: &Call) -> bool {
 pub(crate) const CRASH: &str = "crash";
 
 /// The operations that change nothing.
-pub(crate) const READS: [&str; 3] = ["read", "poll", "assign"];
+pub(crate) const READS: [&str; 4] = ["read", "local-read", "poll", "assign"];
 
 /// Returns whether a call changes nothing. If such a call is not answered, it counts as not having happened.
 pub(crate) fn is_read(call: &Call) -> bool {

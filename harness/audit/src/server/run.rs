@@ -21,6 +21,7 @@ use super::logs::lines::LogLengths;
 use super::plan::Plan;
 use crate::config::topology::Addresses;
 use crate::ending::ending;
+use crate::events::JudgedEvents;
 use crate::world::{as_scripted, keep_script};
 
 /// How long clients wait at the end before they repeat a read that did not succeed, in microseconds.
@@ -44,6 +45,7 @@ pub struct EndedRun {
     pub(super) traffic: RunStats,
     pub(super) faults: Coverage,
     pub(super) log_lengths: LogLengths,
+    pub(super) printed: JudgedEvents,
     pub(super) addresses: Addresses,
     /// True if a disk has failed, which a node may report in any way.
     pub(super) had_disk_errors: bool,
@@ -150,6 +152,7 @@ impl EndedRun {
             traffic: cluster.network.traffic().into(),
             faults: driven.faults,
             log_lengths: cluster.log_lengths,
+            printed: cluster.events.judged(),
             addresses: cluster.network.addresses,
             events: cluster.run_log.into_parts().0,
         }

@@ -1,5 +1,6 @@
 //! A server as a subject of the engine.
 
+use tribunal_checkers::properties::property;
 use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Demands;
@@ -24,7 +25,9 @@ impl Subject for Plan {
     fn describe(&self) -> Description {
         let known_leaders = match (&self.settings.tables.leader, self.nemesis.is_for_leaders()) {
             (Some(_), _) => Some("see leader.log for the output of the [leader] command"),
-            (None, true) => Some("add a [leader] command to the subject file"),
+            (None, true) => {
+                Some("add a [leader] command to the subject file, or report `role` events")
+            }
             (None, false) => None,
         };
         let demands = Demands {
@@ -53,7 +56,14 @@ impl Subject for Plan {
                 clients: self.options.concurrency,
                 nodes: self.nodes,
             }),
-            required_properties: self.settings.output.agree.iter().map(|it| it.0).collect(),
+            required_properties: self
+                .settings
+                .output
+                .agree
+                .iter()
+                .map(|it| it.0)
+                .chain(self.settings.events.required.iter().copied())
+                .collect(),
             ..Description::new(SUBJECT, demands)
         }
     }
@@ -89,6 +99,7 @@ impl Subject for Plan {
         let is_built_in = CheckerEntry::named(model).is_some()
             && !self.settings.tables.checker.contains_key(&run.violated)
             && !run.violated.starts_with(VIOLATED)
+            && property(&run.violated).is_none()
             && !self.settings.output.has(&run.violated);
         let check = HistoryCheck {
             model,

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_checkers::properties::property;
 use tribunal_engine::anomaly::{Anomaly, decisive, involved};
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::events::{Event, Kind, Timeline};
 use tribunal_engine::judge::Outcomes;
+use tribunal_histories::NodeId;
 use tribunal_report::sentences;
 
 /// A shorter line may be part of a verdict by chance.
@@ -26,7 +28,12 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
 
     if let Anomaly::Property { nodes, .. } | Anomaly::Stuck { nodes } = &anomaly {
         let is_blamed = |event: &Event| nodes.iter().any(|node| event.lane == Some(node.index()));
-        culprits = quoted_lines(events, &decisive(&run.verdict).sentences.join("\n"));
+        let sentences = &decisive(&run.verdict).sentences;
+        culprits = if property(&run.violated).is_some() {
+            quoted_events(events, nodes, sentences)
+        } else {
+            quoted_lines(events, &sentences.join("\n"))
+        };
         if let Some((line, exit)) =
             fatal_exit(events, &is_blamed).filter(|_| run.violated.starts_with("processes"))
         {
@@ -90,6 +97,28 @@ fn quoted_lines(events: &[Event], text: &str) -> Vec<usize> {
             lines.push(index);
         }
     }
+    lines
+}
+
+/// Returns the protocol events that a verdict quotes in its last sentences, one for each of `nodes` in reverse. Other
+/// nodes print the same lines, and a node may print a line twice.
+fn quoted_events(events: &[Event], nodes: &[NodeId], sentences: &[String]) -> Vec<usize> {
+    let mut lines: Vec<usize> = Vec::new();
+    let quotes = sentences.get(2..).unwrap_or_default();
+    for (quote, node) in quotes.iter().zip(nodes.iter().rev().cycle()) {
+        let from = lines
+            .last()
+            .filter(|_| nodes.len() == 1)
+            .map_or(0, |line| line + 1);
+        lines.extend((from..events.len()).find(|index| {
+            let event = &events[*index];
+            let is_own = event.kind == Kind::Log && event.lane == Some(node.index());
+            is_own
+                && event.text.len() >= QUOTE_MIN
+                && quote.contains(event.text.trim_end_matches('…'))
+        }));
+    }
+    lines.sort_unstable();
     lines
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Answer;
+use tribunal_checkers::properties::property;
 use tribunal_histories::SortedSet;
 
 use crate::coverage::{Gap, Operations, Topic};
@@ -249,8 +250,10 @@ pub(super) fn gaps(
             .iter()
             .filter(|name| !totals.has_exercised(name))
         {
-            let text =
-                format!("“{name}” never had anything to check: correct its pattern, or run longer");
+            let (name, remedy) = property(name).map_or((*name, "correct its pattern"), |info| {
+                (info.name, "report its events")
+            });
+            let text = format!("“{name}” never had anything to check: {remedy}, or run longer");
             doubts.push(Doubt::Gap(Gap::new(Topic::Operations, text)));
         }
     }

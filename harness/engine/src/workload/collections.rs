@@ -43,12 +43,13 @@ fn appends(options: &Options) -> Box<dyn Generator> {
 
 pub(super) const TOTAL_ORDER: Entry = Entry {
     name: "broadcast",
+    systems: &[System::Cluster, System::Program],
     model: "total-order",
     about: "Total order broadcast. Clients append messages to one sequence, and each client reads what its own node \
             has delivered, which may be old. After all faults have ended and the nodes had six seconds to catch up, \
             every client reads once more. Finds nodes that deliver messages in different orders, twice, with gaps, or \
             although the broadcast had failed, and acknowledged messages that some node never delivers. Use at least \
-            as many clients as nodes. After a crash, a node must not answer before it has delivered again what it had \
+            as many clients as nodes. After a crash, a simulated node must not answer before it has delivered again what it had \
             delivered before. (After Défago, Schiper and Urbán, ACM Computing Surveys 2004.)",
     probes: &[
         probe::succeeded("a broadcast was acknowledged", "append"),

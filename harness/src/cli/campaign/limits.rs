@@ -28,6 +28,10 @@ pub(super) fn field<T: DeserializeOwned + Default>(conclusion: &Json, name: &str
 
 impl Limits {
     pub(super) fn add(&mut self, cell: usize, conclusion: &Json) {
+        self.evidence.add(&Evidence {
+            events: field(conclusion, "protocol_events"),
+            ..Evidence::default()
+        });
         for (effect, count) in field::<SortedMap<Effect, u64>>(conclusion, "effects") {
             self.evidence.count(effect, count);
         }

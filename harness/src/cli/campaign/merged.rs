@@ -14,7 +14,7 @@ use tribunal_engine::sweep::Run;
 use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::{Digest, SortedMap, SortedSet};
 use tribunal_report::directory::{write_json, write_text};
-use tribunal_report::summary::{effects, reason};
+use tribunal_report::summary::{effects, events, reason};
 use tribunal_report::{Fact, Report, escape};
 use tribunal_simulator::explore::{doubt_of, gap, why_cut};
 
@@ -330,6 +330,9 @@ impl Merged {
     pub(super) fn conclusion(&self) -> Json {
         let mut json = tribunal_report::json::limits(&self.decision());
         json["effects"] = json!(self.limits.evidence.effects);
+        if let Some(coverage) = &self.limits.evidence.events {
+            json["protocol_events"] = json!(coverage);
+        }
         if let Some(untested) = json["untested"].as_array_mut() {
             untested.extend(self.limits.untested().into_iter().map(Json::from));
         }
@@ -405,6 +408,13 @@ impl Merged {
         report
             .facts
             .extend(effects(&self.limits.evidence, had_partitions));
+        report.facts.extend(
+            self.limits
+                .evidence
+                .events
+                .iter()
+                .flat_map(|it| events::facts(it)),
+        );
         report.facts.extend(self.repetition());
         if !self.missing.is_empty() {
             let missing = listed(&self.missing);

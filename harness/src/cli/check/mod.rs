@@ -4,6 +4,7 @@
 //! worst result decides the exit code.
 
 mod checked;
+mod events;
 mod follow;
 mod json;
 mod meanings;
@@ -74,6 +75,10 @@ pub(crate) fn repeat(
 }
 
 fn check_all(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
+    if let Ok(protocol) = args.model.parse() {
+        return events::run(protocol, args, resolved);
+    }
+
     check_flags(args)?;
     interrupt::listen()?;
     let file = args.evidence.as_ref().filter(|path| !is_stdout(path));

@@ -21,6 +21,7 @@ use crate::cli::values::{named, seconds};
 const HELP: Help = Help {
     examples: &[
         ("tribunal check history.jsonl -m cas-register", ""),
+        ("tribunal check n1.log n2.log n3.log -m raft", ""),
         (
             "tribunal check store/*/history.edn -m register --initial 0 -q",
             "",
@@ -58,7 +59,7 @@ const HELP: Help = Help {
     notes: "Each file is checked on its own, and the worst result decides the exit code. A valid verdict has a witness \
             that separate code has verified. An invalid one has a small set of operations that contradict the model. An \
             unknown one says what was not searched. Searches are bounded by counts, so a file gets the same verdict on \
-            every machine unless --budget stops it.",
+            every machine unless --budget stops it. Files of protocol events, one for each node, are checked together.",
 };
 
 /// Check recorded histories against a consistency model
@@ -69,7 +70,7 @@ pub(crate) struct Args {
     #[arg(required = true, value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
 
-    /// The model of the object (see `tribunal list models`)
+    /// The model of the object (see `tribunal list models`), or raft, paxos or zab for protocol events
     #[arg(short, long, value_parser = PossibleValuesParser::new(models()), hide_possible_values = true)]
     pub(super) model: String,
 
@@ -237,6 +238,7 @@ fn models() -> impl Iterator<Item = PossibleValue> {
     tribunal_checkers::registry()
         .iter()
         .map(|entry| PossibleValue::new(entry.name).aliases(entry.aliases))
+        .chain(["raft", "paxos", "multi-paxos", "zab"].map(PossibleValue::new))
 }
 
 /// The initial value of objects.

@@ -6,6 +6,7 @@
 //! {"file": "input.edn", "flags": ["--model=register", "--initial=0"]}
 //! ```
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -22,7 +23,7 @@ use crate::cli::{Failure, Resolved};
 const COPY_BYTES_MAX: u64 = 1 << 20;
 
 /// The flags that decide the verdict, besides `--negative-balances`.
-const DECIDING_FLAGS: [&str; 16] = [
+pub(super) const DECIDING_FLAGS: [&str; 16] = [
     "model",
     "initial",
     "level",
@@ -45,6 +46,9 @@ const DECIDING_FLAGS: [&str; 16] = [
 pub(super) struct StoredCheck {
     /// The history, relative to the folder of `check.json` or absolute.
     file: PathBuf,
+    /// For protocol events, the files of the other nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    others: Vec<PathBuf>,
     flags: Vec<String>,
 }
 
@@ -53,8 +57,23 @@ impl StoredCheck {
     pub(super) fn of(file: &Path, args: &Args) -> Option<Self> {
         (file.is_file() || file.is_dir()).then(|| Self {
             file: file.to_owned(),
+            others: Vec::new(),
             flags: args.deciding_flags.clone(),
         })
+    }
+
+    /// Describes the check of the protocol events in these files.
+    pub(super) fn of_nodes(files: &[PathBuf], args: &Args) -> Option<Self> {
+        let (first, others) = files.split_first()?;
+        let stored = Self {
+            others: others.to_vec(),
+            ..Self::of(first, args)?
+        };
+        others.iter().all(|file| file.is_file()).then_some(stored)
+    }
+
+    fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.file].into_iter().chain(&self.others)
     }
 
     /// Returns the flags that decide the verdict and do not have their defaults.
@@ -87,7 +106,7 @@ impl StoredCheck {
         format!(
             "{} check {} {}",
             program(),
-            quoted(&self.file.to_string_lossy()),
+            Vec::from_iter(self.files().map(|file| quoted(&file.to_string_lossy()))).join(" "),
             flags.join(" ")
         )
     }
@@ -102,18 +121,33 @@ impl StoredCheck {
         ]
         .iter()
         .any(|name| self.file.ends_with(name));
-        let is_small = self
-            .file
-            .metadata()
-            .is_ok_and(|file| file.is_file() && file.len() <= COPY_BYTES_MAX);
-        self.file = if is_small && is_self_contained {
-            let name = Path::new("input").with_extension(self.file.extension().unwrap_or_default());
-            let copy = folder.join(&name);
-            fs::copy(&self.file, &copy).map_err(Failure::cannot("write", &copy))?;
-            name
-        } else {
-            fs::canonicalize(&self.file).map_err(Failure::cannot("read", &self.file))?
+        let is_small = |file: &PathBuf| {
+            file.metadata()
+                .is_ok_and(|it| it.is_file() && it.len() <= COPY_BYTES_MAX)
         };
+        // Nodes are named after their files, so their copies keep the names.
+        let names: BTreeSet<_> = self.files().map(|file| file.file_name()).collect();
+        let is_copied =
+            is_self_contained && self.files().all(is_small) && names.len() == self.files().count();
+
+        let is_alone = self.others.is_empty();
+        for file in [&mut self.file].into_iter().chain(&mut self.others) {
+            if !is_copied {
+                *file = fs::canonicalize(&file).map_err(Failure::cannot("read", file))?;
+                continue;
+            }
+
+            let name = if is_alone {
+                Path::new("input").with_extension(file.extension().unwrap_or_default())
+            } else {
+                Path::new("input").join(file.file_name().unwrap_or_default())
+            };
+            let copy = folder.join(&name);
+            let copied = fs::create_dir_all(copy.parent().unwrap_or(folder))
+                .and_then(|()| fs::copy(&file, &copy));
+            copied.map_err(Failure::cannot("write", &copy))?;
+            *file = name;
+        }
         write_json(&folder.join(CHECK_FILE), &self)
     }
 
@@ -129,7 +163,9 @@ impl StoredCheck {
         let stored: Self = serde_json::from_value(read_json(&path)).map_err(|_| damaged())?;
 
         let flags = stored.flags.iter().map(PathBuf::from);
-        let words = flags.chain(["--".into(), folder.join(&stored.file)]);
+        let words = flags
+            .chain(["--".into()])
+            .chain(stored.files().map(|file| folder.join(file)));
         let matches = Args::augment_args(Command::new("check").no_binary_name(true))
             .try_get_matches_from(words);
         let mut args = matches

@@ -26,6 +26,7 @@ use super::error::{ConfigError, Source, Text, wrong};
 use super::group::Group;
 use super::network_kind::NetworkKind;
 use super::tables::Tables;
+use super::tables::events::{EventSettings, EventsTable};
 use super::tables::output::OutputProperties;
 use super::tables::test_template::NO_CLIENTS;
 use super::tables::workload::WorkloadTable;
@@ -70,6 +71,7 @@ pub struct Settings {
     /// How long faults last, and the calm between them.
     pub pace: Pace,
     pub(crate) output: OutputProperties,
+    pub(crate) events: EventSettings,
     /// The tables of the file, with everything that needs no other form.
     pub(crate) tables: Tables,
     source: Source,
@@ -180,6 +182,12 @@ impl Settings {
             workloads: tables.workloads()?,
             pace: tables.pace()?,
             output: tables.output.properties()?,
+            events: tables
+                .events
+                .as_ref()
+                .map(EventsTable::settings)
+                .transpose()?
+                .unwrap_or_default(),
             tables,
             source: Source::default(),
         };

@@ -76,11 +76,8 @@ impl TemplateVars<'_> {
                 .position(|it| *it == own)
                 .unwrap_or(0)
                 .to_string(),
-            ("data", [], Some(own)) if is_node => {
-                let mut folder = self.folder.join(own.to_string());
-                folder.extend(self.settings.group_of(own).container.as_ref().map(|_| DATA));
-                folder.display().to_string()
-            }
+            ("data", [], Some(own)) if is_node => self.data(own),
+            ("data", [node], _) if is_name(node) => self.data(self.named(name, node)?[0]),
             ("listen", port @ ([] | [_]), Some(own)) if is_node => {
                 self.port(name, port, own, listen)?.to_string()
             }
@@ -105,6 +102,18 @@ impl TemplateVars<'_> {
             }
             _ => return Err(self.unknown(name, first)),
         })
+    }
+
+    fn data(&self, node: NodeId) -> String {
+        let mut folder = self.folder.join(node.to_string());
+        folder.extend(
+            self.settings
+                .group_of(node)
+                .container
+                .as_ref()
+                .map(|_| DATA),
+        );
+        folder.display().to_string()
     }
 
     /// Returns the arguments of the built-in client. Fails if a placeholder has no meaning.
@@ -152,6 +161,9 @@ impl TemplateVars<'_> {
                 Some(ProcessOwner::Node(_)) => "remove or correct the part after the dot",
                 Some(ProcessOwner::Client(_)) => {
                     "clients have no {listen} or {data}; use {port} to reach a node"
+                }
+                None if first == "data" => {
+                    "this program does not belong to a node; name one, as in {data.n1}"
                 }
                 None => "this program does not belong to a node; name one, as in {port.n1}",
             };

@@ -1,6 +1,7 @@
 //! The tables of a subject file, as they are in TOML, and what each of them may contain.
 
 pub(crate) mod client;
+pub(crate) mod events;
 mod faults;
 mod hosts;
 pub(crate) mod output;
@@ -17,6 +18,7 @@ use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::NodeId;
 
 use self::client::{ClientTable, LeaderTable, Operations};
+use self::events::EventsTable;
 use self::faults::FaultsTable;
 use self::hosts::HostsTable;
 use self::output::OutputTable;
@@ -61,6 +63,7 @@ pub(crate) struct Tables {
     pub(crate) faults: FaultsTable,
     #[serde(default)]
     pub(crate) logs: BTreeMap<LogFormat, Text>,
+    pub(crate) events: Option<EventsTable>,
     pub(crate) leader: Option<Spanned<LeaderTable>>,
     #[serde(default)]
     pub(crate) output: OutputTable,
@@ -240,7 +243,8 @@ impl Tables {
             .chain(models)
             .chain(workloads);
 
-        let of_nodes = of_nodes.map(|command| (NODE, command));
+        let dump = self.events.iter().flat_map(|events| &events.dump);
+        let of_nodes = of_nodes.chain(dump).map(|command| (NODE, command));
         let unowned = unowned.map(|command| (None, command));
         let client = self.client.get_ref().command.as_ref();
         of_nodes
@@ -278,6 +282,13 @@ impl Tables {
             leader.get_ref().check(leader.span().start, client)?;
         }
 
+        if let Some(dump) = self.events.as_ref().and_then(|events| events.dump.as_ref()) {
+            ensure(
+                self.logs.is_empty(),
+                dump,
+                "`dump` and [logs] both read the nodes' files; remove one",
+            )?;
+        }
         for (_, command) in self.commands() {
             check_command(command)?;
         }
@@ -287,7 +298,8 @@ impl Tables {
         let models = self.model.values().map(|model| &model.timeout_ms);
         let faults = self.faults.own.iter().map(|(_, fault)| &fault.timeout_ms);
         let all = [&self.client.get_ref().timeout_ms].into_iter().chain(setup);
-        for timeout in all.chain(checkers).chain(models).chain(faults) {
+        let dump = self.events.as_ref().map(|events| &events.timeout_ms);
+        for timeout in all.chain(dump).chain(checkers).chain(models).chain(faults) {
             ensure(
                 *timeout.get_ref() > 0,
                 timeout,
@@ -313,7 +325,8 @@ impl Tables {
             let why = format!("`{name}` is a built-in workload; choose another name");
             // A synonym of a built-in workload is free: the file's own workload takes precedence.
             let is_free = Entry::all(System::Program).all(|entry| entry.name != name.get_ref());
-            ensure(is_free, name, why)?;
+            // Files defined their own `broadcast` before servers had one.
+            ensure(is_free || name.get_ref() == "broadcast", name, why)?;
         }
 
         if let Some(nodes) = &self.nodes {

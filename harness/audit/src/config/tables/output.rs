@@ -36,7 +36,7 @@ pub(crate) struct OutputProperties {
     pub(crate) ignore: Vec<Regex>,
 }
 
-fn pattern(text: &Text) -> Result<Regex, ConfigError> {
+pub(super) fn pattern(text: &Text) -> Result<Regex, ConfigError> {
     Regex::new(text.get_ref())
         .map_err(|error| wrong(text, format!("invalid regular expression: {error}")))
 }

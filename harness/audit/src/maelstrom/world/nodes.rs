@@ -2,7 +2,6 @@
 //! or violations.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
 
 use serde_json::json;
 use tribunal_protocols::draw::{Domain, Draw};
@@ -82,7 +81,7 @@ impl MaelstromWorld {
     pub(super) fn start(&mut self, node: Node) {
         let folder = self.setup.folder.join(node.to_string());
         let draw = Draw::keyed(self.setup.seed, Domain::Choice, node.index() as u64, 0).next_u64();
-        let stderr = self.stderr_path(node);
+        let stderr = self.setup.stderr_path(node);
         let (command, is_stepped) = (&self.setup.config.command, self.setup.is_stepped());
         // Every language can read a number of 31 bits.
         let host = (self.setup.time == Time::Virtual).then(|| host_of_node(node.id));
@@ -111,6 +110,7 @@ impl MaelstromWorld {
             let seen = || process.probe.timer.clone();
             program.timer = program.timer.take().or_else(seen);
         }
+        self.events.restart(node.id, self.events.polled_at(), false);
     }
 
     /// Sends a node a message of the harness itself, which is delivered next.
@@ -158,6 +158,7 @@ impl MaelstromWorld {
                 let settled = process.settle(patience, program.progress == Progress::Ready);
                 let lines = std::mem::take(&mut process.lines);
                 self.accept_all(node, &lines);
+                self.events.after_step(node.id);
                 if let Err(problem) = settled {
                     self.blame(node, problem);
                 }
@@ -171,7 +172,7 @@ impl MaelstromWorld {
 
     /// Records that a node cannot continue. The first such node ends the run.
     pub(in super::super) fn blame(&mut self, node: Node, problem: NodeProblem) {
-        let stderr = end_of_log(&self.stderr_path(node));
+        let stderr = end_of_log(&self.setup.stderr_path(node));
         let is_over = self.is_over();
         let program = &mut self.programs[node.index()];
         let (what, because) = match problem {
@@ -212,10 +213,6 @@ impl MaelstromWorld {
     /// Ends the run because of a failure for which the program may not be to blame.
     pub(in super::super) fn fail(&mut self, why: String) {
         self.end.get_or_insert(EarlyEnd::Failure(why));
-    }
-
-    fn stderr_path(&self, node: Node) -> PathBuf {
-        self.setup.folder.join(format!("{node}.stderr"))
     }
 
     pub(in super::super) fn accept_all(&mut self, node: Node, lines: &[Vec<u8>]) {

@@ -40,11 +40,13 @@ impl Kill for Cluster {
     }
 
     fn restart(&mut self, node: NodeId) {
+        let now = self.event_time();
         let node = &mut self.nodes[node.index()];
         if node.is_up() || node.has_completed {
             return;
         }
 
+        self.events.restart(node.id, now, false);
         node.retries.restarted(self.has_overlap);
         let renewed = self.channels.renew(Some(node.id), &mut node.start);
         let started = renewed.and_then(|()| node.start()).map_err(|why| {
@@ -94,6 +96,7 @@ impl Cut for Cluster {
 impl Damage for Cluster {
     fn lose(&mut self, node: NodeId, loss: DiskLoss) {
         if loss == DiskLoss::Disk {
+            self.events.restart(node, self.event_time(), true);
             self.damages.recovering.insert(node);
             self.evidence.count(Effect::DisksWiped, 1);
             self.spare_shared_volumes(node, "wipe");

@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_checkers::Verdict;
+use tribunal_checkers::properties::events::EventChecker;
 use tribunal_engine::coverage::Coverage;
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::seq;
@@ -54,6 +55,7 @@ use crate::config::error::Text;
 use crate::config::network_kind::NetworkKind;
 use crate::config::settings::variables::TemplateVars;
 use crate::config::topology::ProcessOwner;
+use crate::events::EventTail;
 use crate::platform::container;
 use crate::platform::disk::DiskOrder;
 use crate::platform::network::{Network, NetworkSetup};
@@ -78,7 +80,7 @@ pub(super) struct Cluster {
     /// The first node that exited during the workload. `crashed` has all such nodes.
     pub(super) first_crash: Option<Crash>,
     crashed: BTreeSet<NodeId>,
-    /// True if a node has crashed. Clients then do their final reads, and the run ends.
+    /// True if a node has crashed or violated a property. Clients then do their final reads, and the run ends.
     pub(super) is_over: Arc<AtomicBool>,
     pub(super) clients: Vec<ClientThread>,
     /// Carries the lines of clients, and `None` if there may be new faults.
@@ -102,6 +104,7 @@ pub(super) struct Cluster {
     pub(super) last_poll: Instant,
     ticks: u64,
     pub(super) log_lengths: LogLengths,
+    pub(super) events: EventTail,
     pub(super) channels: Channels,
     commands: Commands,
     sabotage: Sabotage,
@@ -163,6 +166,23 @@ fn start_network(
     }
 }
 
+/// Prepares to read the protocol events in the nodes' output.
+fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
+    let settings = &plan.settings;
+    let mut checker = EventChecker::of_cluster(plan.nodes);
+    if let Some(table) = &settings.tables.events {
+        checker = checker.with_protocol(table.protocol);
+    }
+    // The output of another machine may arrive after the messages that followed it.
+    if !settings.remote_hosts.is_empty() {
+        checker = checker.without_clock();
+    }
+
+    let logs =
+        NodeId::all(plan.nodes).map(|node| (node.to_string(), folder.join(format!("{node}.log"))));
+    EventTail::new(checker, settings.events.patterns.clone(), logs)
+}
+
 impl Cluster {
     /// Returns the cluster for a seed. Apart from the network, nothing runs yet.
     pub(super) fn new(plan: &Plan, seed: u64) -> Result<Self, String> {
@@ -191,6 +211,7 @@ impl Cluster {
             plan: plan.clone(),
             seed,
             channels: Channels::new(&folder, plan.time),
+            events: follow_events(plan, &folder),
             commands: Commands::new(plan.turns(seed)),
             sabotage: Sabotage::default(),
             violated: None,
@@ -365,6 +386,7 @@ impl Cluster {
 
     /// Begins the run.
     pub(super) fn begin(&mut self) {
+        self.events.poll(0);
         self.has_begun = true;
         for node in NodeId::all(self.nodes.len()) {
             // Few entry points and `first_` commands sync what they install.
@@ -392,12 +414,18 @@ impl Cluster {
     /// Ends the run. What the nodes do while they are stopped is not part of it.
     pub(super) fn end(&mut self, coverage: &mut Coverage) {
         self.poll_assertions();
+        self.events.end(self.event_time());
         self.collect_evidence(coverage);
         self.log_lengths.note(self.now_us());
         if self.triggers.is_some() {
             let asked = feedback::ask_supervisor(&self.folder);
             self.supervised(asked);
         }
+    }
+
+    /// Returns the time of events that are read now. The clock of a run only starts with its workload.
+    fn event_time(&self) -> u64 {
+        if self.has_begun { self.now_us() } else { 0 }
     }
 
     /// Returns the result of an order to the supervisor, or records the error, which aborts the run.

@@ -356,10 +356,16 @@ impl SystemUnderTest for Cluster {
     }
 
     fn leaders(&self) -> Vec<NodeId> {
+        let reported = || {
+            let leaders = self.events.leaders().into_iter();
+            leaders
+                .filter(|node| self.nodes[node.index()].is_up())
+                .collect()
+        };
         let mut leaders = self
             .leader
             .as_ref()
-            .map_or(Vec::new(), LeaderWatch::leaders);
+            .map_or_else(reported, LeaderWatch::leaders);
         leaders.retain(|node| node.index() < self.nodes() || !self.plan.schedule.is_empty());
         leaders
     }

@@ -146,6 +146,11 @@ impl Cluster {
         if self.ticks.is_multiple_of(TICKS_PER_SCAN) || self.has_commands_or_containers() {
             self.poll_assertions();
         }
+        if self.ticks.is_multiple_of(TICKS_PER_SCAN) || self.events.has_events() {
+            self.events.poll(self.event_time());
+            self.is_over
+                .fetch_or(self.events.is_violated(), Ordering::Relaxed);
+        }
         // In a world, one question costs less than one for each program.
         let may_have_ended = self.plan.time != Time::Virtual || has_ended_child();
         if let Some(leader) = &mut self.leader

@@ -4,10 +4,11 @@
 
 mod cleanup;
 mod output;
+mod redelivery;
+mod stored;
 mod success;
 
 use std::collections::BTreeMap;
-use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -22,10 +23,10 @@ use tribunal_report::exit::Failure;
 use tribunal_report::summary;
 
 use self::cleanup::tidy;
+use self::stored::JudgedFiles;
 use self::success::{succeeded, unanswered_final};
 use super::assertions::store;
 use super::failure::{PROCESSES, failed};
-use super::logs::JudgedLogs;
 use super::plan::Plan;
 use super::plugins::{checker, model};
 use super::run::EndedRun;
@@ -36,7 +37,7 @@ use crate::config::topology::ProcessOwner;
 use crate::ending::judge_availability;
 use crate::platform::process::owner::Processes;
 use crate::platform::process::program::{Inside, ProgramStart};
-use crate::{Time, embedded, timeline};
+use crate::{Time, embedded, events, timeline};
 
 /// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
 const JUDGED_AT_THE_END: [&str; 4] = ["kafka", "pn-counter", "set-full", "total-queue"];
@@ -61,6 +62,10 @@ pub(super) fn judge(
     if plan.has_clients() {
         drop_commands(plan, &mut run);
     }
+    if plan.workload.name == "broadcast" && plan.settings.own_workload(plan.workload).is_none() {
+        let before_final_reads = run.healed_after.unwrap_or(run.events.len());
+        redelivery::excuse(&mut run.events[..before_final_reads]);
+    }
     let history = history_of(std::mem::take(&mut run.events));
     let folder = plan.directory.join(seed.to_string());
     let judge = Judge {
@@ -72,11 +77,14 @@ pub(super) fn judge(
     };
     let lines = run.log_lengths.lines();
     let output = output::judge(&plan.settings.output, &lines, run.had_disk_errors);
-    let (verdict, violated, mut exercised) = judge.verdict(&history, output.violation, stop);
-    exercised.extend(output.exercised);
-    let evidence = judge.evidence(&history, output.excused);
+    let files = judge.files();
+    let (verdict, violated, mut exercised) =
+        judge.verdict(&history, &files, output.violation, stop);
+    let evidence = judge.evidence(&history, &files, output.excused);
+    exercised.extend(events::exercised(&evidence).chain(output.exercised));
     if let Some(mut feedback) = run.feedback.clone() {
         feedback.features.extend(output.features);
+        feedback.features.extend(run.printed.states.clone());
         feedback
             .goals
             .extend(output.goals.into_iter().chain(run.received.goals.clone()));
@@ -155,20 +163,28 @@ impl Judge<'_> {
     fn verdict(
         &self,
         history: &History,
+        files: &JudgedFiles,
         output: Option<(String, Verdict)>,
         stop: &dyn Fn() -> bool,
     ) -> (Verdict, String, Exercised) {
         let EndedRun {
             ending, crashed, ..
         } = self.run;
-        let (mut judged, exercised, mut remarks) = self.judged(history, stop);
+        let (mut judged, exercised, mut remarks) = self.judged(history, files, stop);
         let is_definite = !JUDGED_AT_THE_END.contains(&&*judged.violated);
         if ending.answer() != Answer::Valid && !is_definite {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
             judged.violated = String::new();
         }
 
-        // What clients saw comes first. A node that has ended may have lost acknowledged operations before that.
+        // Printed events show when a violation happened, and a dump only that it did.
+        let printed = &self.run.printed;
+        if !printed.is_violated() {
+            files.events.add_verdicts(&mut judged);
+        }
+        printed.add_verdicts(&mut judged);
+
+        // A violation comes before a crash. A node that has ended may have lost acknowledged operations before that.
         let is_wrong = !judged.violated.is_empty();
         if let Some(assertion) = self.run.violated.as_ref().filter(|_| !is_wrong) {
             judged.violated.clone_from(assertion);
@@ -219,7 +235,12 @@ impl Judge<'_> {
     }
 
     /// Completes the evidence of the run. `excused` is a line of its output that reports a defect.
-    fn evidence(&self, history: &History, excused: Option<String>) -> Evidence {
+    fn evidence(
+        &self,
+        history: &History,
+        files: &JudgedFiles,
+        excused: Option<String>,
+    ) -> Evidence {
         let (run, output) = (self.run, &self.plan.settings.output);
         let mut evidence = Evidence {
             assertions: run.received.assertions.clone(),
@@ -228,6 +249,8 @@ impl Judge<'_> {
         evidence
             .omissions
             .extend(excused.map(|line| Omission::DefectExcused { line }));
+        run.printed.add_evidence(&mut evidence);
+        files.events.add_evidence(&mut evidence);
         if run.log_lengths.has_shrunk() {
             let has_properties = !output.never.is_empty() || !output.agree.is_empty();
             evidence.omit(Omission::LogTruncated { has_properties });
@@ -249,6 +272,7 @@ impl Judge<'_> {
     fn check_assertions(&self) -> Option<Verdict> {
         let (received, settings) = (&self.run.received, &self.plan.settings);
         let is_checked = !received.assertions.is_empty()
+            || settings.tables.events.is_some()
             || !settings.output.never.is_empty()
             || !settings.output.agree.is_empty();
         let why = match &received.unreadable {
@@ -301,13 +325,10 @@ impl Judge<'_> {
     fn judged(
         &self,
         history: &History,
+        files: &JudgedFiles,
         stop: &dyn Fn() -> bool,
     ) -> (Judged, Exercised, Vec<String>) {
-        let (logs, unread) = match self.logs() {
-            Ok(logs) => (logs, None),
-            Err(error) => (None, Some(format!("cannot read the nodes' logs: {error}"))),
-        };
-        let monitor = logs.as_ref().map(|logs| &logs.monitor);
+        let monitor = files.tables.as_ref().map(|tables| &tables.monitor);
         let model = self.plan.workload.model;
         let request = CheckRequest {
             isolation: self.plan.isolation.clone(),
@@ -321,13 +342,15 @@ impl Judge<'_> {
         };
         self.run_plugins(history, &mut judged, stop);
 
-        let unread =
-            unread.map(|why| Verdict::unknown("logs", why, vec!["the nodes' logs".into()]));
+        let unread = files
+            .failure
+            .as_ref()
+            .map(|why| Verdict::unknown("logs", why, vec!["the nodes' logs".into()]));
         judged.parts.extend(unread);
-        let Some(logs) = logs else {
+        let Some(logs) = &files.tables else {
             return (judged, BTreeMap::new(), Vec::new());
         };
-        judged.parts.extend(logs.open);
+        judged.parts.extend(logs.open.clone());
         if judged.violated.is_empty() {
             // What clients saw comes first.
             judged.parts.rotate_left(1);
@@ -335,7 +358,7 @@ impl Judge<'_> {
 
         let exercised = logs.monitor.exercised();
         let exercised = exercised.map(|exercise| (exercise.property, exercise.count));
-        (judged, exercised.collect(), vec![logs.text])
+        (judged, exercised.collect(), vec![logs.text.clone()])
     }
 
     /// Adds the verdicts of the user's own model and checkers.
@@ -351,7 +374,7 @@ impl Judge<'_> {
 
         if let Some(table) = tables.model.get(name) {
             let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-            let start = self.program(&table.command, &format!("model-{name}"));
+            let start = self.program(None, &table.command, &format!("model-{name}"));
             let limits = self.plan.limits;
             add(
                 name,
@@ -361,7 +384,7 @@ impl Judge<'_> {
 
         for (name, table) in &tables.checker {
             let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-            let start = self.program(&table.command, &format!("checker-{name}"));
+            let start = self.program(None, &table.command, &format!("checker-{name}"));
             add(
                 name,
                 start.map(|start| checker::check(name, &start, timeout, history)),
@@ -370,8 +393,16 @@ impl Judge<'_> {
     }
 
     /// Prepares a program that runs in the folder of the run. `log` is the name of its log.
-    fn program(&self, command: &CommandLine, log: &str) -> Result<ProgramStart, String> {
-        let command = command.get_ref().iter().map(|text| self.filled(None, text));
+    fn program(
+        &self,
+        owner: Option<ProcessOwner>,
+        command: &CommandLine,
+        log: &str,
+    ) -> Result<ProgramStart, String> {
+        let command = command
+            .get_ref()
+            .iter()
+            .map(|text| self.filled(owner, text));
         Ok(ProgramStart {
             command: command.collect::<Result<_, _>>()?,
             environment: BTreeMap::new(),
@@ -383,22 +414,6 @@ impl Judge<'_> {
             remote: None,
             inside: Inside::default(),
         })
-    }
-
-    /// Judges the nodes' logs, if their format is known.
-    fn logs(&self) -> io::Result<Option<JudgedLogs>> {
-        let Some((format, folder)) = self.plan.settings.tables.logs.first_key_value() else {
-            return Ok(None);
-        };
-        let folder = |node| self.filled(Some(ProcessOwner::Node(node)), folder);
-        let folders = self
-            .plan
-            .settings
-            .served
-            .iter()
-            .map(|node| folder(*node).map(PathBuf::from));
-        let folders: Result<Vec<_>, _> = folders.collect();
-        format.judge(&folders.map_err(io::Error::other)?).map(Some)
     }
 
     /// Returns a text of the file with its placeholders filled in.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::Verdict;
+use tribunal_histories::protocol_events::has_event;
 use tribunal_histories::{Digest, NodeId};
 
 use crate::config::tables::output::OutputProperties;
@@ -53,7 +54,8 @@ pub(super) fn judge(properties: &OutputProperties, lines: &[Line], excuses: bool
             continue;
         }
 
-        if judged.features.len() < TEMPLATES_MAX {
+        // Protocol events have their own features, which do not depend on their values.
+        if judged.features.len() < TEMPLATES_MAX && !has_event(&line.text) {
             let start = &line.text[..line.text.floor_char_boundary(TEMPLATE_LENGTH)];
             note(&mut judged.features, &template(start), line);
         }

@@ -102,7 +102,7 @@ pub(super) fn unanswered_final(history: &History, since: usize) -> Option<String
             None => format!("{function} {object}"),
         };
 
-        let is_read = ["read", "poll", "drain", "txn"].contains(&function);
+        let is_read = ["read", "local-read", "poll", "drain", "txn"].contains(&function);
         *answered.entry(name).or_default() |=
             operation.outcome == Outcome::Ok || operation.outcome == Outcome::Fail && !is_read;
     }

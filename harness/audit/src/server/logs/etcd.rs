@@ -1,20 +1,16 @@
-//! Reads the logs of etcd's nodes and checks them against the properties of Raft.
+//! Turns the log of an etcd member into Raft events.
 //!
 //! Each member has a write-ahead log of frames: a length of eight bytes, a record of protocol buffers and some padding
-//! (etcd: `server/wal/encoder.go`, `walpb/record.proto`, `raftpb/raft.proto`). The same monitor that watches our own
-//! Raft sees its entries, votes and commits.
+//! (etcd: `server/wal/encoder.go`, `walpb/record.proto`, `raftpb/raft.proto`).
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, Read};
-use std::path::PathBuf;
+use std::path::Path;
 
-use tribunal_checkers::properties::raft::{
-    log_matching, monotonic, state_machine_safety, vote_once,
-};
-use tribunal_histories::{Cause, Digest, LogRecord, NodeId, View};
+use serde_json::json;
+use tribunal_histories::protocol_events::Payload;
 
-use super::{JudgedLogs, WrittenLog, files};
+use super::files;
 use crate::protobuf::field;
 
 // The types of records.
@@ -22,114 +18,65 @@ const ENTRY: u64 = 2;
 const STATE: u64 = 3;
 const SNAPSHOT: u64 = 5;
 
-/// Reads the logs of all members, and judges them.
-pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
-    let properties = [
-        &log_matching::INFO,
-        &state_machine_safety::INFO,
-        &vote_once::INFO,
-        &monotonic::INFO,
-    ];
-    let mut reader = EtcdLogReader {
-        judged: JudgedLogs::new(&properties, folders.len()),
-        state: None,
-        voters: BTreeMap::new(),
-        entries: BTreeMap::new(),
-    };
-    for (node, folder) in NodeId::all(folders.len()).zip(folders) {
-        reader.state = Some(View::default());
-        // Each log is shown as a node that starts empty and writes one entry after another. So the properties see what
-        // a simulated node would show.
-        reader.show(node, Cause::Boot);
-        for file in files(folder, |name| name.ends_with(".wal"))? {
-            let mut file = BufReader::new(File::open(file)?);
-            while let Some(record) = next_record(&mut file)? {
-                reader.take(node, &record);
-            }
-        }
-        reader.show(node, Cause::Step);
-    }
-
-    let shared = reader.entries.values().filter(|(.., is_shared)| *is_shared);
-    Ok(reader.judged.share(shared.count()))
-}
-
-struct EtcdLogReader {
-    judged: JudgedLogs,
-    /// The term, the vote and the commit index that the member last wrote. `None` after the member got a snapshot with
-    /// entries that no log read so far has, because what follows cannot be compared.
-    state: Option<View<'static>>,
-    /// For each number that a member has in its cluster, its node.
-    voters: BTreeMap<u64, NodeId>,
-    /// For each index and term of an entry: the first node that has it, a digest of it and all before it, and whether
-    /// another log has it too. If a log begins with a snapshot, another log may have the entries that the snapshot
-    /// covers.
-    entries: BTreeMap<(u64, u64), (NodeId, Digest, bool)>,
-}
-
-impl EtcdLogReader {
-    fn show(&mut self, node: NodeId, cause: Cause) {
-        if let Some(mut state) = self.state {
-            let last = self.judged.logs.0[node.index()].view().last_index();
-            state.commit_index = state.commit_index.min(last);
-            self.judged.show(node, cause, state, &[]);
+/// Returns the lines of events for the log in a folder.
+pub(crate) fn dump(folder: &Path) -> io::Result<String> {
+    let mut dump = Dump::default();
+    for file in files(folder, |name| name.ends_with(".wal"))? {
+        let mut file = BufReader::new(File::open(file)?);
+        while let Some(record) = next_record(&mut file)? {
+            dump.add(&record);
         }
     }
+    Ok(dump.lines)
+}
 
-    fn take(&mut self, node: NodeId, record: &[u8]) {
+#[derive(Default)]
+struct Dump {
+    lines: String,
+    term: u64,
+    vote: u64,
+    last_index: u64,
+}
+
+impl Dump {
+    fn emit(&mut self, mut event: serde_json::Value) {
+        event["tribunal"] = "raft/1".into();
+        self.lines += &format!("{event}\n");
+    }
+
+    fn add(&mut self, record: &[u8]) {
         let (_, data) = field(record, 3);
         let number = |wanted| field(data, wanted).0;
-        let log = &mut self.judged.logs.0[node.index()];
 
         match field(record, 1).0 {
-            ENTRY => {
-                let (term, index) = (number(2), number(3));
-                let Some(place) = index.checked_sub(log.start + 1) else {
-                    return;
-                };
-                // An entry that is written again replaces the old one and everything after it.
-                log.records.truncate(place as usize);
-                let before = log.view().last().prefix;
-                let prefix = before.then(&(term, number(1), field(data, 4).1));
-                log.records.push(LogRecord { term, prefix });
-                let entry = self.entries.entry((index, term));
-                let (first, _, is_shared) = entry.or_insert((node, prefix, false));
-                *is_shared |= *first != node;
+            ENTRY if number(3) > 0 => {
+                self.last_index = number(3);
+                let value = Payload::bytes(&[&[number(1) as u8], field(data, 4).1].concat());
+                self.emit(json!({"event": "append", "index": number(3), "term": number(2), "value": value}));
             }
             STATE => {
-                let (vote, voters) = (number(2), self.voters.len());
-                let candidate = || NodeId::from_index(voters);
-                let voted_for =
-                    (vote != 0).then(|| *self.voters.entry(vote).or_insert_with(candidate));
-                self.state = self.state.map(|_| View {
-                    term: number(1),
-                    voted_for,
-                    commit_index: number(3),
-                    ..View::default()
-                });
-                self.show(node, Cause::Step);
+                let (term, vote, commit) = (number(1), number(2), number(3));
+                if term != self.term {
+                    self.emit(json!({"event": "term", "term": term}));
+                }
+                if vote != 0 && (term, vote) != (self.term, self.vote) {
+                    self.emit(
+                        json!({"event": "vote", "term": term, "candidate": format!("{vote:x}")}),
+                    );
+                }
+                (self.term, self.vote) = (term, vote);
+
+                // A commit index may be written before the snapshot that covers it.
+                if commit <= self.last_index {
+                    self.emit(json!({"event": "commit", "index": commit}));
+                }
             }
-            // A snapshot from the leader replaces the log, unless the log has its last entry.
-            SNAPSHOT if number(1) > log.start && !has_entry(log, number(1), number(2)) => {
-                let (index, term) = (number(1), number(2));
-                let prefix = self
-                    .entries
-                    .get(&(index, term))
-                    .map(|(_, prefix, _)| *prefix);
-                self.state = self.state.filter(|_| prefix.is_some());
-                let prefix = prefix.unwrap_or_default();
-                log.start = index;
-                log.base = LogRecord { term, prefix };
-                log.records.clear();
+            SNAPSHOT => {
+                self.emit(json!({"event": "snapshot", "index": number(1), "term": number(2)}))
             }
             _ => {}
         }
     }
-}
-
-fn has_entry(log: &WrittenLog, index: u64, term: u64) -> bool {
-    let record = log.records.get((index - log.start - 1) as usize);
-    record.is_some_and(|record| record.term == term)
 }
 
 /// Reads the next record. Returns `None` at a torn frame, and at the zeros with which etcd preallocates 64 MB.
@@ -154,8 +101,7 @@ fn next_record(file: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::tables::LogFormat;
-    use crate::server::logs::format::tests::judged;
+    use crate::server::logs::testing::{folders, violated};
 
     fn number(number: u8, value: u8) -> [u8; 2] {
         [number << 3, value]
@@ -188,12 +134,10 @@ mod tests {
         let files = logs
             .iter()
             .map(|log| vec![("0.wal", [log.concat(), vec![0; 64]].concat())]);
-        let judged = judged(LogFormat::EtcdWal, &Vec::from_iter(files));
-        assert_eq!(!judged.text.contains(": 0 entries"), logs.len() > 1);
-        let mut exercised = judged.monitor.exercised();
-        assert!(exercised.any(|exercise| exercise.count > 0));
-        let violation = judged.monitor.violation();
-        violation.map(|violation| violation.property)
+        let (_place, folders) = folders(&Vec::from_iter(files));
+        violated(&Vec::from_iter(
+            folders.iter().map(|it| super::dump(it).unwrap()),
+        ))
     }
 
     #[test]

@@ -11,14 +11,13 @@ use std::io;
 use std::path::PathBuf;
 
 use tribunal_checkers::Verdict;
+use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::properties::membership::{accuracy, epoch_unique};
 use tribunal_engine::quantity::counted;
 use tribunal_histories::{
-    Cause, Claim, Facet, MemberStatus, MemberView, MembersView, MessageView, NodeId, Ownership,
-    Report, Retraction, View,
+    Cause, Claim, Facet, LogView, Logs, MemberStatus, MemberView, MembersView, MessageView, NodeId,
+    Observation, Ownership, Report, Retraction, View,
 };
-
-use super::JudgedLogs;
 
 /// The number of slots of every cluster.
 const SLOTS: usize = 16_384;
@@ -32,8 +31,34 @@ struct RedisView {
     slots: BTreeMap<usize, (u64, String)>,
 }
 
+/// The result of checking the tables of all nodes.
+pub(crate) struct JudgedTables {
+    pub(crate) monitor: Monitor,
+    /// What was found, unless a property is broken.
+    pub(crate) text: String,
+    /// The verdict if something could not be decided.
+    pub(crate) open: Option<Verdict>,
+}
+
+/// A cluster of this many nodes, which replicate no log.
+struct WithoutLogs(usize);
+
+impl Logs for WithoutLogs {
+    fn nodes(&self) -> usize {
+        self.0
+    }
+
+    fn log(&self, _: NodeId) -> LogView<'_> {
+        LogView::default()
+    }
+
+    fn durable_log(&self, _: NodeId) -> LogView<'_> {
+        LogView::default()
+    }
+}
+
 /// Reads the table and the log of each node, and judges them.
-pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
+pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedTables> {
     let (mut names, mut tables) = (BTreeMap::new(), Vec::new());
     for (node, folder) in NodeId::all(folders.len()).zip(folders) {
         let (own, table) = table(&fs::read_to_string(folder.join("nodes.conf"))?);
@@ -44,7 +69,8 @@ pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
     let owners: BTreeSet<&String> = owners.map(|(_, owner)| owner).collect();
     let properties = [&accuracy::INFO, &epoch_unique::INFO];
     let mut judge = RedisJudge {
-        judged: JudgedLogs::new(&properties, folders.len()),
+        monitor: Monitor::new(&properties),
+        logs: WithoutLogs(folders.len()),
         primaries: owners.len(),
         names,
         time: 0,
@@ -63,13 +89,13 @@ pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
         "at the end of the run, the nodes disagreed on membership or slot ownership",
         vec!["whether they would converge later".to_owned()],
     );
-    Ok(JudgedLogs {
+    Ok(JudgedTables {
         text: format!(
             "the nodes agree on slot ownership; a node was marked as failing {}, always by a majority",
             counted(judge.time, "time")
         ),
         open: (!agree).then_some(open),
-        ..judge.judged
+        monitor: judge.monitor,
     })
 }
 
@@ -100,7 +126,8 @@ fn table(text: &str) -> (String, RedisView) {
 }
 
 struct RedisJudge {
-    judged: JudgedLogs,
+    monitor: Monitor,
+    logs: WithoutLogs,
     names: BTreeMap<String, NodeId>,
     /// The number of nodes that have slots, and therefore votes.
     primaries: usize,
@@ -215,14 +242,19 @@ impl RedisJudge {
             facet,
             ..View::default()
         };
-        self.judged.show(node, Cause::Step, view, sent);
+        self.monitor.observe(&Observation {
+            node,
+            cause: Cause::Step,
+            view,
+            sent,
+            logs: &self.logs,
+        });
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::config::tables::LogFormat;
-    use crate::server::logs::format::tests::judged;
+    use crate::server::logs::testing::folders;
 
     /// Judges a cluster in which the node `c` is marked as failing after the reports in these log lines. The tables
     /// name `owner` as the owner of the last slots. Returns the broken property, and whether the nodes disagree.
@@ -243,7 +275,8 @@ mod tests {
             nodes[node].push((path, log.into()));
         }
 
-        let judged = judged(LogFormat::RedisCluster, &nodes);
+        let (_place, folders) = folders(&nodes);
+        let judged = super::judge(&folders).unwrap();
         let violation = judged.monitor.violation();
         let property = violation.map(|violation| violation.property);
         (property, judged.open.is_some())

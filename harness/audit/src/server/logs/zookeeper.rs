@@ -1,4 +1,4 @@
-//! Reads the transaction logs of ZooKeeper's servers and checks them against the properties of ZAB.
+//! Turns the transaction logs of ZooKeeper's servers into ZAB events.
 //!
 //! Each server has a file for the transactions since a snapshot. It begins with a header of 16 bytes. Each transaction
 //! has a checksum of eight bytes, a length of four, its content and the letter `B` (ZooKeeper: `FileTxnLog.java`). The
@@ -11,118 +11,63 @@ use std::fs;
 use std::io;
 use std::path::PathBuf;
 
-use tribunal_checkers::properties::zab::{agreement, global_primary_order, total_order};
-use tribunal_histories::{Cause, Digest, Facet, LogRecord, NodeId, PrimariesView, View, Zxid};
+use tribunal_histories::Zxid;
+use tribunal_histories::protocol_events::{Payload, Protocol, ProtocolEvent, ZabEvent};
 
-use super::{JudgedLogs, files};
+use super::files;
 
 const HEAD: usize = 16;
 /// The offset of the zxid in a transaction, after the session and the transaction's number in that session.
 const ZXID: usize = 12;
 
 /// A transaction: its name, and a digest of its content.
-type Transaction = (Zxid, Digest);
+type Transaction = (Zxid, Payload);
 
-/// Reads the logs of all servers, and judges the transactions that a majority of them has. It is not known whether the
-/// others were delivered. Such a transaction is at the end of a file, and remains there if the server gets a snapshot
-/// afterwards.
-pub(crate) fn judge(folders: &[PathBuf]) -> io::Result<JudgedLogs> {
-    let mut logs: Vec<(NodeId, Vec<Transaction>)> = Vec::new();
+/// Returns the lines of events of each server. A transaction counts as delivered if a majority has logged it. Any other
+/// is at the end of a file, and remains there if the server gets a snapshot afterwards.
+pub(crate) fn dump(folders: &[PathBuf]) -> io::Result<Vec<String>> {
+    let mut logs = Vec::new();
     let mut counts: BTreeMap<Zxid, usize> = BTreeMap::new();
-    for (node, folder) in NodeId::all(folders.len()).zip(folders) {
-        let mut log = Vec::new();
+    for folder in folders {
+        let (mut log, mut seen) = (Vec::new(), BTreeSet::new());
         for file in files(folder, |name| name.starts_with("log."))? {
-            log.extend(transactions(&fs::read(file)?));
+            log.extend(transactions(&fs::read(file)?).filter(|it| seen.insert(*it)));
         }
         for (zxid, _) in &log {
             *counts.entry(*zxid).or_default() += 1;
         }
-        logs.push((node, log));
+        logs.push(log);
     }
 
     counts.retain(|_, count| 2 * *count > folders.len());
-    let places: BTreeMap<Zxid, u64> = counts.keys().copied().zip(1..).collect();
-    let logs = logs
-        .iter()
-        .map(|(node, log)| (*node, since_snapshot(log, &places)));
-    let mut logs: Vec<_> = logs.collect();
-
-    // Logs that have everything come first. Then the transactions that others got in a snapshot are known.
-    logs.sort_by_key(|(_, log)| log.first().map(|(place, _)| *place));
-    let properties = [
-        &total_order::INFO,
-        &agreement::INFO,
-        &global_primary_order::INFO,
-    ];
-    let mut judged = JudgedLogs::new(&properties, folders.len());
-
-    // For each position, a digest of the transaction there and all before it.
-    let mut prefixes = BTreeMap::from([(0, Digest::default())]);
-    for (node, log) in &logs {
-        show(&mut judged, *node, log, &mut prefixes);
-    }
-    Ok(judged.share(counts.len()))
+    let delivered = counts.into_keys().collect();
+    Ok(logs.iter().map(|log| lines(log, &delivered)).collect())
 }
 
-/// Returns the transactions that were delivered after the last gap, each once and with its position. A server that
-/// lacks transactions gets a snapshot, even while it has a file open, or is sent again what it already had.
-fn since_snapshot(log: &[Transaction], places: &BTreeMap<Zxid, u64>) -> Vec<(u64, Transaction)> {
-    let mut whole: Vec<(u64, Transaction)> = Vec::new();
-    let mut seen = BTreeSet::new();
-    for transaction in log {
-        let Some(place) = places.get(&transaction.0) else {
-            continue;
-        };
-        if whole.last().is_some_and(|(last, _)| *place > last + 1) {
-            whole.clear();
+fn lines(log: &[Transaction], delivered: &BTreeSet<Zxid>) -> String {
+    let (mut events, mut last) = (Vec::new(), None);
+    for &(zxid, value) in log.iter().filter(|(zxid, _)| delivered.contains(zxid)) {
+        let previous = delivered
+            .range(..zxid)
+            .next_back()
+            .copied()
+            .unwrap_or_default();
+        if last.replace(zxid) < Some(previous) {
+            let Zxid { epoch, counter } = previous;
+            events.push(ZabEvent::Snapshot { epoch, counter });
         }
-        if seen.insert(*transaction) {
-            whole.push((*place, *transaction));
-        }
-    }
-    whole
-}
-
-/// Shows the properties what a server has delivered, unless no log has the transactions in its snapshot.
-fn show(
-    judged: &mut JudgedLogs,
-    node: NodeId,
-    transactions: &[(u64, Transaction)],
-    prefixes: &mut BTreeMap<u64, Digest>,
-) {
-    // 1. A server was brought up to date by a snapshot up to transaction 40, and logs from 41 on.
-    // 2. Another server has transactions 1 to 40 in its log, so their digest is known.
-    // 3. The first one is shown as a log that was compacted up to 40. If no other has them, it cannot be compared.
-    let start = transactions.first().map(|(first, _)| first - 1);
-    let base = start.and_then(|start| Some((start, *prefixes.get(&start)?)));
-    let Some((start, mut prefix)) = base else {
-        return;
-    };
-    let log = &mut judged.logs.0[node.index()];
-    log.start = start;
-    log.base.prefix = prefix;
-    for (place, (zxid, digest)) in transactions {
-        prefix = prefix.then(&(zxid, digest));
-        let term = zxid.epoch;
-        log.records.push(LogRecord { term, prefix });
-        prefixes.entry(*place).or_insert(prefix);
+        let Zxid { epoch, counter } = zxid;
+        events.push(ZabEvent::Deliver {
+            epoch,
+            counter,
+            value,
+        });
     }
 
-    let delivered = log.view().last_index();
-    let zxids: Vec<_> = transactions.iter().map(|(_, (zxid, _))| *zxid).collect();
-    let facet = Facet::Primaries(PrimariesView {
-        deliveries: delivered,
-        zxids: &zxids,
-        ..PrimariesView::default()
-    });
-    let view = View {
-        commit_index: delivered,
-        applied_index: delivered,
-        state: prefix,
-        facet,
-        ..View::default()
-    };
-    judged.show(node, Cause::Boot, view, &[]);
+    events
+        .into_iter()
+        .map(|event| ProtocolEvent::Zab(event).to_json(Protocol::Zab) + "\n")
+        .collect()
 }
 
 /// Returns the transactions of a file. The file may be longer than its content, and then ends with zeros.
@@ -135,15 +80,14 @@ fn transactions(file: &[u8]) -> impl Iterator<Item = Transaction> {
         rest = after.strip_prefix(b"B")?;
         let zxid = u64::from_be_bytes(*bytes.get(ZXID..)?.first_chunk()?);
         let (epoch, counter) = (zxid >> 32, zxid & 0xffff_ffff);
-        Some((Zxid { epoch, counter }, Digest::default().then(bytes)))
+        Some((Zxid { epoch, counter }, Payload::bytes(bytes)))
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::tables::LogFormat;
-    use crate::server::logs::format::tests::judged;
+    use crate::server::logs::testing::{folders, violated};
 
     /// Transactions, each with its epoch, counter and data.
     type Written = [(u64, u64, u8)];
@@ -169,10 +113,8 @@ mod tests {
             files.map(|(file, name)| (name, log(file))).collect()
         };
         let servers: Vec<_> = servers.iter().map(files).collect();
-        let judged = judged(LogFormat::Zookeeper, &servers);
-        assert!(!judged.text.contains(": 0 entries"));
-        let violation = judged.monitor.violation();
-        violation.map(|violation| violation.property)
+        let (_place, folders) = folders(&servers);
+        violated(&dump(&folders).unwrap())
     }
 
     #[test]

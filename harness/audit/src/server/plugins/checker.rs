@@ -85,12 +85,16 @@ pub(crate) fn check(
         })
 }
 
-/// Runs a checker on a history. Returns everything that it wrote.
+/// Runs a program with a history, or nothing, as its input. Returns everything that it wrote.
 ///
 /// # Errors
 ///
 /// If it has decided nothing. The error says what it did instead.
-fn ask(start: &ProgramStart, history: &Arc<str>, timeout: Duration) -> Result<String, String> {
+pub(crate) fn ask(
+    start: &ProgramStart,
+    history: &Arc<str>,
+    timeout: Duration,
+) -> Result<String, String> {
     let (sender, receiver) = channel();
     // The receiver is gone after a timeout.
     let mut program = start

@@ -1,0 +1,121 @@
+//! Checks the protocol events of real programs: in their output while they run, and in dumps afterwards.
+
+mod pattern;
+mod tail;
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::properties::events::{EventChecker, EventCoverage, EventReader};
+use tribunal_checkers::{Answer, Verdict};
+use tribunal_engine::evidence::Evidence;
+use tribunal_engine::judge::Judged;
+use tribunal_histories::NodeId;
+use tribunal_histories::format::decode::Utf8;
+use tribunal_histories::protocol_events::Protocol;
+
+pub(crate) use self::pattern::EventPattern;
+pub(crate) use self::tail::EventTail;
+use crate::output::shown;
+
+/// What the events of a run have shown.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct JudgedEvents {
+    /// The verdicts on a violation or an error. Empty if all is well.
+    parts: Vec<Verdict>,
+    violated: String,
+    coverage: Option<EventCoverage>,
+    /// Digests of the abstract states of the cluster, each with a time by which it was reached.
+    pub(crate) states: BTreeMap<u64, u64>,
+}
+
+impl JudgedEvents {
+    /// Ends the reading of these files.
+    fn new(reader: EventReader, files: &[&Path]) -> Self {
+        let states = reader.states().clone();
+        let monitor = reader.finish(|source, line| quote_line(files[source], line));
+        let Judged {
+            mut parts,
+            violated,
+        } = Judged::of_cluster(Some(&monitor));
+        parts.retain(|part| part.answer() != Answer::Valid);
+
+        Self {
+            parts,
+            violated,
+            coverage: monitor.events().and_then(EventChecker::coverage),
+            states,
+        }
+    }
+
+    /// Judges a dump of each of these nodes, in a cluster of `nodes`.
+    pub(crate) fn of_dumps(
+        protocol: Protocol,
+        nodes: usize,
+        dumps: &[(NodeId, PathBuf)],
+    ) -> io::Result<Self> {
+        let mut reader = EventReader::new(
+            EventChecker::of_cluster(nodes)
+                .with_protocol(protocol)
+                .without_clock(),
+        );
+        let mut inputs = Vec::new();
+        for (node, path) in dumps {
+            reader.add_source(file_name(path), node);
+            inputs.push(BufReader::new(File::open(path)?));
+        }
+
+        reader
+            .read_all(&mut inputs, &mut |_| true)
+            .map_err(|(_, error)| error)?;
+        Ok(Self::new(
+            reader,
+            &Vec::from_iter(dumps.iter().map(|(_, path)| &**path)),
+        ))
+    }
+
+    /// Adds the verdicts to those of a run. A violation comes first, because it explains whatever clients saw.
+    pub(crate) fn add_verdicts(&self, judged: &mut Judged) {
+        judged.parts.splice(0..0, self.parts.iter().cloned());
+        if self.is_violated() {
+            judged.violated.clone_from(&self.violated);
+        }
+    }
+
+    pub(crate) fn is_violated(&self) -> bool {
+        !self.violated.is_empty()
+    }
+
+    pub(crate) fn add_evidence(&self, evidence: &mut Evidence) {
+        evidence.add(&Evidence {
+            events: self.coverage.clone().map(Box::new),
+            ..Evidence::default()
+        });
+    }
+}
+
+/// Returns the code of each property that events have checked, and how often.
+pub(crate) fn exercised(evidence: &Evidence) -> impl Iterator<Item = (&'static str, u64)> {
+    let rules = evidence.events.iter().flat_map(|coverage| coverage.rules());
+    rules
+        .filter(|(_, count)| *count > 0)
+        .map(|(rule, count)| (rule.property.id, count))
+}
+
+/// Returns a line of a file for a report. A pipe cannot be read again.
+pub fn quote_line(path: &Path, line: u64) -> Option<String> {
+    let file = path.is_file().then(|| File::open(path))?.ok()?;
+    let mut lines = Utf8::new(BufReader::new(file)).ok()?.split(b'\n');
+    let bytes = lines
+        .nth(usize::try_from(line).ok()?.checked_sub(1)?)?
+        .ok()?;
+    Some(shown(&String::from_utf8_lossy(&bytes)))
+}
+
+/// Verdicts name no folder, because that of a shrunk run is moved afterwards.
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().display().to_string()
+}

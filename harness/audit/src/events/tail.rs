@@ -1,0 +1,178 @@
+//! Follows the log files of running nodes.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::path::PathBuf;
+
+use tribunal_checkers::Verdict;
+use tribunal_checkers::properties::events::{EventChecker, EventReader};
+use tribunal_engine::judge::INSTRUMENTATION;
+use tribunal_histories::NodeId;
+use tribunal_histories::protocol_events::has_event;
+
+use super::{EventPattern, JudgedEvents, file_name};
+
+/// Judges events as the nodes print them.
+#[derive(Debug)]
+pub(crate) struct EventTail {
+    reader: EventReader,
+    patterns: Vec<EventPattern>,
+    logs: Vec<Log>,
+    /// When all logs were last read.
+    polled_at: u64,
+    /// Why events may have been missed.
+    failure: Option<String>,
+}
+
+#[derive(Debug, Default)]
+struct Log {
+    path: PathBuf,
+    /// The number of bytes that were read.
+    offset: u64,
+    /// The beginning of an incomplete line.
+    partial: Vec<u8>,
+}
+
+impl EventTail {
+    /// Follows the log of each node, given with the node's name.
+    pub(crate) fn new(
+        checker: EventChecker,
+        patterns: Vec<EventPattern>,
+        logs: impl Iterator<Item = (String, PathBuf)>,
+    ) -> Self {
+        let logs = Vec::from_iter(logs);
+        let mut reader = EventReader::new(
+            checker.with_names(logs.iter().map(|(node, _)| node.clone()).collect()),
+        );
+        for (node, path) in &logs {
+            reader.add_source(file_name(path), node);
+        }
+
+        let logs = logs
+            .into_iter()
+            .map(|(_, path)| Log {
+                path,
+                ..Log::default()
+            })
+            .collect();
+        Self {
+            reader,
+            patterns,
+            logs,
+            polled_at: 0,
+            failure: None,
+        }
+    }
+
+    pub(crate) fn has_events(&self) -> bool {
+        (0..self.logs.len()).any(|source| self.reader.has_events(source))
+    }
+
+    pub(crate) fn is_violated(&self) -> bool {
+        self.reader.monitor().violation().is_some()
+    }
+
+    /// Returns the nodes that say that they lead, the newest leader first.
+    pub(crate) fn leaders(&self) -> Vec<NodeId> {
+        self.reader
+            .monitor()
+            .events()
+            .map(EventChecker::leaders)
+            .unwrap_or_default()
+    }
+
+    pub(crate) fn polled_at(&self) -> u64 {
+        self.polled_at
+    }
+
+    /// Reads what all nodes have printed. The logs are read one after another, so only what led to the events of the
+    /// previous poll is certain to be in.
+    pub(crate) fn poll(&mut self, now: u64) {
+        NodeId::all(self.logs.len()).for_each(|node| self.read(node, now));
+        if now > self.polled_at && self.failure.is_none() {
+            self.reader
+                .settle(std::mem::replace(&mut self.polled_at, now));
+        }
+    }
+
+    /// Reads what a node has printed in a step, while all others were idle.
+    pub(crate) fn after_step(&mut self, node: NodeId) {
+        self.read(node, self.polled_at);
+        if self.failure.is_none() {
+            self.reader.settle(u64::MAX);
+        }
+    }
+
+    /// Reads the rest of what a node has printed before it stopped. Its next events come from a new process.
+    pub(crate) fn restart(&mut self, node: NodeId, now: u64, wiped: bool) {
+        // No poll has covered these lines.
+        let now = now.max(self.polled_at + 1);
+        self.read(node, now);
+
+        let partial = std::mem::take(&mut self.logs[node.index()].partial);
+        self.reader
+            .read_line(node.index(), now, &String::from_utf8_lossy(&partial));
+        self.reader.restart(node, wiped);
+    }
+
+    fn read(&mut self, node: NodeId, now: u64) {
+        if self.failure.is_none()
+            && !self.reader.has_failed()
+            && let Err(error) = self.read_new_lines(node.index(), now)
+        {
+            let log = file_name(&self.logs[node.index()].path);
+            self.failure = Some(format!("cannot read the events in {log}: {error}"));
+        }
+    }
+
+    fn read_new_lines(&mut self, source: usize, now: u64) -> io::Result<()> {
+        let log = &mut self.logs[source];
+        let length = log.path.metadata().map_or(0, |file| file.len());
+        if length < log.offset {
+            if self.reader.has_events(source) {
+                return Err(io::Error::other(
+                    "the node has truncated it; append instead",
+                ));
+            }
+            (log.offset, log.partial) = (0, Vec::new());
+        }
+        if length == log.offset {
+            return Ok(());
+        }
+
+        let mut file = File::open(&log.path)?;
+        file.seek(SeekFrom::Start(log.offset))?;
+        let mut input = BufReader::new(file.take(length - log.offset));
+        log.offset = length;
+
+        while input.read_until(b'\n', &mut log.partial)? > 0 && log.partial.ends_with(b"\n") {
+            let mut line = String::from_utf8_lossy(&log.partial);
+            if !self.patterns.is_empty() && !has_event(&line) {
+                let events = self
+                    .patterns
+                    .iter()
+                    .filter_map(|pattern| pattern.event(line.trim_end()));
+                line = (String::from_iter(events) + "\n").into();
+            }
+            self.reader.read_line(source, now, &line);
+            log.partial.clear();
+        }
+        Ok(())
+    }
+
+    /// Reads the last lines of a run.
+    pub(crate) fn end(&mut self, now: u64) {
+        self.poll(now.max(self.polled_at + 1));
+        self.poll(self.polled_at + 1);
+    }
+
+    /// Returns what the events so far have shown.
+    pub(crate) fn judged(&self) -> JudgedEvents {
+        let files = Vec::from_iter(self.logs.iter().map(|log| &*log.path));
+        let mut judged = JudgedEvents::new(self.reader.clone(), &files);
+        let unread =
+            |why| Verdict::unknown(INSTRUMENTATION, why, vec!["the later events".to_owned()]);
+        judged.parts.extend(self.failure.as_ref().map(unread));
+        judged
+    }
+}

@@ -1,0 +1,117 @@
+//! Judges what the nodes have stored, by `[logs]` and by the `dump` of `[events]`.
+//!
+//! Both write a file of events for each node, such as `n1.events.jsonl`, which `tribunal check` can read too.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tribunal_histories::NodeId;
+use tribunal_histories::protocol_events::Protocol;
+
+use super::Judge;
+use crate::config::tables::LogFormat;
+use crate::config::topology::ProcessOwner;
+use crate::events::JudgedEvents;
+use crate::server::failure::with_log;
+use crate::server::logs::redis_cluster::{self, JudgedTables};
+use crate::server::logs::{etcd, zookeeper};
+use crate::server::plugins::checker::ask;
+
+/// What the nodes' files show.
+#[derive(Default)]
+pub(super) struct JudgedFiles {
+    pub(super) events: JudgedEvents,
+    pub(super) tables: Option<JudgedTables>,
+    /// Why they could not be read.
+    pub(super) failure: Option<String>,
+}
+
+impl Judge<'_> {
+    pub(super) fn files(&self) -> JudgedFiles {
+        let mut judged = JudgedFiles::default();
+        let result = self
+            .read_logs(&mut judged)
+            .and_then(|()| self.run_dumps(&mut judged));
+        judged.failure = result
+            .err()
+            .map(|why| format!("cannot read the nodes' logs: {why}"));
+        judged
+    }
+
+    fn read_logs(&self, judged: &mut JudgedFiles) -> Result<(), String> {
+        let settings = &self.plan.settings;
+        let Some((format, folder)) = settings.tables.logs.first_key_value() else {
+            return Ok(());
+        };
+        let folder = |node: &NodeId| {
+            self.filled(Some(ProcessOwner::Node(*node)), folder)
+                .map(PathBuf::from)
+        };
+        let folders = settings
+            .served
+            .iter()
+            .map(folder)
+            .collect::<Result<Vec<_>, _>>()?;
+
+        let (protocol, dumps) = match format {
+            LogFormat::EtcdWal => (
+                Protocol::Raft,
+                folders.iter().map(|folder| etcd::dump(folder)).collect(),
+            ),
+            LogFormat::Zookeeper => (Protocol::Zab, zookeeper::dump(&folders)),
+            LogFormat::RedisCluster => {
+                judged.tables =
+                    Some(redis_cluster::judge(&folders).map_err(|error| error.to_string())?);
+                return Ok(());
+            }
+        };
+        judged.events = self.judge_dumps(protocol, dumps.map_err(|error| error.to_string())?)?;
+        Ok(())
+    }
+
+    fn run_dumps(&self, judged: &mut JudgedFiles) -> Result<(), String> {
+        let settings = &self.plan.settings;
+        let Some((table, command)) = settings
+            .tables
+            .events
+            .as_ref()
+            .and_then(|it| Some((it, it.dump.as_ref()?)))
+        else {
+            return Ok(());
+        };
+        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+
+        let dumps = settings.served.iter().map(|node| {
+            let start = self.program(
+                Some(ProcessOwner::Node(*node)),
+                command,
+                &format!("{node}.dump"),
+            )?;
+            ask(&start, &"".into(), timeout).map_err(|why| {
+                with_log(vec![format!("the dump of {node} {why}")], &start.log).join("\n")
+            })
+        });
+        let dumps: Vec<String> = dumps.collect::<Result<_, _>>()?;
+        if !dumps
+            .iter()
+            .any(|dump| tribunal_histories::protocol_events::has_event(dump))
+        {
+            return Err("`dump` printed no event on its standard output".to_owned());
+        }
+
+        judged.events = self.judge_dumps(table.protocol, dumps)?;
+        Ok(())
+    }
+
+    fn judge_dumps(&self, protocol: Protocol, dumps: Vec<String>) -> Result<JudgedEvents, String> {
+        let mut files = Vec::new();
+        for (node, dump) in self.plan.settings.served.iter().zip(dumps) {
+            let path = self.folder.join(format!("{node}.events.jsonl"));
+            fs::write(&path, dump)
+                .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+            files.push((*node, path));
+        }
+        JudgedEvents::of_dumps(protocol, self.plan.nodes, &files).map_err(|error| error.to_string())
+    }
+}
