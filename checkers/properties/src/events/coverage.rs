@@ -21,7 +21,7 @@ pub enum Unchecked {
     LostLines,
     /// An appended entry had no value.
     MissingValues,
-    /// A node was elected, but no node had reported a term or the role of a follower.
+    /// An elected node appended an entry, but no node had reported a term or the role of a follower.
     UnreportedStepDowns,
     /// Quorums were no longer counted, because the acceptors changed or one lost its disk.
     ChangedAcceptors,
@@ -31,7 +31,7 @@ pub enum Unchecked {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventCoverage {
     pub protocol: Protocol,
-    /// True if the nodes had a common clock.
+    /// True if all events had a common clock.
     pub has_clock: bool,
     /// The number of nodes that reported events.
     pub nodes: usize,
@@ -51,7 +51,7 @@ impl EventCoverage {
             }
         }
 
-        self.has_clock |= run.has_clock;
+        self.has_clock &= run.has_clock;
         self.nodes = self.nodes.max(run.nodes);
         add_counts(&mut self.events, &run.events);
         add_counts(&mut self.checks, &run.checks);

@@ -30,4 +30,4 @@ pub use context::Origin;
 pub use coverage::{EventCoverage, Unchecked};
 pub use diagram::{Cell, LogDiagram, Row};
 pub use reader::EventReader;
-pub use rules::{Rule, properties, rules};
+pub use rules::{Rule, assumption, properties, rules};

@@ -123,6 +123,27 @@ pub fn rules(protocol: Protocol) -> &'static [Rule] {
     }
 }
 
+/// Returns the rule for printing events that a violation of this property relies on, if it is easy to get wrong.
+pub fn assumption(id: &str) -> Option<&'static str> {
+    let binding = [
+        &raft::vote_once::INFO,
+        &raft::monotonic::INFO,
+        &paxos::promise_kept::INFO,
+        &paxos::shows_safe::INFO,
+        &zab::epoch_order::INFO,
+    ];
+    let mut all = [RAFT, PAXOS, ZAB].into_iter().flatten();
+    if binding.iter().any(|info| info.id == id) {
+        Some(
+            "This assumes that nodes print these events in order, and only once they are ready to answer.",
+        )
+    } else if all.any(|rule| rule.property.id == id && rule.needs_clock) {
+        Some("This assumes that all nodes print and flush their events before they answer.")
+    } else {
+        None
+    }
+}
+
 /// Returns the properties of all protocols.
 pub fn properties() -> impl Iterator<Item = &'static PropertyInfo> {
     [RAFT, PAXOS, ZAB]

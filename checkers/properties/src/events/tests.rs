@@ -53,9 +53,16 @@ fn result(monitor: &Monitor) -> &'static str {
 }
 
 fn interleave(protocol: Protocol, nodes: &[&str], has_clock: bool, seed: u64) -> Monitor {
-    let checker = if has_clock { EventChecker::of_cluster(3) } else { EventChecker::default() };
+    let checker = if has_clock {
+        EventChecker::of_cluster(3)
+    } else {
+        EventChecker::default()
+    };
     let mut reader = reader(checker, nodes.len());
-    let mut left: Vec<VecDeque<_>> = nodes.iter().map(|node| node.split(", ").collect()).collect();
+    let mut left: Vec<VecDeque<_>> = nodes
+        .iter()
+        .map(|node| node.split(", ").collect())
+        .collect();
 
     let mut draw = Digest(seed);
     while left.iter().any(|events| !events.is_empty()) {
@@ -73,11 +80,21 @@ fn interleave(protocol: Protocol, nodes: &[&str], has_clock: bool, seed: u64) ->
 #[test]
 fn each_case_has_its_result_in_every_order() {
     for (protocol, text) in [
-        (Protocol::Raft, include_str!("../../sequences/events/raft.txt")),
-        (Protocol::Paxos, include_str!("../../sequences/events/paxos.txt")),
-        (Protocol::Zab, include_str!("../../sequences/events/zab.txt")),
+        (
+            Protocol::Raft,
+            include_str!("../../sequences/events/raft.txt"),
+        ),
+        (
+            Protocol::Paxos,
+            include_str!("../../sequences/events/paxos.txt"),
+        ),
+        (
+            Protocol::Zab,
+            include_str!("../../sequences/events/zab.txt"),
+        ),
     ] {
-        let mut untested = BTreeSet::from_iter(rules(protocol).iter().map(|rule| rule.property.name));
+        let mut untested =
+            BTreeSet::from_iter(rules(protocol).iter().map(|rule| rule.property.name));
         for case in text.split("\n\n").skip(1) {
             let lines = Vec::from_iter(case.lines());
             let (heading, _) = lines[0].split_once(':').unwrap();
@@ -87,7 +104,12 @@ fn each_case_has_its_result_in_every_order() {
             for seed in 0..64 {
                 let monitor = interleave(protocol, &lines[1..], expected != heading, seed);
                 let error = monitor.events().unwrap().error();
-                assert_eq!(result(&monitor), expected, "{case}\n{:?} {error:?}", monitor.violation());
+                assert_eq!(
+                    result(&monitor),
+                    expected,
+                    "{case}\n{:?} {error:?}",
+                    monitor.violation()
+                );
             }
         }
         assert_eq!(untested, BTreeSet::new());
@@ -113,7 +135,11 @@ fn only_a_stop_excuses_a_torn_line() {
             (format!("{torn}\n{apply}"), "error"),
             (format!("{apply}{torn}\n"), "error"),
         ] {
-            assert_eq!(result(&check_files(std::slice::from_ref(&text))), expected, "{text}");
+            assert_eq!(
+                result(&check_files(std::slice::from_ref(&text))),
+                expected,
+                "{text}"
+            );
         }
     }
 }
@@ -126,10 +152,15 @@ fn memory_follows_the_live_logs() {
             let snapshot = (has_snapshots && index % 100 == 0).then(|| format!("snapshot {index}"));
             [format!("learn {index} a")].into_iter().chain(snapshot)
         });
-        let all = ["snapshot 0".to_owned()].into_iter().chain(events.flatten());
+        let all = ["snapshot 0".to_owned()]
+            .into_iter()
+            .chain(events.flatten());
         all.map(|event| line(Protocol::Paxos, &event)).collect()
     };
-    let (stopped, late) = (line(Protocol::Paxos, "learn 1 a"), line(Protocol::Paxos, "learn 1 b"));
+    let (stopped, late) = (
+        line(Protocol::Paxos, "learn 1 a"),
+        line(Protocol::Paxos, "learn 1 b"),
+    );
 
     let compacted = check_files(&[log(true), log(true) + &late, stopped]);
     let checker = compacted.events().unwrap();
@@ -138,7 +169,10 @@ fn memory_follows_the_live_logs() {
     assert_eq!(coverage.checks["agreement"], last as u64 + 1);
     assert_eq!(coverage.unchecked[&Unchecked::ForgottenEntries], 1);
 
-    assert_eq!(result(&check_files(&[log(true), log(false) + &late])), "agreement");
+    assert_eq!(
+        result(&check_files(&[log(true), log(false) + &late])),
+        "agreement"
+    );
 }
 
 #[test]
@@ -152,6 +186,12 @@ fn abstract_states_ignore_names_and_terms() {
     };
 
     let one_leader = states([(0, "role 1 leader"), (1, "role 1 follower")]);
-    assert_eq!(one_leader, states([(2, "role 7 leader"), (0, "role 7 follower")]));
-    assert_ne!(one_leader, states([(0, "role 1 leader"), (1, "role 2 leader")]));
+    assert_eq!(
+        one_leader,
+        states([(2, "role 7 leader"), (0, "role 7 follower")])
+    );
+    assert_ne!(
+        one_leader,
+        states([(0, "role 1 leader"), (1, "role 2 leader")])
+    );
 }

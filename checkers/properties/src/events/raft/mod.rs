@@ -145,9 +145,6 @@ impl Raft {
             return Ok(());
         }
 
-        if !self.reports_step_downs {
-            cx.unchecked.count(Unchecked::UnreportedStepDowns);
-        }
         self.elections.elect(cx, at, term)?;
         self.elections
             .show_log(cx, &self.entries, term, &node.log)?;
@@ -190,6 +187,8 @@ impl Raft {
             )?;
         } else if self.leadership(at.node).is_some() {
             cx.checked(&leader_append_only::INFO);
+        } else if node.leads.is_some() {
+            cx.unchecked.count(Unchecked::UnreportedStepDowns);
         }
 
         let node = &mut self.nodes[at.node.index()];
@@ -207,7 +206,6 @@ impl Raft {
 
     fn truncate(&mut self, cx: &mut Context, at: Origin, index: u64) -> Checked {
         let node = &self.nodes[at.node.index()];
-        let index = index.max(node.snapshot_index.saturating_add(1));
         if node.log.last_index().is_some_and(|last| index > last) {
             return Ok(());
         }
