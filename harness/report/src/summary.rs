@@ -223,13 +223,13 @@ fn held(conclusion: &Conclusion) -> String {
     if let Some(claim) = subjects.iter().find_map(|subject| subject.claim) {
         claim.clone_into(&mut text);
     }
-    if let Some(held) = coverage.and_then(events::held) {
-        text += &format!(", {held}");
-    }
 
     if !conclusion.refused.is_empty() {
         let refused: Vec<_> = conclusion.refused.iter().copied().collect();
         text += &format!(" without {}", refused.join(", "));
+    }
+    if let Some(held) = coverage.and_then(events::held) {
+        text += &format!(", {held}");
     }
     let accepted = conclusion.decision.accepted();
     if !accepted.is_empty() {

@@ -35,6 +35,7 @@ mod pages;
 #[cfg(target_os = "linux")]
 mod passes;
 mod picture;
+mod protocol_events;
 mod replay;
 mod report;
 mod run_folders;

@@ -15,7 +15,7 @@ use tribunal_engine::evidence::Evidence;
 use tribunal_engine::judge::Judged;
 use tribunal_histories::NodeId;
 use tribunal_histories::format::decode::Utf8;
-use tribunal_histories::protocol_events::Protocol;
+use tribunal_histories::protocol_events::{Protocol, has_event};
 
 pub(crate) use self::pattern::EventPattern;
 pub(crate) use self::tail::EventTail;
@@ -103,6 +103,22 @@ pub(crate) fn exercised(evidence: &Evidence) -> impl Iterator<Item = (&'static s
     rules
         .filter(|(_, count)| *count > 0)
         .map(|(rule, count)| (rule.property.id, count))
+}
+
+/// Returns a line that consists of an event in a form for people: `commit index=7`.
+pub(crate) fn abbreviate(line: &str) -> Option<String> {
+    let mut fields: BTreeMap<String, serde_json::Value> =
+        has_event(line).then(|| serde_json::from_str(line))?.ok()?;
+    fields.remove("tribunal")?;
+
+    let mut text = fields.remove("event")?.as_str()?.to_owned();
+    for (name, value) in fields {
+        text += &format!(
+            " {name}={}",
+            value.as_str().map_or_else(|| value.to_string(), shown)
+        );
+    }
+    Some(text)
 }
 
 /// Returns a line of a file for a report. A pipe cannot be read again.

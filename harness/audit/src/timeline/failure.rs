@@ -43,6 +43,8 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
         let last = events[..end]
             .iter()
             .rposition(|it| nodes.is_empty() || is_blamed(it));
+        // A dump does not show when a property was violated.
+        let last = last.filter(|_| property(&run.violated).is_none());
         failure = failure.or(culprits.last().copied()).or(last);
     } else {
         let operations = BTreeSet::from_iter(involved(&run.history, &run.verdict));
@@ -100,7 +102,7 @@ fn quoted_lines(events: &[Event], text: &str) -> Vec<usize> {
     lines
 }
 
-/// Returns the protocol events that a verdict quotes in its last sentences, one for each of `nodes` in reverse. Other
+/// Returns the protocol events that a verdict quotes after its first two sentences, one for each of `nodes` in reverse. Other
 /// nodes print the same lines, and a node may print a line twice.
 fn quoted_events(events: &[Event], nodes: &[NodeId], sentences: &[String]) -> Vec<usize> {
     let mut lines: Vec<usize> = Vec::new();

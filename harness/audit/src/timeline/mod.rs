@@ -47,6 +47,15 @@ pub(crate) fn write(
     let mut timeline = events::timeline(names.collect(), affinity, run, journal);
     timeline.is_exact = is_exact;
     failure::mark(&mut timeline, run);
+    for event in timeline
+        .events
+        .iter_mut()
+        .filter(|event| event.kind == Kind::Log)
+    {
+        if let Some(short) = crate::events::abbreviate(&event.text) {
+            event.text = short;
+        }
+    }
     timeline.mark_causes();
 
     fs::create_dir_all(folder)?;

@@ -1,7 +1,7 @@
 //! The verdicts on protocol events.
 
 use tribunal_checkers::Verdict;
-use tribunal_checkers::properties::events::{EventChecker, LogDiagram, Origin};
+use tribunal_checkers::properties::events::{EventChecker, LogDiagram, Origin, assumption};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_histories::Value;
 
@@ -29,6 +29,11 @@ pub(super) fn complete(mut verdict: Verdict, checker: &EventChecker) -> Vec<Verd
         verdict
             .sentences
             .extend(breach.origins.iter().filter_map(quoted));
+        if breach.origins.iter().any(|origin| origin.source.is_some()) {
+            verdict
+                .sentences
+                .extend(assumption(&verdict.checker).map(str::to_owned));
+        }
         parts.extend(breach.diagram.as_ref().and_then(as_part));
     }
 

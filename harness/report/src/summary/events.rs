@@ -90,8 +90,8 @@ fn describe(what: Unchecked, count: u64) -> String {
         Unchecked::LostLines => ("event", "cut off or missing when a node stopped"),
         Unchecked::MissingValues => ("append", "compared only by term: add `value`"),
         Unchecked::UnreportedStepDowns => (
-            "leadership",
-            "with an unknown end: report `term`, or `role` for followers too",
+            "append",
+            "by a leader that may have stepped down: report `term`, or `role` for followers too",
         ),
         Unchecked::ChangedAcceptors => (
             "run",

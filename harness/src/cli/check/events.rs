@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use tribunal_audit::quote_line;
-use tribunal_checkers::properties::{Monitor, property};
 use tribunal_checkers::properties::events::{EventChecker, EventCoverage, EventReader};
+use tribunal_checkers::properties::{Monitor, property};
 use tribunal_checkers::{Answer, Judgement, Verdict};
 use tribunal_engine::conclusion::{Doubt, decide};
 use tribunal_engine::evidence::Omission;
@@ -90,7 +90,7 @@ pub(super) fn run(protocol: Protocol, args: &Args, resolved: &Resolved) -> anyho
         report.links.push(Fact::new("page", page.display()));
     }
 
-let line = json_line(&files, &report, &coverage);
+    let line = json_line(&files, &report, &coverage);
     publisher.json = Some(vec![line.clone()]);
     publisher.conclusion = json!({ "protocol_events": coverage });
     let exit = publisher.finish(
@@ -122,7 +122,8 @@ fn check_flags(resolved: &Resolved) -> Result<(), Failure> {
             "--{flag} applies to histories, not to protocol events; remove it"
         )));
     }
-Ok(()) }
+    Ok(())
+}
 
 fn json_line(files: &[PathBuf], report: &Report<'_>, coverage: &EventCoverage) -> String {
     let failure = report.failures.first();

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_histories::NodeId;
-use tribunal_histories::protocol_events::Protocol;
+use tribunal_histories::protocol_events::{Protocol, has_event};
 
 use super::Judge;
 use crate::config::tables::LogFormat;
@@ -93,10 +93,7 @@ impl Judge<'_> {
             })
         });
         let dumps: Vec<String> = dumps.collect::<Result<_, _>>()?;
-        if !dumps
-            .iter()
-            .any(|dump| tribunal_histories::protocol_events::has_event(dump))
-        {
+        if !dumps.iter().any(|dump| has_event(dump)) {
             return Err("`dump` printed no event on its standard output".to_owned());
         }
 

@@ -44,6 +44,7 @@ pub(crate) fn dump(folders: &[PathBuf]) -> io::Result<Vec<String>> {
     Ok(logs.iter().map(|log| lines(log, &delivered)).collect())
 }
 
+/// A gap in a log is taken for a snapshot.
 fn lines(log: &[Transaction], delivered: &BTreeSet<Zxid>) -> String {
     let (mut events, mut last) = (Vec::new(), None);
     for &(zxid, value) in log.iter().filter(|(zxid, _)| delivered.contains(zxid)) {
