@@ -344,7 +344,7 @@ fn search_config(
 
 /// Finds properties by id, in any case. Without ids, returns all properties of the protocol. `-RA1` means all except
 /// `RA1`.
-fn properties_of(
+pub fn properties_of(
     protocol: &'static str,
     named: Option<&[String]>,
 ) -> Result<Vec<&'static PropertyInfo>, ExploreError> {

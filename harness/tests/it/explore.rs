@@ -152,6 +152,28 @@ fn a_named_property_must_be_exercised() {
 }
 
 #[test]
+fn a_verdict_says_what_it_does_not_cover() {
+    let search = "explore raft --nodes 1 --terms 1 --timeouts 1 --client 'write x 1' --grain exchanges \
+                  --set pre_vote=false --set check_quorum=false --properties=-RI1";
+    let place = Place::new();
+    place.run_all(&format!(
+        "0 {search} => pre_vote=false
+         0 {search} => election-safety (RI1)
+         0 {search} => RI4
+         0 {search} => interleavings within an exchange"
+    ));
+
+    let json = place.run(&format!("{search} --message-format json")).json();
+    let scope = &json[0]["scope"];
+    assert_eq!(scope["settings"], serde_json::json!({"pre_vote": false}));
+    assert_eq!(scope["disabled"], serde_json::json!(["RI1"]));
+
+    let unexercised = scope["unexercised"].as_array().unwrap();
+    let listed = ["RI1", "RI3", "RI4"].map(|id| unexercised.contains(&id.into()));
+    assert_eq!(listed, [false, false, true]);
+}
+
+#[test]
 fn writes_that_were_not_reordered_are_reported() {
     let search = "explore gossip --nodes 1 --timeouts 0 --sync explicit --unordered-disks --crashes 1 --max-states 3000";
     let clients = (3..8).map(|key| format!(" --client 'write k{key} 1'"));

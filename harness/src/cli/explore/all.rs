@@ -19,8 +19,7 @@ use crate::cli::{
     unless_interrupted,
 };
 
-const HEADING: &str =
-    "verdict  search                               distinct      generated  depth    CPU s     MiB";
+const HEADING: &str = "verdict  search                               distinct      generated  depth    CPU s     MiB  settings";
 
 pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let protocols = match &*args.protocol {
@@ -139,8 +138,8 @@ fn without_failures<'a>(
 
 fn row(name: &str, searched: &FinishedSearch) -> String {
     let progress = &searched.explored.progress;
-    format!(
-        "{:8} {:32} {:>12} {:>14} {:>6} {:>8.1} {:>7}",
+    let row = format!(
+        "{:8} {:32} {:>12} {:>14} {:>6} {:>8.1} {:>7}  {}",
         searched.answer().name(),
         shown_name(name),
         grouped(progress.distinct as u64),
@@ -148,5 +147,7 @@ fn row(name: &str, searched: &FinishedSearch) -> String {
         progress.depth,
         searched.cpu.as_secs_f64(),
         searched.peak_bytes >> 20,
-    )
+        searched.scope.settings(),
+    );
+    row.trim_end().to_owned()
 }

@@ -156,6 +156,7 @@ pub(super) fn describe(budget: &Budget) -> String {
         (nonzero(budget.late), "late packet"),
         (budget.restarts.map(u64::from), "restart"),
         (budget.actors.map(|actors| actors as u64), "active node"),
+        (budget.contacts.map(u64::from), "contacted peer"),
     ];
     parts.extend(
         optional
@@ -175,14 +176,20 @@ pub(super) fn describe(budget: &Budget) -> String {
     let grain = GRAINS.iter().find(|(_, grain, _)| *grain == budget.grain);
     parts.extend(grain.map(|(.., words)| (*words).to_owned()));
 
+    parts.push(describe_clients(budget));
+    parts.join(", ")
+}
+
+fn describe_clients(budget: &Budget) -> String {
     let clients = budget.operations.iter();
     let clients: Vec<_> = clients.map(|client| client.join("; ")).collect();
-    parts.push(if clients.is_empty() {
+    if clients.is_empty() {
         "no clients".to_owned()
+    } else if budget.asked == Asked::Own {
+        format!("clients, each at its own node: {}", clients.join(" | "))
     } else {
         format!("clients: {}", clients.join(" | "))
-    });
-    parts.join(", ")
+    }
 }
 
 #[cfg(test)]

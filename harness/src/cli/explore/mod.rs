@@ -10,6 +10,7 @@ pub(crate) mod near;
 mod proved;
 mod recommended;
 mod report;
+mod scope;
 mod searched;
 mod serve;
 mod watch;

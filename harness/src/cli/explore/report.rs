@@ -227,6 +227,8 @@ pub(super) fn summary<'a>(
             ),
         ),
     ]);
+    let is_violated = explored.counterexample.is_some();
+    report.facts.extend(searched.scope.facts(is_violated));
     if let Some(folder) = checkpoints(searched) {
         let resumed = match searched.details.resumed_from {
             Some(states) => format!("resumed at {}", counted(states as u64, "state")),
@@ -241,13 +243,14 @@ pub(super) fn summary<'a>(
     report.statistics = statistics(searched);
 
     // Missing coverage matters most if it may be why the verdict is unknown.
-    let is_unknown = explored.counterexample.is_none() && explored.cut.is_some();
+    let is_unknown = !is_violated && explored.cut.is_some();
     let list = if is_unknown {
         &mut report.facts
     } else {
         &mut report.statistics
     };
     list.extend(coverage(searched));
+    report.statistics.extend(untested(searched));
     report
 }
 
@@ -362,16 +365,17 @@ fn coverage(searched: &FinishedSearch) -> Vec<Fact> {
             format!("`{operation}` was tried from {states}"),
         ));
     }
+    facts
+}
 
+/// Names the properties that were disabled or never exercised, if there are any.
+fn untested(searched: &FinishedSearch) -> Option<Fact> {
     let untested = searched
         .properties()
         .iter()
-        .filter(|info| !explored.tested.contains(&info.id));
+        .filter(|info| !searched.explored.tested.contains(&info.id));
     let untested: Vec<_> = untested.map(|info| labelled(info.name, info.id)).collect();
-    if !untested.is_empty() {
-        facts.push(Fact::new("untested", untested.join(", ")));
-    }
-    facts
+    (!untested.is_empty()).then(|| Fact::new("untested", untested.join(", ")))
 }
 
 /// Lists the properties that a search has checked.

@@ -17,6 +17,7 @@ use tribunal_simulator::runner::runner;
 
 use super::flags::Args;
 use super::report::why_incomplete;
+use super::scope::Scope;
 use super::watch::Watcher;
 use crate::cli::{Failure, protocol_named};
 
@@ -26,6 +27,7 @@ pub(super) struct FinishedSearch {
     pub(super) options: SearchOptions,
     pub(super) explored: Exploration,
     pub(super) details: SearchDetails,
+    pub(super) scope: Scope,
     pub(super) elapsed: Duration,
     /// The processor time of the whole process during the search.
     pub(super) cpu: Duration,
@@ -62,6 +64,7 @@ impl FinishedSearch {
         });
         let (explored, details) = explored.map_err(Failure::usage)?;
         Ok(Self {
+            scope: Scope::of(steps, &request, &explored.tested)?,
             protocol,
             request,
             options,
@@ -116,6 +119,7 @@ impl FinishedSearch {
             "violated": self.violated(),
             "steps": counterexample.map(|trace| trace.end.steps),
             "budget": self.request.budget,
+            "scope": self.scope.json(),
             "reductions": self.request.reductions,
             "engine": self.details.engine,
             "fairness": self.options.fairness,

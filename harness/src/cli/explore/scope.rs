@@ -1,0 +1,107 @@
+//! What a verdict does not cover, besides the states beyond its bounds.
+
+use serde_json::{Map, Value, json};
+use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_exploration::Atomicity;
+use tribunal_protocols::any::Implementation;
+use tribunal_report::Fact;
+use tribunal_report::explain::labelled;
+use tribunal_simulator::explore::{ExploreRequest, config_of, properties_of};
+
+/// A longer list of properties has only their ids.
+const NAMES_MAX: usize = 4;
+
+/// The differences between a search and one of the default protocol, packet by packet, that tests every property.
+pub(super) struct Scope {
+    settings: Map<String, Value>,
+    disabled: Vec<&'static PropertyInfo>,
+    unexercised: Vec<&'static PropertyInfo>,
+    grain: Atomicity,
+}
+
+impl Scope {
+    /// Returns the scope of a search that has exercised the properties in `tested`.
+    pub(super) fn of(
+        protocol: &'static dyn Implementation,
+        request: &ExploreRequest,
+        tested: &[&str],
+    ) -> anyhow::Result<Self> {
+        let default = serde_json::to_value(protocol.config(request.nodes))?;
+        let config = serde_json::to_value(config_of(protocol, request)?)?;
+        let mut settings = config.as_object().cloned().unwrap_or_default();
+        settings.retain(|name, value| default[name] != *value);
+
+        let enabled = properties_of(protocol.name(), request.properties.as_deref())?;
+        let all = properties_for(protocol.name()).unwrap_or_default();
+        let (mut unexercised, disabled): (Vec<&PropertyInfo>, _) = all
+            .iter()
+            .copied()
+            .partition(|info| enabled.iter().any(|other| other.id == info.id));
+        unexercised.retain(|info| !tested.contains(&info.id));
+
+        Ok(Self {
+            settings,
+            disabled,
+            unexercised,
+            grain: request.budget.grain,
+        })
+    }
+
+    /// Lists the settings that differ from the defaults, as `--set` takes them.
+    pub(super) fn settings(&self) -> String {
+        let settings = self.settings.iter().map(|(name, value)| match value {
+            Value::String(text) => format!("{name}={text}"),
+            _ => format!("{name}={value}"),
+        });
+        settings.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the lines of a report. A violation holds whatever was left out, so it needs only the settings.
+    pub(super) fn facts(&self, is_violated: bool) -> impl Iterator<Item = Fact> {
+        let mut lines = vec![("settings", self.settings())];
+        if !is_violated {
+            lines.extend([
+                ("disabled", listed(&self.disabled)),
+                ("unexercised", listed(&self.unexercised)),
+                ("left out", self.left_out().unwrap_or_default().to_owned()),
+            ]);
+        }
+
+        lines
+            .into_iter()
+            .filter(|(_, text)| !text.is_empty())
+            .map(|(label, text)| Fact::new(label, text))
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let ids = |list: &[&PropertyInfo]| Vec::from_iter(list.iter().map(|info| info.id));
+        json!({
+            "settings": self.settings,
+            "disabled": ids(&self.disabled),
+            "unexercised": ids(&self.unexercised),
+            "left_out": self.left_out(),
+        })
+    }
+
+    /// Names the runs that the grain leaves out.
+    fn left_out(&self) -> Option<&'static str> {
+        match self.grain {
+            Atomicity::Packets => None,
+            Atomicity::Answers => Some("delayed replies"),
+            Atomicity::Elections => Some("interleavings within an election"),
+            Atomicity::Exchanges => Some("interleavings within an exchange"),
+            Atomicity::Rounds => Some("interleavings within a round"),
+        }
+    }
+}
+
+fn listed(properties: &[&PropertyInfo]) -> String {
+    let names = properties.iter().map(|info| {
+        if properties.len() <= NAMES_MAX {
+            labelled(info.name, info.id)
+        } else {
+            info.id.to_owned()
+        }
+    });
+    names.collect::<Vec<_>>().join(", ")
+}
