@@ -36,6 +36,14 @@ fn a_budget_goes_to_the_searches_one_after_another() {
     ended.says("convergence · gossip");
 }
 
+#[test]
+fn the_searches_of_all_protocols_share_a_budget() {
+    Place::new().run_all(
+        "2 explore all --all-searches --budget 200ms => searches completed
+         64 explore all --budget 200ms => needs --all-searches",
+    );
+}
+
 /// Three schedules miss these bugs. The correct protocols pass once a single leader is assumed.
 #[test]
 fn fair_cycles_are_found_and_replayed() {

@@ -1,9 +1,13 @@
 //! `--all-searches`: runs the large recommended searches one after another.
 
+use std::time::Duration;
+
 use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::Doubt;
+use tribunal_engine::deadline::Deadline;
 use tribunal_engine::quantity::grouped;
-use tribunal_protocols::registry::PROTOCOLS;
+use tribunal_protocols::explored::SearchPreset;
+use tribunal_protocols::registry::{PROTOCOLS, Protocol};
 use tribunal_report::Report;
 use tribunal_report::progress::note;
 use tribunal_report::terminal::print;
@@ -22,24 +26,20 @@ use crate::cli::{
 const HEADING: &str = "verdict  search                               distinct      generated  depth    CPU s     MiB  settings";
 
 pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
-    let protocols = match &*args.protocol {
-        "all" => PROTOCOLS.iter().collect(),
-        name => vec![protocol_named(name)?],
-    };
-    let presets_of = |protocol| {
-        runner(protocol)
-            .grid()
-            .iter()
-            .map(move |preset| (protocol, preset))
-    };
-    let presets: Vec<_> = protocols.into_iter().flat_map(presets_of).collect();
+    let presets = presets(&args.protocol)?;
+    let clock = Deadline::in_time(args.budget.unwrap_or(args.time));
     interrupt::listen()?;
     let mut reporter = Reporter::begin(args, resolved, &[]);
 
     let (mut searches, mut cases, mut rows) = (Vec::new(), Vec::new(), vec![HEADING.to_owned()]);
     for (number, (protocol, preset)) in (1..).zip(&presets).take_while(|_| !interrupted()) {
         let label = format!("search {number}/{}: ", presets.len());
-        let search = args.with_preset(protocol.name, preset)?;
+        let mut search = args.with_preset(protocol.name, preset)?;
+        let Some(time) = time_for_next(args, resolved, clock.elapsed()) else {
+            break;
+        };
+        search.time = time;
+
         let options = search.options_with_storage(reporter.publisher.path())?;
         let searched = FinishedSearch::of(&search, protocol, options, label.clone())?;
         let name = format!("{}/{}", protocol.name, preset.name);
@@ -95,6 +95,35 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         report.status.answer().into()
     };
     Ok(publisher.finish(report, unless_interrupted(exit)))
+}
+
+/// Returns the large searches of a protocol, or of `all`.
+fn presets(name: &str) -> anyhow::Result<Vec<(&'static Protocol, &'static SearchPreset)>> {
+    let protocols = match name {
+        "all" => PROTOCOLS.iter().collect(),
+        name => vec![protocol_named(name)?],
+    };
+    let presets_of = |protocol| {
+        runner(protocol)
+            .grid()
+            .iter()
+            .map(move |preset| (protocol, preset))
+    };
+    Ok(protocols.into_iter().flat_map(presets_of).collect())
+}
+
+/// Returns the time limit of the next search, or `None` if the budget of the whole command is spent.
+fn time_for_next(args: &Args, resolved: &Resolved, spent: Duration) -> Option<Duration> {
+    let Some(budget) = args.budget.filter(|_| resolved.is_typed("budget")) else {
+        return Some(args.time);
+    };
+
+    let left = budget.checked_sub(spent)?;
+    Some(if resolved.is_default("time") {
+        left
+    } else {
+        left.min(args.time)
+    })
 }
 
 /// Returns one search for each property of a protocol that is violated.

@@ -56,9 +56,16 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if let Some(path) = &args.near {
         return near::run(args, resolved, path);
     }
-    if args.all_searches && !resolved.is_typed("budget") {
+    let is_every_protocol = args.protocol == "all";
+    if args.all_searches && (is_every_protocol || !resolved.is_typed("budget")) {
         return all::run(args, resolved);
     }
+    if is_every_protocol {
+        return Err(
+            Failure::usage("`all` needs --all-searches; add it, or name a protocol").into(),
+        );
+    }
+
     let protocol = protocol_named(&args.protocol)?;
     check_operations(args, protocol)?;
     let main = main_search(args, protocol)?;
