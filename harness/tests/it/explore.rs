@@ -28,6 +28,40 @@ fn a_search_in_which_nobody_was_answered_is_no_pass() {
     ended.with(2).says(told).says("; allow more timeouts");
 }
 
+/// With `--checkpoint`, only the default search runs.
+#[test]
+fn a_default_search_finds_the_classic_bugs_of_its_headline() {
+    let classics = [
+        (
+            "raft",
+            "never-truncates previous-term-ignored first-entries-always-fit leader-overwrites entries-at-boundary \
+             truncates-always heartbeat-truncates",
+        ),
+        (
+            "paxos",
+            "majority-of-reports-or-own reports-ignored lowest-report accept-unchecked vote-is-no-promise \
+             ballots-shared stale-promise-counted votes-added-across-ballots one-ballot-for-both old-value-kept \
+             one-vote-is-enough quorums-that-do-not-meet",
+        ),
+        (
+            "multi-paxos",
+            "prepares-one-slot fills-without-adopting ballot-not-checked old-votes-taken-for-chosen merged-by-place",
+        ),
+        (
+            "zab",
+            "delivers-newest-first commits-out-of-order gap-accepted own-history-kept history-renamed",
+        ),
+    ];
+
+    for (protocol, bugs) in classics {
+        for bug in bugs.split_whitespace() {
+            Place::new().run_all(&format!(
+                "1 explore {protocol} --bugs {bug} --checkpoint states"
+            ));
+        }
+    }
+}
+
 /// A time limit is divided among all searches of a protocol, and ends with the first one that finds something.
 #[test]
 fn a_budget_goes_to_the_searches_one_after_another() {

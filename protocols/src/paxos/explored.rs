@@ -37,6 +37,8 @@ impl Explored for Paxos {
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "safety" "every step of the proof: 3 acceptors, 2 proposers, 3 ballots, late and lost packets"
+            "--ballots 4 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --grain exchanges --contacts 1 --late 2 --drops 1 --set refusals=false --set votes_to_all=false";
         "2-ballots" "every step of the proof, 3 acceptors, 2 proposers, 2 ballots"
             "--ballots 2 --asks own --actors 2 --op 'propose 1' --op 'propose 2' --timeouts round=any,0 --set refusals=false --set votes_to_all=false";
         "3-ballots" "every step of the proof, 3 acceptors, 2 proposers"

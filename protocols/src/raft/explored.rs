@@ -99,6 +99,8 @@ impl Explored for Raft {
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "log-matching" "every property: 2 terms, concurrent writes, snapshots, late packets"
+            "--terms 2 --timeouts election=2,0 --grain exchanges --late 1 --op 'write x 1' --op 'write x 2' --set pre_vote=false --set snapshot_after=2 --set entries_kept=0";
         "3-terms" "all but who voted for whom: 3 terms, 2 entries of a client"
             "--terms 3 --timeouts any --grain exchanges --set pre_vote=false --strategy dfs --op 'write x 1; write x 2' --properties=-RI2,-RI9,-RI14";
         "4-terms" "log matching and state machine safety: 4 terms, 2 entries of a client, 1 restart"

@@ -48,6 +48,8 @@ impl Explored for Zab {
     };
 
     const GRID: &'static [SearchPreset] = presets! {
+        "delivery-order" "every property: 2 epochs, 3 writes through 2 servers, a lost packet"
+            "--epochs 2 --timeouts retry=1,decide=4,leader=1,0 --grain exchanges --drops 1 --silent-start --asks own --op '' --op 'write x 1' --op 'write x 2; write x 3'";
         "total-order" "2 epochs, writes through 2 servers, a leader that is given up"
             "--epochs 2 --timeouts retry=2,decide=4,leader=1,0 --grain exchanges --silent-start --asks own --op '' --op 'write x 1' --op 'write x 2'";
         "3-epochs" "3 epochs, a crash, a leader that gives up"
