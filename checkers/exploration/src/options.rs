@@ -41,7 +41,7 @@ pub enum Fairness {
     /// Every packet arrives, and every timer fires unless packets of its own node are in flight.
     Weak,
     /// Also, nobody who tries to lead is interrupted: timers fire only while no packet is in flight, and in an order that
-    /// their durations allow.
+    /// their durations allow. The random timeouts of followers do not interrupt candidates forever.
     SingleLeader,
 }
 

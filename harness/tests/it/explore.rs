@@ -117,6 +117,15 @@ fn a_node_that_never_joins_is_a_fair_cycle() {
     ));
 }
 
+/// n2 has the newest history, and could time out whenever the others have just elected n1.
+#[test]
+fn a_single_leader_is_not_interrupted_forever() {
+    Place::new().run_all(
+        "0 explore zab --epochs 2 --timeouts retry=2,decide=2,leader=1,0 --grain exchanges --silent-start --contacts 1 \
+           --finally 'read x' --fairness single-leader",
+    );
+}
+
 #[test]
 fn a_final_operation_that_the_model_lacks_is_named() {
     Place::new().run_all(

@@ -18,6 +18,8 @@ pub(super) struct Edge {
     pub(super) class: Classes,
     /// The caller's name for it.
     pub(super) label: u32,
+    /// True if a fair run takes it only finitely often, provided that it could still leave the graph.
+    pub(super) is_interruption: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -25,6 +27,8 @@ pub(super) struct Node {
     /// The classes that are enabled, including those of edges that leave the graph.
     pub(super) enabled: Classes,
     pub(super) edges: Vec<Edge>,
+    /// True if all its edges are known, and none of them leaves the graph.
+    pub(super) is_closed: bool,
 }
 
 /// A path from node 0, and a fair cycle at its end.
@@ -52,11 +56,37 @@ fn is_fair(graph: &[Node], component: &[u32]) -> bool {
     unsatisfied == 0
 }
 
-/// Returns a lasso to the fair component with the lowest node, if node 0 leads to one.
-pub(super) fn fair_lasso(graph: &[Node]) -> Option<Lasso> {
-    let components = cyclic_components(graph.len(), [0], |node| {
+/// Removes the interruptions of the nodes that have a way out of the graph. The others keep theirs, so that a cluster
+/// which can never answer has a fair cycle.
+fn without_interruptions(graph: &[Node]) -> Vec<Node> {
+    let mut predecessors = vec![Vec::new(); graph.len()];
+    for (from, node) in graph.iter().enumerate() {
+        for edge in &node.edges {
+            predecessors[edge.to].push(from);
+        }
+    }
+
+    let mut rest = graph.to_vec();
+    let mut open: Vec<_> = (0..graph.len())
+        .filter(|node| !graph[*node].is_closed)
+        .collect();
+    while let Some(node) = open.pop() {
+        rest[node].edges.retain(|edge| !edge.is_interruption);
+        open.append(&mut predecessors[node]);
+    }
+    rest
+}
+
+fn components(graph: &[Node], roots: Vec<u32>) -> Vec<Vec<u32>> {
+    cyclic_components(graph.len(), roots, |node| {
         graph[node as usize].edges.iter().map(|edge| edge.to as u32)
-    });
+    })
+}
+
+/// Returns a lasso to the fair component with the lowest node, if node 0 leads to one.
+pub(super) fn fair_lasso(whole: &[Node]) -> Option<Lasso> {
+    let graph = &without_interruptions(whole);
+    let components = components(graph, components(whole, vec![0]).concat());
     let component = components
         .iter()
         .find(|component| is_fair(graph, component))?;
@@ -65,7 +95,7 @@ pub(super) fn fair_lasso(graph: &[Node]) -> Option<Lasso> {
     let stem = if entry == 0 {
         Vec::new()
     } else {
-        path(graph, 0, &|_| true, &|edge| edge.to == entry)
+        path(whole, 0, &|_| true, &|edge| edge.to == entry)
     };
     let is_inside = |node: usize| contains(component, node);
     let satisfies = |edge: &Edge| edge.class | !graph[edge.to].enabled;
@@ -126,6 +156,25 @@ mod tests {
 
     const CLASSES: u64 = 3;
 
+    #[test]
+    fn interruptions_count_only_in_a_stem_or_without_a_way_out() {
+        let node = |to, is_interruption, is_closed| Node {
+            enabled: 0,
+            edges: vec![Edge {
+                to,
+                class: 0,
+                label: 0,
+                is_interruption,
+            }],
+            is_closed,
+        };
+        let has_lasso = |second| fair_lasso(&[node(1, true, true), second]).is_some();
+
+        assert!(!has_lasso(node(0, false, false)));
+        assert!(has_lasso(node(0, false, true)));
+        assert!(has_lasso(node(1, false, false)));
+    }
+
     fn random_graph(seed: u64) -> Vec<Node> {
         let mut drawn = 0;
         let mut below = |bound: u64| {
@@ -140,7 +189,12 @@ mod tests {
             for label in 0..below(4) as u32 {
                 let (to, class) = (below(nodes) as usize, (1 << below(CLASSES + 1)) >> 1);
                 node.enabled |= class;
-                node.edges.push(Edge { to, class, label });
+                node.edges.push(Edge {
+                    to,
+                    class,
+                    label,
+                    is_interruption: false,
+                });
             }
         }
         graph

@@ -2,7 +2,7 @@
 
 use std::hash::Hash;
 
-use tribunal_histories::{NodeId, NodeSet, fingerprint};
+use tribunal_histories::{NodeId, NodeSet, Role, fingerprint};
 use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::cluster::{Address, SharedPacket};
 use tribunal_protocols::{ClientId, Cluster, Step};
@@ -191,6 +191,21 @@ impl Healed {
             moves.push((Move::Ask, Some(0)));
         }
         moves
+    }
+
+    /// Returns whether a move goes against a single leader: a follower's random timeout ends while a candidate runs.
+    pub(super) fn is_interruption(&self, next: Move, rules: &Rules<'_>) -> bool {
+        let (Fairness::SingleLeader, Move::Fire(index, _)) = (rules.fairness, next) else {
+            return false;
+        };
+
+        let (cluster, fired) = (&self.cluster, &self.timers[index]);
+        let has_role = |node, role| cluster.is_up(node) && cluster.view(node).role == role;
+        has_role(fired.node, Role::Follower)
+            && cluster.nodes().any(|node| has_role(node, Role::Candidate))
+            && cluster.timers().any(|(node, timer, after)| {
+                node == fired.node && timer == fired.timer && after.min_us < after.max_us
+            })
     }
 
     pub(super) fn make(&mut self, next: Move, rules: &Rules<'_>, on_step: OnStep<'_>) {

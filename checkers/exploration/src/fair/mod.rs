@@ -171,15 +171,14 @@ impl FairCheck {
             let Some(state) = queue.pop_front() else {
                 break;
             };
-            for (label, (next, class)) in (0..).zip(state.moves(rules)) {
+            let moves = state.moves(rules);
+            for (label, &(next, class)) in (0..).zip(&moves) {
                 let Some(class) = class.map_or(Some(0), |name| bit_of(name, &mut classes)) else {
-                    self.give_up(
-                        search,
-                        format!(
-                            "liveness cannot be checked with more than {} links and timers",
-                            Classes::BITS
-                        ),
+                    let why = format!(
+                        "liveness cannot be checked with more than {} links and timers",
+                        Classes::BITS
                     );
+                    self.give_up(search, why);
                     return None;
                 };
                 graph[visited - 1].enabled |= class;
@@ -196,9 +195,15 @@ impl FairCheck {
                         states.push(key);
                         queue.push_back(after);
                     }
-                    graph[visited - 1].edges.push(Edge { to, class, label });
+                    graph[visited - 1].edges.push(Edge {
+                        to,
+                        class,
+                        label,
+                        is_interruption: state.is_interruption(next, rules),
+                    });
                 }
             }
+            graph[visited - 1].is_closed = graph[visited - 1].edges.len() == moves.len();
 
             let is_too_large = graph.len() > GRAPH_MAX;
             if (visited.is_power_of_two() || queue.is_empty() || is_too_large)
@@ -214,12 +219,16 @@ impl FairCheck {
             }
         }
 
+        self.remember_live(states);
+        None
+    }
+
+    fn remember_live(&self, states: Vec<u64>) {
         let mut live = self.live.write().unwrap_or_else(PoisonError::into_inner);
         if live.0.len() >= LIVE_MAX {
             live.1 += std::mem::take(&mut live.0).len();
         }
         live.0.extend(states);
-        None
     }
 }
 

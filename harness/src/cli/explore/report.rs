@@ -294,7 +294,8 @@ fn fairness(searched: &FinishedSearch) -> Vec<Fact> {
         return Vec::new();
     };
     let timers = if fairness == Fairness::SingleLeader {
-        "timers fire only while no packet is in flight, in an order that their durations allow"
+        "timers fire only while no packet is in flight, in an order that their durations allow; followers do not \
+         interrupt candidates forever"
     } else {
         "every timer fires, unless packets of its own node are in flight"
     };
