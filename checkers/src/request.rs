@@ -64,7 +64,7 @@ pub struct CheckRequest {
 
 impl CheckRequest {
     /// Makes a request with all defaults. For transactions, the checker's name may include a level: `txn-list-append at
-    /// causal`.
+    /// causal`. Any name may include an initial integer: `linearizable-bank from 7`.
     pub fn new(checker: impl Into<String>) -> Self {
         let mut checker = checker.into();
         let mut isolation = None;
@@ -76,9 +76,17 @@ impl CheckRequest {
             checker = name.to_owned();
         }
 
+        let mut initial = None;
+        if let Some((name, number)) = checker.split_once(" from ")
+            && let Ok(number) = number.parse()
+        {
+            initial = Some(Value::Int(number));
+            checker = name.to_owned();
+        }
+
         Self {
             checker,
-            initial: None,
+            initial,
             nil_read: None,
             failed_cas: FailedCas::default(),
             negative_balances: false,

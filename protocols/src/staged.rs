@@ -19,6 +19,12 @@ pub trait Staged: Node {
         Self::MODEL
     }
 
+    /// Returns the initial value of its objects, if it is not the one that [`MODEL`](Self::MODEL) assumes.
+    #[doc(hidden)]
+    fn initial_value(_config: &Self::Config) -> Option<i64> {
+        None
+    }
+
     /// Parses the description of a disk. Returns `None` if it makes no sense.
     fn disk(_words: &str) -> Option<Self::Durable> {
         None

@@ -63,6 +63,7 @@ impl SearchConfig {
         };
 
         Self {
+            model: protocol.configured_model(model, &setup.config),
             setup,
             budget,
             trace_bounds: None,
@@ -71,7 +72,6 @@ impl SearchConfig {
             limits: Limits::default(),
             strategy: Strategy::BreadthFirst,
             threads: 1,
-            model: model.to_owned(),
         }
     }
 

@@ -6,7 +6,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::generator::{Generator, phases, sleep};
 use tribunal_engine::guide::StepCoverage;
 use tribunal_engine::judge::{
-    Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends, promised_model,
+    Judged, LIVENESS, Operations, Outcomes, history_of, holds, judges_ends,
 };
 use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_engine::subject::Observed;
@@ -101,7 +101,9 @@ fn judge(
     } = cluster;
     let monitor = observer.monitor.as_ref();
     let history = history_of(observer.events);
-    let model = promised_model(plan.workload, &setup.config);
+    let model = setup
+        .protocol
+        .configured_model(plan.workload.model, &setup.config);
     let mut judged = if plan.conditions.replaces_history {
         Judged::of_cluster(monitor)
     } else {

@@ -40,7 +40,8 @@ pub fn trace_of(scenario: &Scenario<'_>, limits: Limits) -> anyhow::Result<Trace
         .with_context(|| format!("unknown protocol `{name}`; see `tribunal list protocols`"))?;
     let protocol = runner(protocol).stepped()?;
     let play = play(protocol, scenario)?;
-    let (trace, _) = record(&play.setup, &play.steps, protocol.model(), None, limits);
+    let model = protocol.configured_model(protocol.model(), &play.setup.config);
+    let (trace, _) = record(&play.setup, &play.steps, &model, None, limits);
     Ok(trace)
 }
 

@@ -40,6 +40,7 @@ mod replay;
 mod report;
 mod run_folders;
 mod serve;
+mod settings;
 mod shrinking;
 mod simulate;
 mod simulation;

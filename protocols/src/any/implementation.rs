@@ -39,6 +39,11 @@ pub trait Implementation: fmt::Debug + Send + Sync {
     /// Returns the model for the histories of clients, unless the workload has another.
     fn model(&self) -> &'static str;
 
+    /// Adds to the name of a model what a configuration changes about it: the isolation level, or the initial value.
+    fn configured_model(&self, model: &str, _config: &AnyConfig) -> String {
+        model.to_owned()
+    }
+
     /// Returns the workloads that the protocol serves, the default one first.
     fn workloads(&self) -> &'static [&'static str];
 
@@ -169,6 +174,17 @@ impl<N: Explored> Implementation for Of<N> {
 
     fn model(&self) -> &'static str {
         N::model()
+    }
+
+    fn configured_model(&self, model: &str, config: &AnyConfig) -> String {
+        if config.has_snapshot_isolation() && model.starts_with("txn-") {
+            return format!("{model} at plain-snapshot-isolation");
+        }
+
+        match config.get().and_then(|config| N::initial_value(&config)) {
+            Some(initial) if model == N::MODEL => format!("{model} from {initial}"),
+            _ => model.to_owned(),
+        }
     }
 
     fn workloads(&self) -> &'static [&'static str] {

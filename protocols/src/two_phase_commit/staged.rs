@@ -3,12 +3,18 @@
 use tribunal_histories::TransactionId;
 
 use super::ledger::Ledger;
-use super::{Account, TwoPhaseCommit};
+use super::{Account, Config, TwoPhaseCommit};
+use crate::contract::Configuration;
 use crate::staged::Staged;
 
 impl Staged for TwoPhaseCommit {
     const MODEL: &'static str = "linearizable-bank";
     const WORKLOADS: &[&str] = &["transfers", "txn-list-append", "txn-rw-register"];
+
+    fn initial_value(config: &Config) -> Option<i64> {
+        let default = Config::of(config.nodes).opening_balance;
+        (config.opening_balance != default).then_some(config.opening_balance)
+    }
 
     /// Parses `empty`: all accounts have their initial balances.
     fn disk(words: &str) -> Option<Ledger> {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use tribunal_checkers::Verdict;
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::evidence::Evidence;
-use tribunal_engine::judge::{Judged, LIVENESS, Outcomes, history_of, holds, promised_model};
+use tribunal_engine::judge::{Judged, LIVENESS, Outcomes, history_of, holds};
 use tribunal_engine::nemesis::{self, MissingCapability, Nemesis};
 use tribunal_engine::subject::{
     Artifacts, Description, HistoryCheck, Observed, Repeat, Sampling, Subject,
@@ -118,7 +118,7 @@ impl Subject for LivePlan {
         let driven = drive(&mut cluster, options, stop);
         NodeId::all(plan.nodes).for_each(|node| cluster.kill(node));
         let history = history_of(std::mem::take(&mut cluster.run_log).into_parts().0);
-        let model = promised_model(plan.workload, &config);
+        let model = protocol.configured_model(plan.workload.model, &config);
         let mut judged = Judged::of(None, &history, &model, plan.limits, stop);
 
         // What happened to the processes explains what clients saw, so it comes first.

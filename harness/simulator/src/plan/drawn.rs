@@ -9,8 +9,6 @@
 //! | 1 | `register` on 5 nodes | `kv` on 4 nodes, with `lease_reads=true` |
 //! | 2 | `register` on 5 nodes | `append` on 3 nodes, of which one stays down after the faults |
 
-use tribunal_engine::judge::promised_model;
-
 use super::Plan;
 use crate::runner::runner;
 
@@ -55,7 +53,7 @@ impl Plan {
             let config = plan.configuration(protocol, 0).ok()?;
             Some((
                 config.trusts_clocks(),
-                promised_model(plan.workload, &config),
+                protocol.configured_model(plan.workload.model, &config),
             ))
         };
         let is_new = |plan: &Self| {
