@@ -106,7 +106,12 @@ fn one_search(
         .map(|_| deep::prepare(args, protocol, &sizes, args.finally.is_some()))
         .transpose()?;
     let options = args.options_with_storage(reporter.publisher.path())?;
-    let searched = FinishedSearch::of(args, protocol, options, String::new())?;
+    let mut searched = FinishedSearch::of(args, protocol, options, String::new())?;
+    // Recommended searches have bounds within which leases are safe without a clock.
+    if args.search.is_none() {
+        searched.discount_expired_leases()?;
+    }
+
     let passes = searched.decision(args).status.answer() == Answer::Valid;
     let Some((mut deep, count)) = deep.zip(count).filter(|_| passes) else {
         return reporter.finish(&searched, Vec::new(), None);

@@ -7,11 +7,12 @@ use tribunal_checkers::Answer;
 use tribunal_checkers::properties::{PropertyInfo, properties_for};
 use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::evidence::Omission;
-use tribunal_exploration::{SearchDetails, SearchOptions};
+use tribunal_engine::judge::LINEARIZABILITY;
+use tribunal_exploration::{Cut, SearchDetails, SearchOptions};
 use tribunal_protocols::registry::Protocol;
 use tribunal_report::explain::labelled;
 use tribunal_simulator::explore::{
-    Exploration, ExploreRequest, doubt_of, explore_protocol_with, omissions,
+    Exploration, ExploreRequest, config_of, doubt_of, explore_protocol_with, omissions,
 };
 use tribunal_simulator::runner::runner;
 
@@ -20,6 +21,9 @@ use super::report::why_incomplete;
 use super::scope::Scope;
 use super::watch::Watcher;
 use crate::cli::{Failure, protocol_named};
+
+/// The properties that a correct protocol violates if a lease may last for any time.
+const NEED_CLOCKS: [&str; 5] = ["RI17", "RI18", "MP5", "MP9", LINEARIZABILITY];
 
 pub(super) struct FinishedSearch {
     pub(super) protocol: &'static Protocol,
@@ -74,6 +78,25 @@ impl FinishedSearch {
             cpu: cpu_time().saturating_sub(cpu),
             peak_bytes: watcher.peak_bytes,
         })
+    }
+
+    /// Turns a violation into a doubt if it may only show that a search has no clock to end a lease.
+    pub(super) fn discount_expired_leases(&mut self) -> anyhow::Result<()> {
+        let config = config_of(runner(self.protocol).stepped()?, &self.request)?;
+        let needs_clocks = self.violated().is_some_and(|id| NEED_CLOCKS.contains(&id));
+
+        if needs_clocks && config.trusts_clocks() && self.request.bugs.is_empty() {
+            let why = "a lease may have outlasted its time, because a search has no clock; test leases with `simulate`";
+            self.explored = Exploration {
+                cut: Some(Cut::Stopped(why.to_owned())),
+                violated: None,
+                because: Vec::new(),
+                actions: None,
+                counterexample: None,
+                ..std::mem::take(&mut self.explored)
+            };
+        }
+        Ok(())
     }
 
     pub(super) fn answer(&self) -> Answer {
