@@ -70,6 +70,7 @@ pub mod raft;
 pub mod registry;
 pub mod rules;
 pub mod scenario;
+mod settings;
 mod staged;
 pub mod state_machine;
 mod surroundings;

@@ -25,6 +25,12 @@ pub trait Staged: Node {
         None
     }
 
+    /// Returns why a cluster cannot serve a workload with this configuration, although it may suit a search.
+    #[doc(hidden)]
+    fn objection_to_runs(_config: &Self::Config) -> Option<String> {
+        None
+    }
+
     /// Parses the description of a disk. Returns `None` if it makes no sense.
     fn disk(_words: &str) -> Option<Self::Durable> {
         None

@@ -319,7 +319,13 @@ pub fn config_of(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
 ) -> Result<AnyConfig, ExploreError> {
-    with_fields(protocol.config(request.nodes), &request.set).map_err(ExploreError::Field)
+    let config =
+        with_fields(protocol.config(request.nodes), &request.set).map_err(ExploreError::Field)?;
+
+    match config.objection().filter(|_| request.bugs.is_empty()) {
+        Some(why) => Err(ExploreError::Field(serde::de::Error::custom(why))),
+        None => Ok(config),
+    }
 }
 
 /// Translates a request for the search.

@@ -199,7 +199,17 @@ impl Plan {
         protocol: &dyn Implementation,
         seed: u64,
     ) -> Result<AnyConfig, serde_json::Error> {
-        self.vary(&protocol.config(self.nodes), seed)
+        let usual = protocol.config(self.nodes);
+        let varied = self.vary(&usual, seed)?;
+
+        // What the seed draws may not go with what is set, such as the quorum of the other phase.
+        if !self.set.is_empty()
+            && self.bugs.is_empty()
+            && protocol.objection_to_runs(&varied).is_some()
+        {
+            return self.with_set_fields(usual);
+        }
+        Ok(varied)
     }
 
     /// Returns the [configuration](Plan::configuration) for a protocol whose nodes have no steps.
@@ -226,6 +236,14 @@ impl Plan {
             Selection::Swarm => config.varied(&mut |bound| draw.below(bound)),
             _ => config,
         };
+        self.with_set_fields(config)
+    }
+
+    /// Adds the fields that are set, and those that the workload needs.
+    pub(crate) fn with_set_fields(
+        &self,
+        config: AnyConfig,
+    ) -> Result<AnyConfig, serde_json::Error> {
         let config = with_fields(config, &self.set)?;
         if self.workload.changes_members {
             with_fields(config.withstanding_removed_nodes(), &self.set)
@@ -338,5 +356,12 @@ pub(crate) fn with_fields(
         return Ok(config);
     }
     let fields = set.iter().map(|(name, value)| (&**name, &**value));
-    config.with_fields(&fields.collect::<Vec<_>>())
+    let changed = config.with_fields(&fields.collect::<Vec<_>>())?;
+
+    if changed.nodes() != config.nodes() {
+        return Err(serde::de::Error::custom(
+            "`nodes` is not a setting; use --nodes",
+        ));
+    }
+    Ok(changed)
 }

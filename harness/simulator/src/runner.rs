@@ -8,7 +8,7 @@ use tribunal_checkers::properties::{self, PropertyInfo};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::MissingCapability;
 use tribunal_histories::{Additions, Value};
-use tribunal_protocols::any::{Implementation, implementation, renamed};
+use tribunal_protocols::any::{AnyConfig, Implementation, implementation, renamed};
 use tribunal_protocols::explored::{Explored, SearchPreset};
 use tribunal_protocols::registry::{self, Protocol};
 
@@ -67,7 +67,7 @@ pub enum PlanError {
         source: serde_json::Error,
     },
     /// A cluster with this configuration cannot be correct.
-    #[error("{0} is unsafe with this configuration: {1}")]
+    #[error("{0} cannot work with this configuration: {1}")]
     Objection(&'static str, String),
     /// The protocol does not have the operations of the workload.
     #[error("{protocol} does not support the workload `{workload}`; it supports: {}", served.join(", "))]
@@ -154,13 +154,13 @@ impl Runner {
         protocol: &dyn Implementation,
         plan: &Plan,
     ) -> Result<(), PlanError> {
-        let config = plan.configuration(protocol, 0);
+        let config = plan.with_set_fields(protocol.config(plan.nodes));
         let config = config.map_err(|source| PlanError::Field {
             protocol: self.name,
             source,
         })?;
         // If a configuration loses data by design, that would be reported as a bug. With planted bugs, it is allowed.
-        if let Some(why) = config.objection().filter(|_| plan.bugs.is_empty()) {
+        if let Some(why) = objection(protocol, plan, &config).filter(|_| plan.bugs.is_empty()) {
             return Err(PlanError::Objection(self.name, why));
         }
 
@@ -188,6 +188,23 @@ impl Runner {
             Execution::Seeds(system) => system.run(plan, seed, record, stop),
         }
     }
+}
+
+/// Returns why even a correct protocol would fail a plan with this configuration.
+fn objection(protocol: &dyn Implementation, plan: &Plan, config: &AnyConfig) -> Option<String> {
+    if plan.workload.changes_members {
+        let needed = serde_json::json!(config.withstanding_removed_nodes());
+        let actual = serde_json::json!(config);
+        let mut names = plan.set.iter().map(|(name, _)| name);
+        if let Some(name) = names.find(|name| actual[name] != needed[name]) {
+            let value = &needed[name];
+            return Some(format!(
+                "removed nodes would disrupt the cluster; set `{name}` to {value}, or choose another workload"
+            ));
+        }
+    }
+
+    protocol.objection_to_runs(config)
 }
 
 /// Returns whether nodes can [stay down](Plan::stay_down) while the others must answer this workload.

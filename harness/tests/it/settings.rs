@@ -1,5 +1,10 @@
 //! A correct protocol is valid under every `--set`, or the setting is refused.
 
+use tribunal_checkers::Answer;
+use tribunal_protocols::registry::PROTOCOLS;
+use tribunal_simulator::plan::Plan;
+use tribunal_simulator::runner::runner;
+
 use super::invocation::Place;
 
 #[test]
@@ -28,4 +33,55 @@ fn a_search_cannot_refute_leases() {
     Place::new().run_all(
         "2 explore multi-paxos --terms 5 --timeouts 4 --grain exchanges --client 'read x' --set reads=lease => no clock",
     );
+}
+
+#[test]
+fn every_number_is_valid_or_refused() {
+    for protocol in PROTOCOLS {
+        let runner = runner(protocol);
+        let mut plan = Plan::named(protocol.name, runner.workloads[0]);
+        let defaults = serde_json::json!(runner.stepped().unwrap().config(plan.nodes));
+        let fields = defaults.as_object().unwrap().iter();
+
+        for (name, usual) in fields.filter_map(|(name, value)| Some((name, value.as_u64()?))) {
+            for value in [
+                0,
+                1,
+                usual / 2,
+                usual * 2,
+                usual * 50,
+                u32::MAX.into(),
+                u64::MAX,
+            ] {
+                plan.set = vec![(name.clone(), value.to_string())];
+                if runner.check(&plan).is_err() {
+                    continue;
+                }
+
+                for seed in 0..3 {
+                    let verdict = runner.run(&plan, seed, false, &|| false).verdict;
+                    let run = format!("{} with {name}={value}, seed {seed}", protocol.name);
+                    assert_eq!(verdict.answer(), Answer::Valid, "{run}: {verdict:?}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_refusal_says_what_is_allowed() {
+    Place::new().run_all(
+        "64 simulate raft --seed 0 --set entries_per_message=0 => from 1 to
+         64 explore raft --set entries_per_message=0 => from 1 to
+         64 simulate raft --seed 0 --set heartbeat_us=200000 => to 75000, or change `election_min_us`
+         64 simulate raft --seed 0 --set nodes=3 => use --nodes
+         64 simulate raft --seed 0 -w membership --set pre_vote=false --set check_quorum=false => `pre_vote` to true
+         64 simulate membership --seed 0 --set timeout_ticks=1 => from 4 to 40",
+    );
+}
+
+/// Half of the seeds would draw SWIM, which needs helpers.
+#[test]
+fn seeds_draw_nothing_that_conflicts_with_a_setting() {
+    Place::new().run_all("0 simulate membership --set helpers=0 --seeds 0..8");
 }

@@ -65,6 +65,11 @@ pub trait Implementation: fmt::Debug + Send + Sync {
     /// Returns the default configuration of a cluster of this size.
     fn config(&self, nodes: usize) -> AnyConfig;
 
+    /// Returns why a cluster with this configuration cannot be correct, or cannot serve a workload.
+    fn objection_to_runs(&self, config: &AnyConfig) -> Option<String> {
+        config.objection()
+    }
+
     /// Reads a configuration from JSON.
     ///
     /// # Errors
@@ -213,6 +218,12 @@ impl<N: Explored> Implementation for Of<N> {
 
     fn config(&self, nodes: usize) -> AnyConfig {
         AnyConfig::new(N::Config::of(nodes))
+    }
+
+    fn objection_to_runs(&self, config: &AnyConfig) -> Option<String> {
+        config
+            .objection()
+            .or_else(|| N::objection_to_runs(&*config.get()?))
     }
 
     fn read_config(&self, json: Json) -> serde_json::Result<AnyConfig> {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::peers::Topology;
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
+use crate::settings::ranges;
 
 /// How a node compares its table with that of a peer: anti-entropy (Demers et al., PODC 1987, §1.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,13 +120,16 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
-        let why = match (self.mode, self.fan_out) {
-            (Mode::Off, _) => {
-                "`mode` must include anti-entropy: rumours alone leave some nodes without some updates"
-            }
-            (_, 0) => "`fan_out` must be at least 1",
-            _ => return None,
-        };
-        Some(why.to_owned())
+        if self.mode == Mode::Off {
+            let why = "`mode` must include anti-entropy: rumours alone leave some nodes without some updates";
+            return Some(why.to_owned());
+        }
+
+        // An update may have to pass through every node before the final reads.
+        let longest_us = (500_000 / self.nodes.max(5) as u64).max(20_000);
+        ranges! { self:
+            interval_us: 5_000..=longest_us;
+            fan_out: 1..=1_000;
+        }
     }
 }

@@ -6,6 +6,10 @@ use tribunal_histories::NodeId;
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
 use crate::quorum::NodeSet;
+use crate::settings::{INTERVAL_MIN_US, TIMEOUT_MIN_US, ranges};
+
+/// The longest time that a failure may go unnoticed, so that tables agree before the final reads.
+pub(super) const SILENCE_MAX_US: u64 = 1_000_000;
 
 /// How failures are detected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -132,14 +136,24 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
+        let outside = ranges! { self:
+            slots: 0..=1_024;
+            tick_us: INTERVAL_MIN_US..=100_000;
+            timeout_ticks: 1..=SILENCE_MAX_US / self.tick_us, by tick_us;
+            period_us: TIMEOUT_MIN_US..=300_000;
+            answer_us: INTERVAL_MIN_US..=self.period_us - 1, by period_us;
+            suspicion_us: TIMEOUT_MIN_US..=SILENCE_MAX_US;
+        };
+        if outside.is_some() {
+            return outside;
+        }
+
         let why = if self.founders == 0 {
             "the cluster needs at least one founding member"
         } else if self.replicas >= self.nodes {
             "the cluster needs at least one master to vote on failures"
         } else if self.sections == 0 {
             "each message must carry news of at least one member"
-        } else if self.style == Style::Swim && self.answer_us >= self.period_us {
-            "the direct probe must time out before the probe period ends"
         } else if self.style == Style::Swim && self.helpers == 0 {
             "indirect probes need at least one helper, or a single bad link makes a member suspect"
         } else {

@@ -1,9 +1,11 @@
 //! Membership in scenarios. A disk is described by the lives of members that it knows of.
 
 use super::Roster;
+use super::config::{Config, SILENCE_MAX_US};
 use super::state::Membership;
 use super::table::{Life, Write};
 use crate::contract::Durable;
+use crate::settings::{TIMEOUT_MIN_US, ranges};
 use crate::staged::Staged;
 
 impl Staged for Membership {
@@ -40,5 +42,12 @@ impl Staged for Membership {
         let member = self.table().find(object.parse().ok()?);
         let status = member.map_or("unknown", |member| member.status.name());
         Some(status.to_owned())
+    }
+
+    fn objection_to_runs(config: &Config) -> Option<String> {
+        let least = TIMEOUT_MIN_US.div_ceil(config.tick_us);
+        ranges! { config:
+            timeout_ticks: least..=SILENCE_MAX_US / config.tick_us, by tick_us;
+        }
     }
 }

@@ -6,6 +6,7 @@ use super::bugs::MultiPaxosBug;
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
 use crate::quorum::NodeSet;
+use crate::settings::{BATCH, PATIENCE_US, ranges, spread_below, twice_within};
 
 /// How reads are made linearizable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,6 +136,17 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
+        let outside = ranges! { self:
+            election_max_us: PATIENCE_US;
+            election_min_us: spread_below(self.election_max_us), by election_max_us;
+            heartbeat_us: twice_within(self.election_min_us), by election_min_us;
+            pipeline: BATCH;
+            slots_per_message: BATCH;
+        };
+        if outside.is_some() {
+            return outside;
+        }
+
         (self.reads == Reads::Lease && self.lease().max_us <= self.heartbeat_us).then(|| {
             format!(
                 "a lease of {} us expires before the next heartbeat, which comes after {} us",

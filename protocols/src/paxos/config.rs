@@ -6,6 +6,7 @@ use super::PaxosBug;
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
 use crate::quorum::{NodeSet, Quorum};
+use crate::settings::{INTERVAL_MIN_US, ranges};
 
 /// The configuration of a Paxos cluster. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,6 +154,17 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
+        let outside = ranges! { self:
+            longest_us: 400_000..=5_000_000;
+            round_max_us: 2_000..=self.longest_us, by longest_us;
+            round_min_us: 1_000..=self.round_max_us, by round_max_us;
+            back_off_us: 1_000..=self.longest_us, by longest_us;
+            learn_us: INTERVAL_MIN_US..=self.longest_us, by longest_us;
+        };
+        if outside.is_some() {
+            return outside;
+        }
+
         let all = NodeSet::all(self.nodes);
         let (prepare, accept) = (&self.prepare_quorum, &self.accept_quorum);
         if !prepare.is_reached(all, self.nodes) || !accept.is_reached(all, self.nodes) {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
 use crate::quorum::NodeSet;
+use crate::settings::{BATCH, PATIENCE_US, ranges, spread_below, twice_within};
 
 /// The configuration of a primary-backup cluster. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +69,16 @@ impl Configuration for Config {
 
     fn patience_us(&self) -> u64 {
         self.view_max_us
+    }
+
+    fn objection(&self) -> Option<String> {
+        ranges! { self:
+            view_max_us: PATIENCE_US;
+            view_min_us: spread_below(self.view_max_us), by view_max_us;
+            heartbeat_us: twice_within(self.view_min_us), by view_min_us;
+            silent_heartbeats_max: 1..=u32::MAX;
+            entries_per_message: BATCH;
+        }
     }
 
     fn does_without(&self, down: NodeSet) -> bool {

@@ -1,8 +1,10 @@
 //! Primary-backup in scenarios. A disk is described by a view, and by the views of the operations in the log.
 
 use super::PrimaryBackup;
+use super::config::Config;
 use super::log::{Entry, Store, ViewNumber, Write};
 use crate::contract::Durable;
+use crate::settings::{TIMEOUT_MAX_US, TIMEOUT_MIN_US, ranges};
 use crate::staged::Staged;
 
 impl Staged for PrimaryBackup {
@@ -50,5 +52,13 @@ impl Staged for PrimaryBackup {
 
     fn value(&self, object: &str) -> Option<String> {
         Some(self.machine().read(object.parse().ok()?).to_string())
+    }
+
+    fn objection_to_runs(config: &Config) -> Option<String> {
+        let heartbeats_in = |time_us: u64| time_us.div_ceil(config.heartbeat_us) as u32;
+        let (least, most) = (heartbeats_in(TIMEOUT_MIN_US), heartbeats_in(TIMEOUT_MAX_US));
+        ranges! { config:
+            silent_heartbeats_max: least..=most, by heartbeat_us;
+        }
     }
 }

@@ -6,6 +6,7 @@ use tribunal_histories::{NodeSet, Voters};
 
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
+use crate::settings::{BATCH, PATIENCE_US, ranges, spread_below, twice_within};
 
 /// The configuration of a Raft cluster. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -185,6 +186,15 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
-        (self.members == 0).then(|| "the cluster needs at least one member".to_owned())
+        if self.members == 0 {
+            return Some("the cluster needs at least one member".to_owned());
+        }
+
+        ranges! { self:
+            election_max_us: PATIENCE_US;
+            election_min_us: spread_below(self.election_max_us), by election_max_us;
+            heartbeat_us: twice_within(self.election_min_us), by election_min_us;
+            entries_per_message: BATCH;
+        }
     }
 }

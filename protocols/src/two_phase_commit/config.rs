@@ -6,6 +6,10 @@ use tribunal_histories::{NodeId, TransactionId};
 use super::request::{ACCOUNTS_MAX, Account};
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
+use crate::settings::{INTERVAL_MIN_US, TIMEOUT_MIN_US, ranges};
+
+/// The largest opening balance. The total of all accounts must not overflow.
+pub(super) const BALANCE_MAX: i64 = i64::MAX / ACCOUNTS_MAX as i64;
 
 /// Who records a decision, and when.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,7 +130,14 @@ impl Configuration for Config {
     }
 
     fn objection(&self) -> Option<String> {
-        (!(1..=ACCOUNTS_MAX).contains(&self.accounts))
-            .then(|| format!("the number of accounts must be from 1 to {ACCOUNTS_MAX}"))
+        ranges! { self:
+            accounts: 1..=ACCOUNTS_MAX;
+            opening_balance: 0..=BALANCE_MAX;
+            votes_max_us: 150_000..=5_000_000;
+            votes_min_us: 50_000..=self.votes_max_us, by votes_max_us;
+            doubt_us: TIMEOUT_MIN_US..=self.votes_max_us, by votes_max_us;
+            resend_us: INTERVAL_MIN_US..=self.votes_max_us, by votes_max_us;
+            again_us: INTERVAL_MIN_US..=self.votes_max_us / 2, by votes_max_us;
+        }
     }
 }

@@ -2,9 +2,12 @@
 
 use tribunal_histories::TransactionId;
 
+use super::config::BALANCE_MAX;
 use super::ledger::Ledger;
+use super::request::ACCOUNTS_MAX;
 use super::{Account, Config, TwoPhaseCommit};
 use crate::contract::Configuration;
+use crate::settings::ranges;
 use crate::staged::Staged;
 
 impl Staged for TwoPhaseCommit {
@@ -71,6 +74,14 @@ impl Staged for TwoPhaseCommit {
             }
         }
         Some(text)
+    }
+
+    fn objection_to_runs(config: &Config) -> Option<String> {
+        // With less, hardly any transfer of the workload succeeds.
+        ranges! { config:
+            accounts: 2..=ACCOUNTS_MAX;
+            opening_balance: 5..=BALANCE_MAX;
+        }
     }
 }
 

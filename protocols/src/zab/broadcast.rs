@@ -285,7 +285,7 @@ impl Zab {
         let to = lacking
             .unwrap_or(delivered)
             .min(delivered.saturating_sub(window));
-        if to > history.start() + window
+        if to > history.start().saturating_add(window)
             && let Some(write) = history.compact(to)
         {
             cx.note(probes::COMPACTED);

@@ -7,6 +7,9 @@ use super::bugs::ZabBug;
 use crate::bugs::Bugs;
 use crate::contract::{Configuration, TimerRange, nodes_and_bugs};
 use crate::quorum::{NodeSet, Quorum};
+use crate::settings::{
+    INTERVAL_MAX_US, PATIENCE_US, TIMEOUT_MAX_US, TIMEOUT_MIN_US, ranges, twice_within,
+};
 
 /// The configuration of a ZAB cluster. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -155,6 +158,16 @@ impl Configuration for Config {
         if !self.quorum.meets(&self.quorum, self.nodes) {
             return Some("two quorums do not always intersect".to_owned());
         }
-        (self.counter_max == 0).then(|| "an epoch must allow at least one transaction".to_owned())
+
+        ranges! { self:
+            init_max_us: 400_000..=TIMEOUT_MAX_US;
+            init_min_us: 300_000..=self.init_max_us, by init_max_us;
+            retry_us: twice_within(self.init_min_us / 2), by init_min_us;
+            decide_us: 1_000..=INTERVAL_MAX_US.min(self.init_min_us / 4), by init_min_us;
+            sync_max_us: PATIENCE_US;
+            sync_min_us: TIMEOUT_MIN_US..=self.sync_max_us, by sync_max_us;
+            ping_us: twice_within(self.sync_min_us), by sync_min_us;
+            counter_max: 1..=u64::MAX;
+        }
     }
 }

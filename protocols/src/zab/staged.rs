@@ -5,9 +5,11 @@ use std::fmt::Write as _;
 
 use tribunal_histories::{Phase, Zxid};
 
+use super::config::Config;
 use super::history::{HardState, Transaction, Write};
 use super::{ServerPhase, Zab};
 use crate::contract::Durable;
+use crate::settings::ranges;
 use crate::staged::Staged;
 use crate::state_machine::{Action, Command, Key};
 
@@ -102,5 +104,11 @@ impl Staged for Zab {
 
     fn value(&self, object: &str) -> Option<String> {
         Some(self.machine().read(object.parse().ok()?).to_string())
+    }
+
+    fn objection_to_runs(config: &Config) -> Option<String> {
+        ranges! { config:
+            counter_max: 3..=u64::MAX;
+        }
     }
 }
