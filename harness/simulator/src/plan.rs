@@ -289,6 +289,8 @@ impl Plan {
         };
         let mut nodes: Vec<_> = NodeId::all(self.nodes).collect();
         Draw::keyed(self.seed_of(Part::Timing, seed), Domain::Swarm, 0, 5).shuffle(&mut nodes);
+        // If all the others were down too, clients that ask at random might never find a member.
+        nodes.retain(|node| node.index() < config.initial_members());
 
         let mut down = NodeSet::EMPTY;
         for node in nodes {

@@ -85,3 +85,13 @@ fn a_refusal_says_what_is_allowed() {
 fn seeds_draw_nothing_that_conflicts_with_a_setting() {
     Place::new().run_all("0 simulate membership --set helpers=0 --seeds 0..8");
 }
+
+#[test]
+fn only_members_stay_down() {
+    let mut plan = Plan::named("raft", "register");
+    plan.set = vec![("members".to_owned(), "3".to_owned())];
+    plan.stay_down = true;
+
+    let raft = runner(plan.protocol).stepped().unwrap();
+    assert_eq!(plan.nodes_that_stay_down(raft, 0).len(), 1);
+}
