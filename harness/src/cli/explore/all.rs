@@ -48,11 +48,8 @@ pub(super) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
             json["row"] = preset.name.into();
             print(&json.to_string());
         } else if !args.report.quiet {
-            note(&format!(
-                "{label}{} is {}",
-                shown_name(&name),
-                searched.answer().name()
-            ));
+            let verdict = searched.answer().name();
+            note(&format!("{label}{} is {verdict}", shown_name(&name)));
         }
 
         rows.push(row(&name, &searched));

@@ -190,7 +190,7 @@ pub(super) fn summary<'a>(
     searched: &FinishedSearch,
     decision: &Decision,
 ) -> Report<'a> {
-    let (request, explored) = (&searched.request, &searched.explored);
+    let explored = &searched.explored;
     let violated = searched
         .violated()
         .map(|id| format!("{} is violated", property_label(searched.protocol.name, id)));
@@ -201,23 +201,12 @@ pub(super) fn summary<'a>(
     report.elapsed = searched.elapsed;
     report.checked = checked(searched);
 
-    let bugs = searched.protocol.bugs_in(request.bugs);
-    let bugs: String = bugs
-        .map(|bug| format!(", planted bug {}", labelled(bug.name, bug.id)))
-        .collect();
-    let (protocol, nodes) = (
-        shown_name(searched.protocol.name),
-        counted(request.nodes as u64, "node"),
-    );
     let (states, depth) = (
         counted(explored.progress.distinct as u64, "distinct state"),
         explored.progress.depth,
     );
     report.facts.extend([
-        Fact::new(
-            "ran",
-            format!("{protocol}, {nodes}{bugs}; {}", describe_budget(searched)),
-        ),
+        Fact::new("ran", ran(searched)),
         Fact::new(
             "covered",
             format!(
@@ -228,7 +217,9 @@ pub(super) fn summary<'a>(
         ),
     ]);
     let is_violated = explored.counterexample.is_some();
-    report.facts.extend(searched.scope.facts(is_violated));
+    if !is_violated {
+        report.facts.extend(searched.scope.facts());
+    }
     if let Some(folder) = checkpoints(searched) {
         let resumed = match searched.details.resumed_from {
             Some(states) => format!("resumed at {}", counted(states as u64, "state")),
@@ -252,6 +243,27 @@ pub(super) fn summary<'a>(
     list.extend(coverage(searched));
     report.statistics.extend(untested(searched));
     report
+}
+
+/// Describes what was searched. A violation holds whatever was left out, so of its scope it gets only the settings.
+fn ran(searched: &FinishedSearch) -> String {
+    let request = &searched.request;
+    let bugs = searched.protocol.bugs_in(request.bugs);
+    let bugs: String = bugs
+        .map(|bug| format!(", planted bug {}", labelled(bug.name, bug.id)))
+        .collect();
+    let (protocol, nodes) = (
+        shown_name(searched.protocol.name),
+        counted(request.nodes as u64, "node"),
+    );
+    let text = format!("{protocol}, {nodes}{bugs}; {}", describe_budget(searched));
+
+    let settings = searched.scope.settings();
+    if searched.violated().is_some() && !settings.is_empty() {
+        format!("{text}; {settings}")
+    } else {
+        text
+    }
 }
 
 fn checkpoints(searched: &FinishedSearch) -> Option<&Path> {

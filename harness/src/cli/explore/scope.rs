@@ -56,16 +56,13 @@ impl Scope {
         settings.collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns the lines of a report. A violation holds whatever was left out, so it needs only the settings.
-    pub(super) fn facts(&self, is_violated: bool) -> impl Iterator<Item = Fact> {
-        let mut lines = vec![("settings", self.settings())];
-        if !is_violated {
-            lines.extend([
-                ("disabled", listed(&self.disabled)),
-                ("unexercised", listed(&self.unexercised)),
-                ("left out", self.left_out().unwrap_or_default().to_owned()),
-            ]);
-        }
+    pub(super) fn facts(&self) -> impl Iterator<Item = Fact> {
+        let lines = [
+            ("settings", self.settings()),
+            ("disabled", listed(&self.disabled)),
+            ("unexercised", listed(&self.unexercised)),
+            ("left out", self.left_out().unwrap_or_default().to_owned()),
+        ];
 
         lines
             .into_iter()
