@@ -23,7 +23,7 @@ SEEDS_MAX = 60
 NO_QUORUMS = {'emit("configuration", voters=self.nodes)': ""}
 CASES: dict[str, dict[str, str]] = {
     "raft.py/correct": {},
-    "raft.py/log-matching": {' or self.log[prev][0] != body["prev_term"]': ""},
+    "raft.py/log-matching": {"self.truncate(index)": "pass"},
     "raft.py/state-machine-safety": {"and self.log[index][0] != term:": ":"},
     "raft.py/total-order": {"for index in indexes:": "for index in reversed(indexes):"},
     "raft.py/election-safety": {"self.is_majority(len(self.votes))": "len(self.votes) > 1", **NO_QUORUMS},

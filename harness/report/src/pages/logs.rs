@@ -34,7 +34,7 @@ const STYLE: &str = "\
 pub(super) fn part(diagram: &LogDiagram, headline: &str) -> Markup {
     html! {
         div.glance role="img" aria-label={ "The nodes' logs: " (headline) } {
-            @for (class, width) in [("wide", 1100), ("middle", 680), ("narrow", 400)] { (svg(diagram, class, width)) }
+            @for (class, width) in [("wide", 1100), ("middle", 680), ("narrow", 440)] { (svg(diagram, class, width)) }
         }
     }
 }
@@ -86,7 +86,7 @@ fn svg(diagram: &LogDiagram, class: &str, available: usize) -> Markup {
     };
 
     html! {
-        svg class={ "scene logs " (class) } xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
+        svg class={ "logs " (class) } xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
             width=(width) height=(height) style={ "max-width: min(100%, " (width * 5 / 4) "px)" } {
             (PreEscaped(STYLE))
             rect.ground width=(width) height=(height) {}
