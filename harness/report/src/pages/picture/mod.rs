@@ -18,6 +18,7 @@ use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclusion::decide;
+use tribunal_engine::judge::log_diagram;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
 
@@ -64,6 +65,7 @@ impl<'a> JudgedHistory<'a> {
             Judgement::Invalid {
                 counterexample: Counterexample::Cluster { .. },
             } => None,
+            _ if log_diagram(verdict).is_some() => None,
             Judgement::Invalid { .. } => Some(Self {
                 name,
                 history,
