@@ -148,6 +148,10 @@
 //! recorder.assert_linearizable();
 //! ```
 //!
+//! # Raft, Paxos and ZAB
+//!
+//! A simulated node that emits [`protocol_events`] is also checked for log matching, Paxos safety or total order.
+//!
 //! # Seeds
 //!
 //! A seed names a run. `TRIBUNAL_SEED=17` repeats one, `TRIBUNAL_SEEDS=0..5000` runs others, and `TRIBUNAL_BUDGET=10m`
@@ -176,7 +180,7 @@ pub use tribunal_simulator::page_of;
 pub use tribunal_simulator::testing::{Failure, Service};
 pub use tribunal_simulator::{
     Explore, Simulate, SimulateAsync, asynchronous, explore, explore_opaque, explore_service,
-    simulate, simulate_async, simulate_nodes, simulate_service, testing,
+    protocol_events, simulate, simulate_async, simulate_nodes, simulate_service, testing,
 };
 
 /// The names that most tests need: `use tribunal::prelude::*;`.

@@ -12,6 +12,7 @@ use crate::input::{InputView, RuleCheck};
 use crate::node::NodeId;
 use crate::node_set::NodeSet;
 use crate::primaries::{HistoryClaim, PrimariesView, Zxid};
+use crate::protocol_events::ProtocolEvent;
 use crate::quorum::Quorum;
 use crate::transaction::{CommitmentView, TransactionId};
 use crate::value::Value;
@@ -557,6 +558,12 @@ pub trait Logs {
     fn rule_check(&self, node: NodeId) -> Option<RuleCheck> {
         let _ = node;
         None
+    }
+
+    /// Returns the protocol events that a node's last start, step, sync or crash has released.
+    fn protocol_events(&self, node: NodeId) -> &[ProtocolEvent] {
+        let _ = node;
+        &[]
     }
 }
 

@@ -31,6 +31,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_histories::Logs;
+use tribunal_histories::protocol_events::ProtocolEvent;
 
 use crate::contract::{ClientId, Datum, TimerRange};
 use crate::draw::{Domain, Draw, Probability};
@@ -329,6 +330,15 @@ impl<A: Actor> Context<'_, A> {
     /// Disarms a timer.
     pub fn cancel_timer(&mut self, timer: A::Timer) {
         self.ask(ActorEffect::CancelTimer(timer));
+    }
+
+    /// Reports a [protocol event](tribunal_histories::protocol_events), on which the properties of Raft, Paxos or ZAB are
+    /// checked.
+    ///
+    /// The event waits for the same [saves](Self::save) as the next message or reply of this step. If there is none, it
+    /// waits for all saves of the step. A crash that loses one of them discards the event.
+    pub fn emit(&mut self, event: impl Into<ProtocolEvent>) {
+        self.asked.push(Effect::Emit(Box::new(event.into())));
     }
 
     /// Responds to an operation of the actor's own type.

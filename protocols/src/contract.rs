@@ -23,6 +23,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_histories::{InputView, LogView, MessageView, NodeId, NodeSet, Value, View};
 
 use crate::bugs::Bugs;
@@ -529,13 +530,27 @@ impl<'a, N: Node> Context<'a, N> {
         self.ask_for(Effect::Note(probe));
     }
 
+    /// Reports a [protocol event](tribunal_histories::protocol_events), on which the properties of Raft, Paxos or ZAB are
+    /// checked.
+    ///
+    /// The event waits for the same writes as the next message or reply of this step. If there is none, it waits for all
+    /// writes of the step. A crash that loses one of them discards the event.
+    pub fn emit(&mut self, event: impl Into<ProtocolEvent>) {
+        self.assert_finishes(self.disk.events.emitted_count());
+        self.disk.events.emit(self.effects.len(), event.into());
+    }
+
     fn ask_for(&mut self, effect: Effect<N>) {
+        self.assert_finishes(self.effects.len());
+        self.effects.push(effect);
+    }
+
+    fn assert_finishes(&self, effects: usize) {
         assert!(
-            self.effects.len() < EFFECTS_MAX,
+            effects < EFFECTS_MAX,
             "{} does not finish its step: it has had {EFFECTS_MAX} effects",
             self.me
         );
-        self.effects.push(effect);
     }
 }
 

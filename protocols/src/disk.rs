@@ -13,6 +13,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::contract::{Durable, Effect, Node};
+use crate::event_barrier::EventBarrier;
 
 /// What a crash does to writes that had not reached the disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -94,6 +95,7 @@ pub struct Disk<N: Node> {
     synced: N::Durable,
     /// Unsynced writes and the effects that wait for them, in order. The first one is always a write.
     queue: VecDeque<Effect<N>>,
+    pub(crate) events: EventBarrier,
 }
 
 impl<N: Node> Default for Disk<N> {
@@ -109,6 +111,7 @@ impl<N: Node> Disk<N> {
             written: durable.clone(),
             synced: durable,
             queue: VecDeque::new(),
+            events: EventBarrier::default(),
         }
     }
 
@@ -149,6 +152,26 @@ impl<N: Node> Disk<N> {
         !self.queue.is_empty()
     }
 
+    /// Holds back the protocol events of a step, before its effects are cut or accepted.
+    pub(crate) fn hold_events(&mut self, effects: &[Effect<N>]) {
+        if self.events.emitted_count() == 0 {
+            return;
+        }
+
+        let unsynced = self.unsynced_count();
+        self.events.hold(|position| {
+            let (before, after) = effects.split_at(position);
+            let until_message = after
+                .iter()
+                .take_while(|effect| !matches!(effect, Effect::Send { .. } | Effect::Reply { .. }));
+            let writes = before
+                .iter()
+                .chain(until_message)
+                .filter(|effect| matches!(effect, Effect::Write(_)));
+            unsynced + writes.count()
+        });
+    }
+
     /// Processes the effects of a step in order. Those that may take place now stay in `effects`. Writes, and messages
     /// and replies after them, go into the queue.
     pub fn accept(&mut self, effects: &mut Vec<Effect<N>>) {
@@ -179,6 +202,7 @@ impl<N: Node> Disk<N> {
                 released.extend(self.queue.pop_front());
             }
         }
+        self.events.sync(reached);
     }
 
     /// Crashes the node. The queue is discarded, and `loss` says which unsynced writes are lost.
@@ -214,5 +238,12 @@ impl<N: Node> Disk<N> {
             self.synced = N::Durable::replacing(&self.synced).unwrap_or_default();
         }
         self.written = self.synced.clone();
+
+        let before_first_loss = match loss {
+            CrashLoss::Some(mask) => kept.min(mask.trailing_zeros() as usize),
+            _ => kept,
+        };
+        self.events
+            .crash(before_first_loss, loss == CrashLoss::Disk);
     }
 }

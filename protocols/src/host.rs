@@ -61,9 +61,11 @@ impl<N: Node> Host<N> {
         disk: &mut Disk<N>,
         effects: &mut Vec<Effect<N>>,
     ) -> Self {
+        disk.events.begin();
         let mut context = Context::new(me, &*config, &mut surroundings, disk, effects)
             .with_variation(options.variation);
         let node = N::boot(&mut context);
+        disk.hold_events(effects);
         surroundings.is_old = true;
         let mut host = Self {
             me,
@@ -89,6 +91,7 @@ impl<N: Node> Host<N> {
     /// Gives the node an input. `effects` must be empty; it gets the effects that may take place now. Writes, and what
     /// waits for them, are in the disk's queue.
     pub fn step(&mut self, input: Input<N>, disk: &mut Disk<N>, effects: &mut Vec<Effect<N>>) {
+        disk.events.begin();
         self.run(input, disk, effects);
         self.surroundings.is_old = true;
         disk.accept(effects);
@@ -103,6 +106,7 @@ impl<N: Node> Host<N> {
         disk: &mut Disk<N>,
         effects: &mut Vec<Effect<N>>,
     ) {
+        disk.events.begin();
         self.run(input, disk, effects);
         self.surroundings.is_old = true;
         effects.truncate(kept);
@@ -111,6 +115,7 @@ impl<N: Node> Host<N> {
 
     /// Tells the node that its oldest `writes` writes have reached the disk, and releases what waited for them.
     pub fn synced(&mut self, writes: usize, disk: &mut Disk<N>, effects: &mut Vec<Effect<N>>) {
+        disk.events.begin();
         disk.sync(writes, effects);
         let released = effects.len();
         self.run(Input::Synced, disk, effects);
@@ -136,6 +141,7 @@ impl<N: Node> Host<N> {
         }
 
         self.node.step(input, &mut context);
+        disk.hold_events(effects);
         self.check(rules, disk, &effects[earlier..]);
     }
 

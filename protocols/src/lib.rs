@@ -51,6 +51,7 @@ pub mod cluster;
 pub mod contract;
 pub mod disk;
 pub mod draw;
+mod event_barrier;
 pub mod explored;
 #[cfg(feature = "protocols")]
 pub mod gossip;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tribunal_protocols::Step;
 use tribunal_protocols::registry::Protocol;
 
+use super::events::EventTotals;
 use super::runner::{ActionKind, SearchAction};
 use super::state::CheckerState;
 use tribunal_checkers::properties::PropertyInfo;
@@ -44,6 +45,7 @@ pub(super) struct Coverage {
     properties: Vec<&'static str>,
     /// A bit for each property that was tested.
     tested: AtomicU64,
+    pub(super) events: EventTotals,
 }
 
 impl Coverage {
@@ -55,6 +57,7 @@ impl Coverage {
             hit: AtomicU64::new(0),
             properties: properties.iter().map(|info| info.id).collect(),
             tested: AtomicU64::new(0),
+            events: EventTotals::default(),
         }
     }
 
@@ -81,7 +84,7 @@ impl Coverage {
         set(&self.hit, self.bits(checkers));
 
         if let Some(monitor) = &checkers.monitor {
-            let places = (0..).zip(monitor.exercised());
+            let places = (0..self.properties.len()).zip(monitor.exercised());
             let tested = places.filter(|(_, exercise)| exercise.count > 0);
             let bits = tested.fold(0, |bits, (index, _)| bits | 1 << index);
             set(&self.tested, bits);
@@ -109,7 +112,18 @@ impl Coverage {
 
     /// Returns the properties that were tested.
     pub(super) fn tested(&self) -> impl Iterator<Item = &'static str> {
-        marked(&self.properties, &self.tested)
+        let mut tested: Vec<_> = marked(&self.properties, &self.tested).collect();
+        for (rule, count) in self
+            .events
+            .coverage()
+            .iter()
+            .flat_map(|events| events.rules())
+        {
+            if count > 0 && !tested.contains(&rule.property.id) {
+                tested.push(rule.property.id);
+            }
+        }
+        tested.into_iter()
     }
 }
 

@@ -123,6 +123,9 @@ pub(super) fn found(
     if let Some(why) = search.fair.as_ref().and_then(|fair| fair.undecided.get()) {
         cut = Some(Cut::Stopped(why.clone()));
     }
+    if let Some(why) = search.coverage.events.error() {
+        cut = Some(Cut::Stopped(why.to_owned()));
+    }
     if let Some(why) = search.misfit.get() {
         cut = Some(Cut::Misfit(why.clone()));
     }

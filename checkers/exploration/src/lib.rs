@@ -48,6 +48,7 @@ mod config;
 mod cost;
 mod coverage;
 mod deep;
+mod events;
 #[cfg(feature = "stateright")]
 mod explorer;
 mod fair;

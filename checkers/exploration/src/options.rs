@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Serialize;
+use tribunal_checkers::properties::events::EventCoverage;
 
 use super::begin::QuestionError;
 use super::shard::ShardSummary;
@@ -99,6 +100,9 @@ pub struct SearchDetails {
     pub reordered_writes: Option<usize>,
     /// True if clients' histories were checked, but none had a verdict.
     pub are_histories_undecided: bool,
+    /// What protocol events have checked, if the nodes emit any. A checkpoint does not keep this.
+    #[doc(hidden)]
+    pub events: Option<EventCoverage>,
 }
 
 /// An error that prevents a search with options from starting.

@@ -145,6 +145,10 @@ impl Search {
     pub(super) fn start(&self) -> SearchState {
         let mut checkers = self.initial.checkers.clone();
         self.coverage.see(&checkers);
+        // An engine may ask for the first state again.
+        if self.coverage.events.coverage().is_none() {
+            self.count_events(&CheckerState::default(), &checkers);
+        }
         checkers.notes.clear();
         self.extend_history(&mut checkers, false);
 
@@ -230,6 +234,7 @@ impl Search {
         }
         if counts {
             self.coverage.count(action, &checkers);
+            self.count_events(&state.checkers, &checkers);
         }
 
         let used = self.use_budget(state.used.clone(), action);
@@ -270,6 +275,21 @@ impl Search {
             next.last = state.possible.take(action, &self.renamings);
         }
         Some(next)
+    }
+
+    /// Counts the protocol events of a transition. An error in them ends the search, unless that shortens a known failure.
+    fn count_events(&self, before: &CheckerState, after: &CheckerState) {
+        if let Some(checker) = after
+            .protocol_events()
+            .filter(|_| self.trace_bounds.is_none())
+        {
+            self.coverage
+                .events
+                .count(before.protocol_events(), checker);
+            if checker.error().is_some() {
+                self.stopped.store(true, Ordering::Relaxed);
+            }
+        }
     }
 
     /// Moves the events of the current action into the clients' history.
@@ -454,6 +474,7 @@ impl Search {
             fair_states: self.fair.as_ref().map_or(0, FairCheck::states),
             reordered_writes: is_set(&self.partly_reordered).then_some(UNORDERED_WRITES_MAX),
             are_histories_undecided: self.verdicts.count() > 0 && !is_set(&self.decided),
+            events: self.coverage.events.coverage(),
             ..SearchDetails::default()
         }
     }

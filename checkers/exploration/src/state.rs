@@ -16,6 +16,7 @@ use super::bounds::KINDS_MAX;
 use super::commuting::{LastAction, PossibleActions};
 use super::seen::Seen;
 use super::trace_bounds::BoundsUsed;
+use tribunal_checkers::properties::events::EventChecker;
 use tribunal_checkers::properties::{Monitor, PropertyInfo};
 
 /// How much of the budget a path has used.
@@ -52,6 +53,11 @@ impl CheckerState {
             monitor: (!properties.is_empty()).then(|| Monitor::new(properties)),
             ..Self::default()
         }
+    }
+
+    /// Returns the checker of protocol events, if a node has emitted any.
+    pub(super) fn protocol_events(&self) -> Option<&EventChecker> {
+        self.monitor.as_ref()?.events()
     }
 }
 

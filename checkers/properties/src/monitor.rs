@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::quality::FixedState;
 use tribunal_histories::protocol_events::ProtocolEvent;
-use tribunal_histories::{Fingerprints, Observation, Renamings};
+use tribunal_histories::{Cause, Fingerprints, Observation, Renamings};
 
 use super::context::{Ghost, StepContext};
 use super::events::{EventChecker, Origin};
@@ -137,6 +137,29 @@ impl Monitor {
         }
         let kept = context.kept;
         self.ghost.remember(observation, kept);
+
+        self.observe_emitted(observation);
+    }
+
+    /// Judges the protocol events that an observation has released. The first one creates their checker.
+    fn observe_emitted(&mut self, observation: &Observation<'_>) {
+        let origin = Origin::of(observation.node);
+        if observation.cause == Cause::Boot && self.events.is_some() {
+            self.observe_event(origin, &ProtocolEvent::Start { wiped: false });
+        }
+
+        let events = observation.logs.protocol_events(observation.node);
+        if self.events.is_none() && events.iter().any(|event| event.protocol().is_some()) {
+            self.events = Some(Arc::new(EventChecker::of_cluster(observation.logs.nodes())));
+        }
+        if self.events.is_none() || events.is_empty() {
+            return;
+        }
+
+        for event in events {
+            self.observe_event(origin, event);
+        }
+        self.settle_events(origin.time);
     }
 
     /// Sets the checker for protocol events.

@@ -172,9 +172,18 @@ pub fn omissions(details: &SearchDetails) -> Vec<Doubt> {
     let histories = details
         .are_histories_undecided
         .then_some(Omission::HistoriesUndecided);
+    let unused = details
+        .events
+        .as_ref()
+        .filter(|events| events.checks.is_empty());
+    let events = unused.map(|unused| Omission::EventsUnused {
+        events: unused.events.values().sum(),
+    });
+
     writes
         .into_iter()
         .chain(histories)
+        .chain(events)
         .map(Doubt::Omitted)
         .collect()
 }

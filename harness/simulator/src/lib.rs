@@ -23,6 +23,7 @@ pub mod explore;
 pub mod nearest;
 mod no_return;
 pub mod plan;
+pub mod protocol_events;
 pub mod replay;
 mod run;
 pub mod runner;

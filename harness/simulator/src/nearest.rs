@@ -13,7 +13,7 @@
 
 use std::time::Duration;
 
-use tribunal_checkers::properties::{PropertyInfo, properties_for};
+use tribunal_checkers::properties::{PropertyInfo, events, properties_for};
 use tribunal_checkers::{CheckerEntry, Limits};
 use tribunal_engine::delta::DeltaDebugging;
 use tribunal_engine::judge::judges_ends;
@@ -90,7 +90,12 @@ fn search(
     let known = best.steps.clone();
     let all = properties_for(shrinker.setup.protocol.name()).unwrap_or_default();
     let is_violated = |info: &&'static PropertyInfo| info.id == shrinker.violated;
-    let violated: Vec<_> = all.iter().copied().filter(is_violated).collect();
+    let violated = Vec::from_iter(
+        all.iter()
+            .copied()
+            .chain(events::properties())
+            .find(is_violated),
+    );
     let all = if shrinker.properties { all } else { &[] };
     let mut searches = Vec::new();
 

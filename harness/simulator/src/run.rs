@@ -10,7 +10,7 @@ use tribunal_engine::judge::{
 };
 use tribunal_engine::orchestrator::Orchestrator;
 use tribunal_engine::subject::Observed;
-use tribunal_histories::History;
+use tribunal_histories::{History, SortedMap};
 use tribunal_protocols::any::Implementation;
 use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_report::explain::Waiting;
@@ -144,9 +144,6 @@ fn judge(
         probes.insert(SUCCEEDED_EARLY, 1);
     }
 
-    let exercised = monitor.into_iter().flat_map(Monitor::exercised);
-    let exercised = exercised.map(|exercise| (exercise.property, exercise.count));
-
     let trace = cluster.lines.map(|lines| {
         let header = replay::header(setup, Some(settings.seed), &model, plan.properties);
         replay::trace_of(header, lines, digest, &judged)
@@ -156,7 +153,7 @@ fn judge(
         digest,
         operations: Operations::of(&history),
         history,
-        exercised: exercised.collect(),
+        exercised: monitor.map(exercised).unwrap_or_default(),
         violated: judged.violated,
         verdict: Verdict::merge("run", judged.parts),
         tally: cluster.stats,
@@ -165,6 +162,15 @@ fn judge(
         simulated_us,
         trace,
     }
+}
+
+/// Returns how often each property was tested, by views and by protocol events together.
+pub(crate) fn exercised(monitor: &Monitor) -> SortedMap<&'static str, u64> {
+    let mut counts = SortedMap::new();
+    for tested in monitor.exercised() {
+        *counts.entry(tested.property).or_default() += tested.count;
+    }
+    counts
 }
 
 /// Judges whether the cluster answered the final operations, from how its run ended.

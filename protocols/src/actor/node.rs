@@ -103,6 +103,10 @@ fn perform<S: ActorState>(
     for effect in asked {
         let effect = match effect {
             Effect::Usual(effect) => effect,
+            Effect::Emit(event) => {
+                context.emit(*event);
+                continue;
+            }
             Effect::Return(client, sequence, returned) => {
                 if let Some(response) = S::Interface::of_returned(returned) {
                     context.reply(client, sequence, response);

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 use tribunal_histories::NodeId;
+use tribunal_histories::protocol_events::ProtocolEvent;
 
 use super::clients::{Interface, Returned};
 use super::node::{ActorNode, ActorState};
@@ -22,6 +23,8 @@ pub enum Effect<A: Actor> {
     Usual(ActorEffect<A>),
     /// The response to a client's operation with this number, if the actor has its own operations.
     Return(ClientId, u32, Returned),
+    /// A protocol event. It is boxed to keep the other effects small.
+    Emit(Box<ProtocolEvent>),
 }
 
 /// Where an actor is when it handles an event.

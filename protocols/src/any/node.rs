@@ -7,6 +7,7 @@ use std::ops::{Index, IndexMut, Range};
 use std::sync::Arc;
 
 use serde_json::Value;
+use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_histories::{InputView, LogView, Logs, MessageView, NodeId, RuleCheck, View};
 
 use super::AnyDatum;
@@ -106,6 +107,11 @@ pub trait AnyNode: Any + fmt::Debug + Send + Sync {
     /// Returns the result of the rules for the node's last start, step or sync.
     fn rule_check(&self) -> Option<RuleCheck> {
         None
+    }
+
+    /// Returns the protocol events that the node's last start, step, sync or crash has released.
+    fn protocol_events(&self) -> &[ProtocolEvent] {
+        &[]
     }
 
     /// Returns what the node would show if it crashed now.
@@ -346,6 +352,10 @@ impl<N: Explored> AnyNode for Hosted<N> {
         self.host.as_ref()?.rule_check
     }
 
+    fn protocol_events(&self) -> &[ProtocolEvent] {
+        self.disk.events.released()
+    }
+
     fn durable_view(&self) -> View<'_> {
         self.disk.synced().view()
     }
@@ -550,5 +560,9 @@ impl Logs for Nodes {
 
     fn rule_check(&self, node: NodeId) -> Option<RuleCheck> {
         self[node].rule_check()
+    }
+
+    fn protocol_events(&self, node: NodeId) -> &[ProtocolEvent] {
+        self[node].protocol_events()
     }
 }

@@ -23,6 +23,7 @@ mod transition_cache;
 use std::any::Any;
 use std::sync::Arc;
 
+use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_histories::{NodeId, Observation, SortedSet};
 
 pub use names::NoSuchStep;
@@ -498,5 +499,9 @@ impl tribunal_histories::Logs for Cluster {
 
     fn rule_check(&self, node: NodeId) -> Option<tribunal_histories::RuleCheck> {
         self.node(node).rule_check()
+    }
+
+    fn protocol_events(&self, node: NodeId) -> &[ProtocolEvent] {
+        self.node(node).protocol_events()
     }
 }

@@ -421,6 +421,9 @@ impl DeepSearch {
                     conclude(setup, around.model, around.finally.as_deref(), found, true);
                 return Ok(Some(DeepEnd::InNeighbourhood(Box::new(explored))));
             }
+            if let Some(Cut::Stopped(why)) = found.cut {
+                return Ok(Some(DeepEnd::Stopped(why)));
+            }
         }
         Ok(None)
     }

@@ -67,7 +67,7 @@ use super::explored_watch::Watch;
 use super::seeds::budget_of_environment;
 use super::{Failure, Topic, Visited, config_field, properties, watchdog};
 use crate::explore::deep::DeepSearch;
-use crate::explore::{ExploreRequest, explore_protocol_with, omissions};
+use crate::explore::{ExploreRequest, explore_protocol_with};
 use crate::runner::protocol_of;
 
 /// The default time limit of a search.
@@ -222,8 +222,8 @@ impl<A: Actor> Explore<A> {
         self
     }
 
-    /// Leaves out clients: the protocol is judged by its [invariant](Actor::invariant) alone. Without one, the verdict
-    /// is unknown.
+    /// Leaves out clients: the protocol is judged by its [invariant](Actor::invariant) and its
+    /// [events](crate::actor::Context::emit) alone. With neither, the verdict is unknown.
     #[must_use]
     pub fn without_clients(mut self) -> Self {
         self.clients = Some(Vec::new());
@@ -424,13 +424,7 @@ fn search(
         let refused = |error: anyhow::Error| Failure::refused(error.to_string());
         let explored = explore_protocol_with(protocol, &request, &options, &mut |_| watch.look());
         let (explored, details) = explored.map_err(refused)?;
-        let visited = outcome(
-            protocol,
-            &request,
-            &explored,
-            omissions(&details),
-            &accepted,
-        )?;
+        let visited = outcome(protocol, &request, &explored, &details, &accepted)?;
         if deep_states == 0 {
             return Ok(visited);
         }

@@ -7,18 +7,19 @@ use tribunal_checkers::{Answer, Limits};
 use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::verdict::Status;
-use tribunal_exploration::Cut;
+use tribunal_exploration::{Cut, SearchDetails};
 use tribunal_histories::Trace;
 use tribunal_protocols::actor::HAS_NO_TIME;
 use tribunal_protocols::any::Implementation;
 use tribunal_report::explanation::Explanation;
+use tribunal_report::summary::events;
 use tribunal_report::table::last_rows;
 use tribunal_report::{Fact, Report};
 
 use super::outcome::text_of;
 use super::{Failure, Reason, Topic};
 use crate::explore::deep::{DeepCoverage, DeepEnd};
-use crate::explore::{Exploration, ExploreRequest, doubt_of, why_cut};
+use crate::explore::{Exploration, ExploreRequest, doubt_of, omissions, why_cut};
 use crate::steps::story_of;
 
 /// The most steps that are listed.
@@ -29,6 +30,8 @@ const STEPS_MAX: usize = 60;
 pub struct Visited {
     what: String,
     progress: Progress,
+    /// What protocol events have checked.
+    events: Vec<Fact>,
     deep: Option<DeepCoverage>,
     decision: Decision,
 }
@@ -54,6 +57,7 @@ impl fmt::Display for Visited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut report = Report::of_exploration("", &self.decision);
         report.facts.extend(evidence(&self.what, &self.progress));
+        report.facts.extend(self.events.iter().cloned());
         report
             .facts
             .extend(self.deep.as_ref().map(DeepCoverage::fact));
@@ -69,7 +73,7 @@ pub(super) fn outcome(
     protocol: &'static dyn Implementation,
     request: &ExploreRequest,
     explored: &Exploration,
-    mut doubts: Vec<Doubt>,
+    details: &SearchDetails,
     accepted: &[Topic],
 ) -> Result<Visited, Failure> {
     let what = describe(protocol, request);
@@ -86,14 +90,20 @@ pub(super) fn outcome(
         return Err(counterexample(protocol, trace, &explored.because, facts));
     }
 
-    doubts.extend(doubt(explored));
+    let events: Vec<_> = details.events.iter().flat_map(events::facts).collect();
+    let doubts = doubt(explored)
+        .into_iter()
+        .chain(omissions(details))
+        .collect();
     let decision = decide(Answer::Valid, doubts, accepted);
     if decision.status.answer() != Answer::Valid {
-        return Err(unknown(&decision, evidence(&what, &explored.progress)));
+        let facts = [evidence(&what, &explored.progress), events].concat();
+        return Err(unknown(&decision, facts));
     }
     Ok(Visited {
         what,
         progress: explored.progress,
+        events,
         deep: None,
         decision,
     })
@@ -145,7 +155,7 @@ pub(super) fn with_deep_states(
         }),
         Some(DeepEnd::InNeighbourhood(explored)) => match &explored.counterexample {
             Some(trace) => Err(counterexample(protocol, trace, &explored.because, facts)),
-            None => outcome(protocol, request, &explored, Vec::new(), &[]),
+            None => outcome(protocol, request, &explored, &SearchDetails::default(), &[]),
         },
         Some(DeepEnd::InRun(finding)) => {
             let report = Report::of_failure("", Explanation::of_finding(&finding, coverage.runs));

@@ -1,6 +1,7 @@
 //! Observes a run: judges the cluster properties at every step, and collects the clients' history and the probes.
 
 use tribunal_checkers::properties::Monitor;
+use tribunal_checkers::properties::events::EventChecker;
 use tribunal_histories::{EventRecord, Observation, SortedMap};
 use tribunal_protocols::cluster::Observer;
 
@@ -26,6 +27,11 @@ impl RunObserver {
             monitor: Monitor::of(protocol).filter(|_| properties),
             ..Self::default()
         }
+    }
+
+    /// Returns the checker of protocol events, if a node has emitted any.
+    pub(crate) fn protocol_events(&self) -> Option<&EventChecker> {
+        self.monitor.as_ref()?.events()
     }
 
     /// Returns whether a property is violated, so that the run can end.

@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 
 use tribunal_histories::NodeId;
+use tribunal_histories::protocol_events::ProtocolEvent;
 
 /// Returns the address of a node: `10.0.0.1` is that of `n1`.
 pub(super) fn ip_of(node: usize) -> IpAddr {
@@ -46,6 +47,19 @@ impl Node {
     pub fn others(&self) -> Vec<IpAddr> {
         let others = (0..self.count).filter(|other| *other != self.id.index());
         others.map(ip_of).collect()
+    }
+
+    /// Reports a [protocol event](crate::protocol_events), on which the properties of Raft, Paxos or ZAB are checked.
+    ///
+    /// The event counts at once. So emit it before any message that depends on it, and emit a vote, promise, acceptance or
+    /// epoch only after its sync.
+    #[cfg_attr(
+        not(madsim),
+        expect(unused_variables, reason = "without madsim no node runs")
+    )]
+    pub fn emit(&self, event: impl Into<ProtocolEvent>) {
+        #[cfg(madsim)]
+        super::events::observe(self.id, self.count, &event.into());
     }
 }
 

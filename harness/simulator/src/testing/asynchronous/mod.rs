@@ -58,6 +58,8 @@
 mod callbacks;
 mod covered;
 #[cfg(madsim)]
+mod events;
+#[cfg(madsim)]
 pub mod fs;
 mod liveness;
 mod plan;

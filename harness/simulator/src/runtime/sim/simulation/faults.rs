@@ -42,11 +42,26 @@ impl Orchestrated for Simulation {
             let is_one = |node: &NodeId| is(&self.sim_nodes[node.index()]);
             nodes.clone().filter(is_one).collect::<Vec<_>>()
         };
+
+        let mut leaders = those(|node| node.role == Role::Leader);
+        if let Some(events) = self
+            .observer
+            .protocol_events()
+            .filter(|_| leaders.is_empty())
+        {
+            leaders.extend(
+                events
+                    .leaders()
+                    .into_iter()
+                    .filter(|node| self.sim_nodes[node.index()].up),
+            );
+        }
+
         NemesisContext {
             progress: Progress::default(),
             time_us: self.now_us(),
             nodes: self.sim_nodes.len(),
-            leaders: those(|node| node.role == Role::Leader),
+            leaders,
             up: those(|node| node.up).into_iter().collect(),
             paused: those(|node| node.paused).into_iter().collect(),
             recovering: nodes

@@ -165,7 +165,7 @@ impl Simulation {
         cluster
     }
 
-    /// Returns what the faults have done so far.
+    /// Returns what the faults have done so far, and what protocol events have checked.
     pub(crate) fn evidence(&self) -> Evidence {
         let mut evidence = self.disk_effects.clone();
         for measured in [
@@ -178,6 +178,11 @@ impl Simulation {
         }
         evidence.count(Effect::MessagesBlocked, self.network.blocked);
         evidence.count(Effect::MessagesDisturbed, self.network.disturbed);
+        evidence.events = self
+            .observer
+            .protocol_events()
+            .and_then(|events| events.coverage())
+            .map(Box::new);
         evidence
     }
 

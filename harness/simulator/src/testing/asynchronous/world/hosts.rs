@@ -14,10 +14,12 @@ use tribunal_engine::nemesis::{
     DiskLoss, Fault, Grudge, Nemesis, NemesisContext, NextFault, PacketRates, Progress,
 };
 use tribunal_histories::NodeId;
+use tribunal_histories::protocol_events::ProtocolEvent;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::{TICK, World, now_us, sleep_until_us};
 use crate::testing::asynchronous::callbacks::{Node, ip_of, ip_of_client};
+use crate::testing::asynchronous::events;
 use crate::testing::asynchronous::fs::{Disk, Disks};
 
 /// Starts all hosts, injects the faults, and waits for the clients.
@@ -101,10 +103,13 @@ impl<'a, S: Spec> Hosts<'a, S> {
     }
 
     fn context(&self) -> NemesisContext {
+        let mut leaders = events::leaders();
+        leaders.retain(|node| self.up.contains(node));
+
         NemesisContext {
             time_us: now_us(),
             nodes: self.nodes.len(),
-            leaders: Vec::new(),
+            leaders,
             up: self.up.clone(),
             paused: self.paused.clone(),
             recovering: BTreeSet::new(),
@@ -281,6 +286,7 @@ fn disturb(rates: PacketRates) -> bool {
 /// Runs a node until its function returns.
 async fn serve<S: Spec>(world: Arc<World<S>>, node: Node) {
     world.tasks.begin(&node.id.to_string());
+    node.emit(ProtocolEvent::Start { wiped: false });
     let serve = world
         .plan
         .service

@@ -1,7 +1,8 @@
-//! Judges a finished run: first panics, then linearizability, then liveness.
+//! Judges a finished run: first protocol events, then panics, then linearizability, then liveness.
 
 use std::time::Duration;
 
+use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::{Answer, Counterexample, Judgement, Spec, Verdict};
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::judge::{Judged, LINEARIZABILITY, LIVENESS, Outcomes};
@@ -10,6 +11,8 @@ use tribunal_engine::subject::Observed;
 use tribunal_histories::{BuildOptions, Digest, EventRecord, History, ProcessReuse};
 
 use super::{Log, World};
+use crate::run::exercised;
+use crate::testing::asynchronous::events;
 use crate::testing::asynchronous::liveness::Missing;
 use crate::testing::asynchronous::subject::{SERVED_EARLY, TOLERATED_PANIC, USES_DISK};
 
@@ -29,11 +32,12 @@ impl<S: Spec> World<S> {
         });
         let digest = events.fold(Digest::default(), |digest, event| digest.then(&event));
 
-        let log = self.log();
-        let (verdict, violated) = self.judge(&log);
+        let (log, monitor) = (self.log(), events::finish());
+        let (verdict, violated) = self.judge_with_events(&log, &monitor);
         let mut outcomes = Outcomes {
             digest,
-            violated: violated.to_owned(),
+            violated,
+            exercised: exercised(&monitor),
             simulated_us: log.times_us.last().copied().unwrap_or_default(),
             ..Outcomes::new(self.seed, history, verdict)
         };
@@ -49,10 +53,13 @@ impl<S: Spec> World<S> {
         probes.extend(log.has_disk.then_some((USES_DISK, 1)));
         probes.extend(log.has_served_early.then_some((SERVED_EARLY, 1)));
         probes.extend(self.tasks.has_panicked().then_some((TOLERATED_PANIC, 1)));
-        (
-            Observed::new(outcomes, log.evidence.clone()),
-            log.script.clone(),
-        )
+
+        let mut evidence = log.evidence.clone();
+        evidence.events = monitor
+            .events()
+            .and_then(|events| events.coverage())
+            .map(Box::new);
+        (Observed::new(outcomes, evidence), log.script.clone())
     }
 
     /// Returns what clients saw, with the times.
@@ -69,6 +76,19 @@ impl<S: Spec> World<S> {
     }
 
     /// Returns the verdict, and the violated property if there is one.
+    fn judge_with_events(&self, log: &Log, monitor: &Monitor) -> (Verdict, String) {
+        let mut judged = Judged::of_cluster(Some(monitor));
+        if judged.violated.is_empty() {
+            let (verdict, violated) = self.judge(log);
+            if judged.answer() == Answer::Valid || verdict.answer() == Answer::Invalid {
+                return (verdict, violated.to_owned());
+            }
+            judged.parts.push(verdict);
+        }
+        (Verdict::merge("run", judged.parts), judged.violated)
+    }
+
+    /// Judges everything except protocol events.
     fn judge(&self, log: &Log) -> (Verdict, &'static str) {
         if let Some(headline) = self.tasks.failure() {
             let counterexample = Counterexample::Cluster {
