@@ -20,6 +20,8 @@ mod conditions;
 // `tribunal` re-exports this module together with the function of the same name.
 #[doc(hidden)]
 pub mod explore;
+#[doc(hidden)]
+pub mod export;
 pub mod nearest;
 mod no_return;
 pub mod plan;

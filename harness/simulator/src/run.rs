@@ -16,13 +16,14 @@ use tribunal_protocols::cluster::{Setup, SyncMode};
 use tribunal_report::explain::Waiting;
 
 use crate::conditions::SUCCEEDED_EARLY;
+use crate::export::Export;
 use crate::plan::Plan;
 use crate::replay;
 use crate::runtime::sim::{
     self, End, RunObserver, Scheduler, Settings, Settling, Simulation, USUAL_US, Unanswered,
 };
 
-/// Runs a seed of a plan. Only a guided run has feedback.
+/// Runs a seed of a plan. Only a guided run has feedback. If there is an `export`, it gets the protocol events.
 ///
 /// # Panics
 /// If the plan is impossible, for example because of its faults. [Check](crate::runner::Runner::check) it first.
@@ -31,6 +32,7 @@ pub(crate) fn run(
     plan: &Plan,
     seed: u64,
     record: bool,
+    export: &mut Option<Export>,
     stop: &dyn Fn() -> bool,
 ) -> Observed {
     let config = plan.configuration(protocol, seed);
@@ -52,6 +54,7 @@ pub(crate) fn run(
     cluster.pace = plan.pace();
     cluster.observer = RunObserver::of(protocol.name(), plan.properties);
     cluster.observer.watched.conditions = plan.conditions.clone();
+    cluster.observer.export = export.take();
     cluster.step_coverage = plan
         .is_guided
         .then(|| StepCoverage::new(setup.config.trusts_clocks()));
@@ -62,6 +65,7 @@ pub(crate) fn run(
     (cluster.calm_after, cluster.optional) = (calm_after, plan.workload.optional);
 
     let (mut cluster, end) = sim::run(cluster, plan.driver, stop);
+    *export = cluster.observer.export.take();
     let coverage = cluster.step_coverage.take().unwrap_or_default();
     let evidence = cluster.evidence();
     let outcomes = judge(plan, &setup, cluster, end, stop);

@@ -184,7 +184,9 @@ impl Runner {
     /// Runs a seed. With `record`, the outcome has a trace.
     pub fn run(&self, plan: &Plan, seed: u64, record: bool, stop: &dyn Fn() -> bool) -> Outcomes {
         match self.execution {
-            Execution::Steps(protocol) => run::run(protocol, plan, seed, record, stop).outcomes,
+            Execution::Steps(protocol) => {
+                run::run(protocol, plan, seed, record, &mut None, stop).outcomes
+            }
             Execution::Seeds(system) => system.run(plan, seed, record, stop),
         }
     }

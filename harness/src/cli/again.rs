@@ -9,13 +9,14 @@ use tribunal_engine::command::{program, quoted};
 use super::aliases::names;
 
 /// The flags that select the runs or say how they are reported, by their current names.
-const LEFT_OUT: [&str; 19] = [
+const LEFT_OUT: [&str; 20] = [
     "accept-untested",
     "budget",
     "check-determinism",
     "color",
     "corpus",
     "expect",
+    "export-events",
     "fail-on",
     "guided-seed",
     "jobs",

@@ -1,5 +1,8 @@
 //! `tribunal simulate`: runs a workload against a simulated cluster under many seeds, with faults.
 
+mod export;
+
+use std::path::PathBuf;
 use std::time::Duration;
 
 use tribunal_audit::live::plan::LivePlan;
@@ -7,6 +10,7 @@ use tribunal_engine::subject::erased;
 use tribunal_engine::sweep;
 use tribunal_report::progress::note;
 
+use self::export::Exporting;
 use super::help::{Help, WithHelp};
 use super::plan::{PlanArgs, described};
 use super::session::RUNS;
@@ -65,6 +69,10 @@ pub(crate) struct Args {
     #[arg(env = "TRIBUNAL_CHECK_DETERMINISM")]
     check_determinism: u64,
 
+    /// Write each run's protocol events to a folder in DIR, for `tribunal check` (raft, paxos, multi_paxos and zab)
+    #[arg(long, value_name = "DIR")]
+    export_events: Option<PathBuf>,
+
     #[command(flatten)]
     answer: AnswerArgs,
 }
@@ -100,6 +108,14 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     };
 
     let what = described(&plans, args.plan.runtime);
+    if let Some(folder) = &args.export_events {
+        let subjects = Exporting::begin(&plans, is_live, folder)?;
+        let session = SweepCommand::begin(&args.answer, name, resolved)?;
+        let exit = session.run(&subjects, what, &seeds, &options)?;
+        subjects.into_iter().try_for_each(Exporting::finish)?;
+        return Ok(exit);
+    }
+
     let session = SweepCommand::begin(&args.answer, name, resolved)?;
     if !is_live {
         return session.run(&plans, what, &seeds, &options);

@@ -347,7 +347,7 @@ impl DeepSearch {
         let simulated = runner(plan.protocol).stepped()?;
         let Observed {
             outcomes, feedback, ..
-        } = run::run(simulated, &plan, run.seed, true, &|| false);
+        } = run::run(simulated, &plan, run.seed, true, &mut None, &|| false);
         let Some(trace) = outcomes.trace else {
             return Ok(None);
         };

@@ -9,6 +9,7 @@ use tribunal_engine::subject::{Description, Observed, PlantedBug, Repeat, Sampli
 
 use super::{Driver, Plan, command};
 use crate::conditions::PANIC;
+use crate::export::Export;
 use crate::run;
 use crate::runner::runner;
 
@@ -68,7 +69,7 @@ impl Subject for Plan {
 
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         match runner(self.protocol).protocol() {
-            Some(protocol) => run::run(protocol, self, seed, false, stop),
+            Some(protocol) => run::run(protocol, self, seed, false, &mut None, stop),
             // Such a system injects its own faults, so their effects are not measured.
             None => Observed::new(self.run(seed, false, stop), Evidence::default()),
         }
@@ -84,6 +85,15 @@ impl Subject for Plan {
 }
 
 impl Plan {
+    /// Runs a seed, and also returns its protocol events. Returns `None` if the protocol has no [`Export`].
+    #[doc(hidden)]
+    pub fn export(&self, seed: u64, stop: &dyn Fn() -> bool) -> Option<(Observed, Export)> {
+        let protocol = runner(self.protocol).protocol()?;
+        let mut export = Some(Export::of(protocol.name())?);
+        let observed = run::run(protocol, self, seed, false, &mut export, stop);
+        Some((observed, export?))
+    }
+
     /// Returns the same plan on the other runtime, if this build has both.
     pub(crate) fn with_other_driver(&self) -> Option<Self> {
         let driver = match self.driver {

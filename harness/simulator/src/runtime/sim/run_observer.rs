@@ -6,6 +6,7 @@ use tribunal_histories::{EventRecord, Observation, SortedMap};
 use tribunal_protocols::cluster::Observer;
 
 use crate::conditions::Watched;
+use crate::export::Export;
 
 /// Collects what the checkers need.
 #[derive(Debug, Default)]
@@ -18,6 +19,8 @@ pub struct RunObserver {
     pub probes: SortedMap<&'static str, u64>,
     /// What a test asks of all nodes together.
     pub(crate) watched: Watched,
+    /// The protocol events of a built-in protocol, if they are wanted.
+    pub(crate) export: Option<Export>,
 }
 
 impl RunObserver {
@@ -45,6 +48,9 @@ impl Observer for RunObserver {
     fn observe(&mut self, observation: &Observation<'_>) {
         if let Some(monitor) = &mut self.monitor {
             monitor.observe(observation);
+        }
+        if let Some(export) = &mut self.export {
+            export.observe(observation);
         }
         self.watched.observe(observation.logs, &mut self.probes);
     }

@@ -1,0 +1,95 @@
+//! The events of the built-in ZAB.
+
+use std::collections::BTreeMap;
+
+use tribunal_histories::protocol_events::ZabEvent;
+use tribunal_histories::{Claim, Digest, Facet, LogRecord, NodeId, Observation, Role, Zxid};
+
+use super::reported::{ReportedLog, is_new, payload, since_start};
+
+#[derive(Debug, Default)]
+pub(super) struct Zab {
+    nodes: BTreeMap<NodeId, Node>,
+    /// The last transaction of each history. A view does not show that of a snapshot.
+    zxids: BTreeMap<Digest, Zxid>,
+}
+
+#[derive(Debug, Default)]
+struct Node {
+    epoch: Option<(u64, Role)>,
+    log: ReportedLog,
+}
+
+impl Zab {
+    pub(super) fn observe(&mut self, now: &Observation<'_>, emit: &mut dyn FnMut(ZabEvent)) {
+        let (node, view) = (since_start(&mut self.nodes, now), &now.view);
+        let Facet::Primaries(shown) = view.facet else {
+            return;
+        };
+        let leads = (view.role == Role::Leader).then_some(shown.epoch);
+        node.observe_epoch(now, leads, emit);
+
+        if let Some((_, last)) = node.log.installed(view) {
+            emit(snapshot(&self.zxids, last));
+        }
+        node.log.truncated(view.log);
+
+        let mut proposals = Vec::new();
+        while let Some((index, LogRecord { prefix, .. })) = node.log.next_appended(view.log) {
+            let zxid @ Zxid { epoch, counter } = shown.zxids[(index - view.log.start - 1) as usize];
+            self.zxids.insert(prefix, zxid);
+            if leads == Some(epoch) {
+                proposals.push(ZabEvent::Propose {
+                    epoch,
+                    counter,
+                    value: payload(prefix),
+                });
+            }
+        }
+
+        while let Some((index, record)) = node.log.next_applied(view) {
+            let Zxid { epoch, counter } = self.zxids[&record.prefix];
+            // The state is the digest of what the node has really delivered, which a bug makes differ from its log.
+            let is_last = index == view.applied_index;
+            let value = payload(if is_last { view.state } else { record.prefix });
+            emit(ZabEvent::Deliver {
+                epoch,
+                counter,
+                value,
+            });
+        }
+        if let Some((_, last)) = node.log.compacted(view.log) {
+            emit(snapshot(&self.zxids, last));
+        }
+        proposals.into_iter().for_each(emit);
+    }
+}
+
+impl Node {
+    fn observe_epoch(
+        &mut self,
+        now: &Observation<'_>,
+        leads: Option<u64>,
+        emit: &mut dyn FnMut(ZabEvent),
+    ) {
+        let to_others = now.sent.iter().filter(|message| message.to != now.node);
+        let followed =
+            to_others
+                .flat_map(|message| &message.claims)
+                .filter_map(|claim| match claim {
+                    Claim::Follows(history) => Some((history.epoch, Role::Follower)),
+                    _ => None,
+                });
+
+        for (epoch, role) in followed.chain(leads.map(|epoch| (epoch, Role::Leader))) {
+            if is_new(&mut self.epoch, (epoch, role)) {
+                emit(ZabEvent::Epoch { epoch, role });
+            }
+        }
+    }
+}
+
+fn snapshot(zxids: &BTreeMap<Digest, Zxid>, last: LogRecord) -> ZabEvent {
+    let Zxid { epoch, counter } = zxids.get(&last.prefix).copied().unwrap_or_default();
+    ZabEvent::Snapshot { epoch, counter }
+}
