@@ -46,7 +46,7 @@ valid $libraries raft-rs-0.6.0 --seeds "$some"
 
 # raft-rs 0.4.3: lease reads without check_quorum. Later releases refuse that; with check_quorum they are right.
 lease=(--nemesis "packet,partition,kill" --schedule latency --set reads=lease)
-invalid $libraries raft-rs-0.4.3 "${lease[@]}" --set check_quorum=false --seeds 0..100
+invalid $libraries raft-rs-0.4.3 "${lease[@]}" --set check_quorum=false --set trusts_must_sync=false --seeds 0..100
 valid $libraries raft-rs-0.7.0 "${lease[@]}" --set check_quorum=true --seeds "$seeds"
 
 # openraft 0.9.24: an entry is acknowledged without a quorum (#1802).

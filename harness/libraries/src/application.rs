@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use tribunal::protocol_events::ProtocolEvent;
 use tribunal_histories::NodeId;
 use tribunal_protocols::actor::{Answer, Request};
 use tribunal_protocols::state_machine::StateMachine;
@@ -26,6 +27,7 @@ pub(crate) enum Effect<S: State> {
     Write(Record<S::Change>),
     Send(NodeId, Wire),
     Reply(Request, Answer),
+    Emit(ProtocolEvent),
 }
 
 /// See the [module](self).
@@ -68,6 +70,11 @@ impl<S: State> Application<S> {
         let sends = messages.into_iter();
         self.effects
             .extend(sends.map(|(to, message)| Effect::Send(to, message)));
+    }
+
+    /// Reports a protocol event.
+    pub(crate) fn emit(&mut self, event: impl Into<ProtocolEvent>) {
+        self.effects.push(Effect::Emit(event.into()));
     }
 
     /// Answers a client.

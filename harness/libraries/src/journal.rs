@@ -19,11 +19,15 @@ pub(crate) trait State: Datum + Default {
     /// Applies a change.
     fn change(&mut self, change: &Self::Change);
 
-    /// Returns the log that is part of the state.
-    fn log(&self) -> LogView<'_>;
+    /// Returns the log that is part of the state. A library that emits protocol events need not show it.
+    fn log(&self) -> LogView<'_> {
+        LogView::default()
+    }
 
     /// Returns what a node with this disk shows while it is down.
-    fn view(&self) -> View<'_>;
+    fn view(&self) -> View<'_> {
+        View::default()
+    }
 }
 
 /// A state, and the number of changes that led to it.

@@ -18,32 +18,11 @@ use std::process::ExitCode;
 use tribunal::cli::exit::Exit;
 use tribunal::command::program_is;
 use tribunal::runner::{Registration, Runner, register};
-use tribunal_checkers::properties::{PropertyInfo, raft};
+use tribunal_checkers::properties::{PropertyInfo, common, raft};
 use tribunal_protocols::any::implementation;
 use tribunal_protocols::bugs::Bug;
 use tribunal_protocols::explored::Explored;
 use tribunal_protocols::registry::Protocol;
-
-/// The properties of Raft that can be checked with what these libraries show. RI15 is not included, because raft-rs
-/// does not promise it: a node may grant a pre-vote although it has a leader, either after the shortest election
-/// timeout or, without `check_quorum`, at any time.
-const RAFT: &[&PropertyInfo] = &[
-    &raft::election_safety::INFO,
-    &raft::vote_once::INFO,
-    &raft::leader_append_only::INFO,
-    &raft::log_matching::INFO,
-    &raft::leader_completeness::INFO,
-    &raft::state_machine_safety::INFO,
-    &raft::commit_durable::INFO,
-    &raft::current_term_commit::INFO,
-    &raft::monotonic::INFO,
-    &raft::term_bounds::INFO,
-    &raft::match_index_sound::INFO,
-    &raft::index_bounds::INFO,
-    &raft::quorum_log::INFO,
-    &raft::snapshot::INFO,
-    &raft::same_state::INFO,
-];
 
 /// The properties that hold for any replicated log with one leader for each ballot, and so for Sequence Paxos too. Its
 /// entries have no terms.
@@ -96,17 +75,17 @@ fn main() -> ExitCode {
         library::<raft_rs::Raft0_7>(
             "raft-rs (crate `raft`), the current release, behind an application that does what its documentation demands.",
             raft_rs::config::BUGS,
-            RAFT,
+            common::PROPERTIES,
         ),
         library::<raft_rs::Raft0_6>(
             "raft-rs (crate `raft`), an old release, behind the same application.",
             raft_rs::config::BUGS,
-            RAFT,
+            common::PROPERTIES,
         ),
         library::<raft_rs::Raft0_4>(
             "raft-rs (crate `raft`), a release of 2018, behind the same application.",
             raft_rs::config::BUGS,
-            RAFT,
+            common::PROPERTIES,
         ),
     ]);
 

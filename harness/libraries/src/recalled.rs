@@ -15,6 +15,7 @@ use tribunal_histories::{MessageView, NodeId, View};
 use tribunal_protocols::actor::{Answer, Request};
 use tribunal_protocols::contract::{self, Configuration, Context, Node, Reply, TimerRange};
 use tribunal_protocols::explored::{Explored, SearchPreset};
+use tribunal_protocols::rules::Rules;
 use tribunal_protocols::scenario::Staged;
 use tribunal_protocols::state_machine::Command;
 
@@ -67,6 +68,9 @@ pub(crate) trait Library: Send + Sync + Sized + 'static {
     /// Gives the library its waiting inputs, as far as it can accept them, and does what it asks for.
     fn drive(&mut self, application: &mut Application<Self::State>);
 
+    /// Lists the rules for a step. By default there are none.
+    fn rules(&self, _rules: &mut Rules<Recalled<Self>>) {}
+
     /// Returns what a node shows of its state.
     fn view<'a>(
         &'a self,
@@ -86,7 +90,7 @@ struct Beginning<C, S> {
 pub(crate) struct Recalled<L: Library> {
     beginning: Arc<Beginning<L::Config, L::State>>,
     given: Vec<Input>,
-    library: L,
+    pub(crate) library: L,
     application: Application<L::State>,
 }
 
@@ -117,6 +121,7 @@ impl<L: Library> Recalled<L> {
             match effect {
                 Effect::Write(record) => context.write(record),
                 Effect::Send(to, message) => context.send(to, message),
+                Effect::Emit(event) => context.emit(event),
                 Effect::Reply(
                     Request {
                         client, sequence, ..
@@ -217,6 +222,10 @@ impl<L: Library> Node for Recalled<L> {
         if ticks {
             tick_again(context);
         }
+    }
+
+    fn rules(&self, _: &contract::Input<Self>, _: &Context<'_, Self>, rules: &mut Rules<Self>) {
+        self.library.rules(rules);
     }
 
     fn view<'a>(&'a self, durable: &'a Self::Durable) -> View<'a> {

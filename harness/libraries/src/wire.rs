@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{Claim, Digest, MessageView, NodeId};
+use tribunal_histories::{Digest, MessageView, NodeId};
 
 /// What a message promises for its sender.
 #[derive(
@@ -15,9 +15,7 @@ pub(crate) enum Says {
     Nothing,
     /// It votes for the receiver.
     Vote,
-    /// It would vote for the receiver. This binds it to nothing.
-    WouldVote,
-    /// It is about a term that its sender may not be in, because a pre-vote is about the next term.
+    /// It is about a term that its sender may not be in.
     Asks,
 }
 
@@ -49,12 +47,11 @@ impl Wire {
     /// Returns the message as properties see it.
     pub(crate) fn view(&self, to: NodeId) -> MessageView {
         let is_of_this_term = matches!(self.says, Says::Nothing | Says::Vote);
-        let would_vote = Claim::WouldVote { term: self.term };
         MessageView {
             to,
             term: if is_of_this_term { self.term } else { 0 },
             grants_vote: self.says == Says::Vote,
-            claims: Vec::from_iter((self.says == Says::WouldVote).then_some(would_vote)),
+            claims: Vec::new(),
         }
     }
 }

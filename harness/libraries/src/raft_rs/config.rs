@@ -44,8 +44,8 @@ pub(crate) struct Config {
     pub(crate) trusts_must_sync: bool,
     /// After this many applied entries since its last snapshot, a node takes another, and removes the entries in it.
     pub(crate) snapshot_after: u64,
-    /// True if properties see the next index of a peer as it is. raft-rs may lower it to the match index or below
-    /// (tikv/raft-rs#555), which breaks only RI12. Otherwise, it is shown as above the match index.
+    /// True if a step rule requires the next index of each peer to be above its match index. raft-rs may lower it further
+    /// (tikv/raft-rs#555).
     pub(crate) shows_next_index: bool,
     #[serde(default, with = "as_ids")]
     pub(crate) bugs: Bugs,
@@ -113,7 +113,7 @@ planted_bugs! {
     SendsBeforePersisting "LR1" "sends-before-persisting"
         "The application sends a follower's messages before it has persisted the entries and the hard state of the same \
          Ready."
-        breaks ["RI7", "RI2"], minimum "3 nodes, a power failure",
+        breaks ["EV2", "EV3"], minimum "3 nodes, a power failure",
         source "raft-rs, documentation of the crate: messages of followers are to be sent after persisting",
         found by [FoundBy::Simulation];
     HardStateForgotten "LR2" "hard-state-forgotten"

@@ -3,11 +3,9 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_histories::{LogRecord, LogView, View};
 use tribunal_protocols::state_machine::StateMachine;
 
 use crate::journal::State;
-use crate::wire::node_of;
 
 /// An entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -33,8 +31,8 @@ pub(crate) struct HardState {
 pub(crate) struct Snapshot {
     /// The index of its last entry.
     pub(crate) index: u64,
-    /// The term of that entry, and a digest of all entries up to it.
-    pub(crate) record: LogRecord,
+    /// The term of that entry.
+    pub(crate) term: u64,
     /// The state after that entry.
     pub(crate) machine: Arc<StateMachine>,
 }
@@ -45,9 +43,7 @@ pub(crate) struct Disk {
     pub(crate) hard: HardState,
     /// The snapshot after which the log begins.
     pub(crate) snapshot: Snapshot,
-    entries: Vec<Entry>,
-    /// The entries as properties see them.
-    records: Vec<LogRecord>,
+    pub(crate) entries: Vec<Entry>,
 }
 
 /// A change that is written as a whole.
@@ -65,6 +61,14 @@ impl Disk {
     /// Returns the index of the last entry.
     pub(crate) fn last_index(&self) -> u64 {
         self.snapshot.index + self.entries.len() as u64
+    }
+
+    /// Returns the term of an entry in the log, or of the snapshot's last one.
+    pub(crate) fn term(&self, index: u64) -> Option<u64> {
+        if index == self.snapshot.index {
+            return Some(self.snapshot.term);
+        }
+        Some(self.entries.get(self.place(index)?)?.term)
     }
 
     /// Returns the position of an entry after the snapshot.
@@ -91,11 +95,10 @@ impl Disk {
     /// Replaces the log up to a snapshot's last entry by the snapshot. If the log does not have that entry, replaces
     /// the whole log.
     fn replace_beginning(&mut self, snapshot: &Snapshot) {
-        let has_last = self.log().at(snapshot.index) == Some(snapshot.record);
+        let has_last = self.term(snapshot.index) == Some(snapshot.term);
         let last = self.place(snapshot.index).filter(|_| has_last);
         let count = last.map_or(self.entries.len(), |last| last + 1);
         self.entries.drain(..count);
-        self.records.drain(..count);
         self.snapshot = snapshot.clone();
     }
 
@@ -107,15 +110,7 @@ impl Disk {
             return;
         };
         self.entries.truncate(place);
-        self.records.truncate(place);
-        for entry in entries {
-            let before = self.log().last();
-            self.records.push(LogRecord {
-                term: entry.term,
-                prefix: before.prefix.then(&entry.term).then(&*entry.data),
-            });
-            self.entries.push(entry.clone());
-        }
+        self.entries.extend_from_slice(entries);
     }
 }
 
@@ -132,26 +127,6 @@ impl State for Disk {
         }
         if let Some(hard) = change.hard {
             self.hard = hard;
-        }
-    }
-
-    fn log(&self) -> LogView<'_> {
-        LogView {
-            start: self.snapshot.index,
-            base: self.snapshot.record,
-            records: &self.records,
-        }
-    }
-
-    fn view(&self) -> View<'_> {
-        View {
-            term: self.hard.term,
-            voted_for: node_of(self.hard.vote),
-            log: self.log(),
-            commit_index: self.hard.commit,
-            applied_index: self.snapshot.index,
-            state: self.snapshot.machine.digest(),
-            ..View::default()
         }
     }
 }
@@ -171,19 +146,17 @@ mod tests {
     #[test]
     fn entries_replace_those_at_their_place_and_a_snapshot_those_before_it() {
         let mut disk = Disk::default();
-        let term = |disk: &Disk, index| disk.log().at(index).map(|record| record.term);
         disk.append(1, &entries(&[1, 1, 2]));
         disk.append(3, &entries(&[3, 3]));
         assert_eq!(disk.last_index(), 4);
-        assert_eq!((term(&disk, 2), term(&disk, 3)), (Some(1), Some(3)));
-        let last = disk.log().last();
+        assert_eq!((disk.term(2), disk.term(3)), (Some(1), Some(3)));
         disk.replace_beginning(&Snapshot {
             index: 3,
-            record: disk.log().at(3).unwrap(),
+            term: 3,
             machine: Arc::default(),
         });
-        assert_eq!((term(&disk, 3), term(&disk, 2)), (Some(3), None));
-        assert_eq!(disk.log().last(), last);
+        assert_eq!((disk.term(3), disk.term(2)), (Some(3), None));
+        assert_eq!(disk.term(4), Some(3));
         assert_eq!(disk.slice(4, 5, 0).len(), 1);
         disk.append(9, &entries(&[4]));
         assert_eq!(disk.last_index(), 4);

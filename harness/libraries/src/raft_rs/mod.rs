@@ -10,6 +10,8 @@
 //! on are told about that afterwards (`advance_append_async`, `on_persist_ready`). Older releases get no other input in
 //! between.
 //!
+//! Raft's properties are checked on the protocol events that `events.rs` emits.
+//!
 //! Each release is a crate with its own types, so `node.rs` is compiled once for each, with that crate as `raft`.
 
 #![expect(
@@ -19,6 +21,7 @@
 
 pub(crate) mod config;
 mod disk;
+mod events;
 mod storage;
 mod v0_4;
 mod v0_6;

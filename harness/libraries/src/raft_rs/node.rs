@@ -4,18 +4,21 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use protobuf::Message as _;
-use tribunal_histories::{Facet, GroupView, NodeId, NodeSet, PeerProgress, Role, View, Voters};
+use tribunal::protocol_events::{NodeId, Payload, RaftEvent, Role};
+use tribunal_histories::View;
 use tribunal_protocols::actor::{Answer, Request};
+use tribunal_protocols::rules::Rules;
 use tribunal_protocols::state_machine::{Action, Output};
 
-use super::raft::eraftpb::{Message, MessageType};
+use super::raft::eraftpb::Message;
 use super::raft::{self, ReadOnlyOption, StateRole};
 use super::{BLOCKS, NAME, RawNode, Ready, Store};
 use crate::application::{Application, Input};
 use crate::journal::{Journal, State};
 use crate::raft_rs::config::{Config, Misuse, Reads};
 use crate::raft_rs::disk::{Change, Disk, Entry, HardState, Snapshot};
-use crate::recalled::Library;
+use crate::raft_rs::events::Status;
+use crate::recalled::{Library, Recalled};
 use crate::wire::{Says, Wire, node_of, number_of};
 
 /// See the [module](self).
@@ -33,7 +36,6 @@ pub(crate) struct RaftRs {
     /// Reads that wait until an entry is applied.
     due_reads: Vec<(u64, Request)>,
     unsynced: VecDeque<Unsynced>,
-    peers: Vec<PeerProgress>,
 }
 
 /// A `Ready` that is not on disk yet.
@@ -50,7 +52,7 @@ fn ticks(count: u64) -> usize {
     usize::try_from(count).unwrap_or(usize::MAX)
 }
 
-/// Describes a message in words, with what it promises, and returns its receiver.
+/// Describes a message in words, and returns its receiver.
 fn wire(message: &Message) -> (NodeId, Wire) {
     let (kind, term) = (message.get_msg_type(), message.get_term());
     let name = format!("{kind:?}");
@@ -69,17 +71,10 @@ fn wire(message: &Message) -> (NodeId, Wire) {
         text += " refused";
     }
 
-    // In the library, a granted vote is a response that does not reject. Properties must be told about it.
-    let says = match kind {
-        MessageType::MsgRequestVoteResponse if !message.get_reject() => Says::Vote,
-        MessageType::MsgRequestPreVoteResponse if !message.get_reject() => Says::WouldVote,
-        MessageType::MsgRequestPreVote | MessageType::MsgRequestPreVoteResponse => Says::Asks,
-        _ => Says::Nothing,
-    };
     let wire = Wire {
         text,
         term,
-        says,
+        says: Says::Nothing,
         place: (0, 0),
         bytes: message.write_to_bytes().expect("a message has bytes"),
     };
@@ -155,6 +150,8 @@ impl RaftRs {
     }
 
     fn write(&mut self, change: Change, application: &mut Application<Disk>) {
+        // These events wait for the write below.
+        application.emit_change(self.status(), &change);
         if change != Change::default() {
             self.node.mut_store().disk.change(&change);
             application.write(change);
@@ -223,6 +220,10 @@ impl RaftRs {
             if let Ok(request) = serde_json::from_slice(entry.get_data()) {
                 application.apply(request);
             }
+
+            // With the digest of the state, a wrong snapshot shows at the next entry.
+            let (index, value) = (self.applied, Payload::of(&application.machine.digest()));
+            application.emit(RaftEvent::Apply { index, value });
         }
         for read in ready.read_states() {
             let request = self.reads.remove(&read.request_ctx);
@@ -243,10 +244,10 @@ impl RaftRs {
     fn compact_when_due(&mut self, application: &mut Application<Disk>) {
         let disk = &self.node.mut_store().disk;
         let is_due = self.applied - disk.snapshot.index >= self.config.snapshot_after;
-        if let Some(record) = disk.log().at(self.applied).filter(|_| is_due) {
+        if let Some(term) = disk.term(self.applied).filter(|_| is_due) {
             let snapshot = Snapshot {
                 index: self.applied,
-                record,
+                term,
                 machine: Arc::new(application.machine.clone()),
             };
             let change = Change {
@@ -257,18 +258,18 @@ impl RaftRs {
         }
     }
 
-    /// Returns what a leader knows about a peer.
-    fn progress(&self, node: NodeId) -> PeerProgress {
-        let Some(progress) = self.node.raft.prs().get(number_of(node)) else {
-            return PeerProgress::default();
-        };
-        let least = match self.config.shows_next_index {
-            true => 0,
-            false => progress.matched + 1,
-        };
-        PeerProgress {
-            match_index: progress.matched,
-            next_index: progress.next_idx.max(least),
+    fn status(&self) -> Status {
+        let raft = &self.node.raft;
+        Status {
+            term: raft.term,
+            vote: node_of(raft.vote),
+            role: match raft.state {
+                StateRole::Follower => Role::Follower,
+                StateRole::PreCandidate => Role::PreCandidate,
+                StateRole::Candidate => Role::Candidate,
+                StateRole::Leader => Role::Leader,
+            },
+            commit: raft.raft_log.committed,
         }
     }
 }
@@ -317,10 +318,10 @@ impl Library for RaftRs {
             reads: BTreeMap::new(),
             due_reads: Vec::new(),
             unsynced: VecDeque::new(),
-            peers: Vec::new(),
         };
 
         let mut application = Application::new(disk, (*snapshot.machine).clone());
+        application.emit_start(config.nodes, node.status(), &disk.state);
         node.settle();
         node.drive(&mut application);
         (node, application)
@@ -344,37 +345,28 @@ impl Library for RaftRs {
                 break;
             }
         }
+    }
 
-        self.peers.clear();
-        if self.node.raft.state == StateRole::Leader {
-            let nodes = NodeId::all(self.config.nodes);
-            self.peers = nodes.map(|node| self.progress(node)).collect();
+    fn rules(&self, rules: &mut Rules<Recalled<Self>>) {
+        if self.config.shows_next_index {
+            rules.require("a peer's next index is above its match index", |after| {
+                let raft = &after.node.library.node.raft;
+                raft.state != StateRole::Leader
+                    || raft
+                        .prs()
+                        .iter()
+                        .all(|(_, peer)| peer.next_idx > peer.matched)
+            });
         }
     }
 
-    fn view<'a>(&'a self, application: &Application<Disk>, disk: &'a Disk) -> View<'a> {
-        let raft = &self.node.raft;
-        let voters = Voters::of(NodeSet::all(self.config.nodes));
+    /// Reports narrate roles and terms, and `explore --terms` bounds them.
+    fn view<'a>(&'a self, _: &Application<Disk>, _: &'a Disk) -> View<'a> {
+        let Status { role, term, .. } = self.status();
         View {
-            role: match raft.state {
-                StateRole::Follower => Role::Follower,
-                StateRole::PreCandidate => Role::PreCandidate,
-                StateRole::Candidate => Role::Candidate,
-                StateRole::Leader => Role::Leader,
-            },
-            term: raft.term,
-            voted_for: node_of(raft.vote),
-            log: disk.log(),
-            commit_index: raft.raft_log.committed,
-            applied_index: self.applied,
-            peers: &self.peers,
-            state: application.machine.digest(),
-            facet: Facet::Group(GroupView {
-                leader: node_of(raft.leader_id),
-                initial: voters,
-                voters,
-                ..GroupView::default()
-            }),
+            role,
+            term,
+            ..View::default()
         }
     }
 }

@@ -55,8 +55,7 @@ macro_rules! store {
                 if index < self.disk.snapshot.index {
                     return Err(raft::StorageError::Compacted.into());
                 }
-                let record = $crate::journal::State::log(&self.disk).at(index);
-                Ok(record.ok_or(raft::StorageError::Unavailable)?.term)
+                Ok(self.disk.term(index).ok_or(raft::StorageError::Unavailable)?)
             }
 
             fn first_index(&self) -> raft::Result<u64> {
@@ -78,7 +77,7 @@ macro_rules! store {
                 let metadata = snapshot.mut_metadata();
                 metadata.set_conf_state(self.members());
                 metadata.set_index(kept.index);
-                metadata.set_term(kept.record.term);
+                metadata.set_term(kept.term);
                 Ok(snapshot)
             }
         }
