@@ -1,0 +1,16 @@
+#!/bin/sh
+# An OVSDB server, with its files in the current folder. The first node creates the cluster, and the others join it.
+# usage: node.sh HOST CLIENT_PORT RAFT_PORT FIRST_RAFT_ADDRESS
+set -eu
+host=$1 port=$2 address=$1:$3 first=$4
+PATH=$PATH:/usr/sbin
+export OVS_RUNDIR="$PWD"
+
+if [ ! -e kv.db ]; then
+    if [ "$address" = "$first" ]; then
+        ovsdb-tool create-cluster kv.db "$(dirname "$0")/kv.schema" "tcp:$address"
+    else
+        ovsdb-tool join-cluster kv.db kv "tcp:$address" "tcp:$first"
+    fi
+fi
+exec ovsdb-server "$PWD/kv.db" --remote="ptcp:$port:$host" --unixctl="$PWD/ctl" -vsyslog:off -vconsole:info
