@@ -54,8 +54,20 @@ def write(zookeeper, path, data):
             zookeeper.set(path, data)
 
 
+def delivered(zookeeper: KazooClient) -> list[int]:
+    """Returns the messages that this server has, by the ten digits that ZooKeeper appends to a sequential node's name."""
+    names = [name for name in zookeeper.get_children("/") if name.startswith("message_")]
+    return [int(name.split("_")[1]) for name in sorted(names, key=lambda name: name[-10:])]
+
+
 def carry_out(f, key, value):
     zookeeper, path = SESSION.begun(), f"/{key or 'register'}"
+    if f == "append":
+        zookeeper.create(f"/message_{value}_", sequence=True)
+        return None
+    if f == "local-read":
+        return delivered(zookeeper)
+
     try:
         if f == "write":
             return write(zookeeper, path, str(value).encode())
