@@ -16,6 +16,7 @@ static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/subjects");
 /// For each subject, a line with its name, its file, and the parameter in which it differs from others with the same
 /// file. The server's name without a suffix stands for the strongest promise.
 const SUBJECTS: &str = "\
+ceph                      ceph/ceph.toml
 etcd                      etcd/etcd.toml
 etcd/serializable         etcd/etcd.toml            reads=serializable
 etcd/lock                 etcd/lock.toml
@@ -26,6 +27,8 @@ mariadb/read-committed    mariadb/mariadb.toml      isolation=READ COMMITTED
 mariadb/repeatable-read   mariadb/mariadb.toml
 mariadb/serializable      mariadb/mariadb.toml      isolation=SERIALIZABLE
 nats                      nats/nats.toml
+ovsdb                     ovsdb/ovsdb.toml
+ovsdb/local               ovsdb/ovsdb.toml          reads=local
 postgres                  postgres/postgres.toml
 postgres/asynchronous     postgres/patroni.toml     synchronous=false
 postgres/maintenance      postgres/maintenance.toml
@@ -33,6 +36,8 @@ postgres/patroni          postgres/patroni.toml
 postgres/read-committed   postgres/postgres.toml    isolation=READ COMMITTED
 postgres/repeatable-read  postgres/postgres.toml    isolation=REPEATABLE READ
 postgres/serializable     postgres/postgres.toml
+pysyncobj                 pysyncobj/pysyncobj.toml
+pysyncobj/snapshots       pysyncobj/pysyncobj.toml  compact=10
 redis                     redis/one-primary.toml
 redis/cluster             redis/cluster.toml
 redis/failover            redis/failover.toml
@@ -43,13 +48,16 @@ zookeeper                 zookeeper/zookeeper.toml
 zookeeper/local           zookeeper/zookeeper.toml  reads=local";
 
 /// For each server or subject: a program or file that it needs, and the Debian packages that provide it.
-const REQUIREMENTS: [(&str, &str, &str); 9] = [
+const REQUIREMENTS: [(&str, &str, &str); 12] = [
+    ("ceph", "ceph-mon", "ceph-mon python3-rados"),
     ("etcd", "etcd", "etcd-server"),
     ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
     ("nats", "nats-server", "nats-server"),
+    ("ovsdb", "ovsdb-server", "openvswitch-common"),
     ("postgres", "pg_isready", "postgresql"),
     ("postgres/asynchronous", "patroni", PATRONI),
     ("postgres/patroni", "patroni", PATRONI),
+    ("pysyncobj", "python3", "python3"),
     ("redis", "redis-server", "redis-server"),
     ("sqlite", "python3", "python3"),
     (
