@@ -2,7 +2,7 @@
 # Installs what tests and audits need, unless it is there already. Programs come from Debian's packages, and no service is
 # started: audits start their own servers. Tools that Debian lacks go into target/.
 # usage: ci/install.sh NAME...
-#   servers   etcd mariadb nats patroni postgres redis zookeeper
+#   servers   ceph etcd mariadb nats ovsdb patroni postgres pysyncobj redis zookeeper
 #   tools     actionlint axe book cargo-deny chromium gdb go hosts java linters locales maturin slurm tools
 set -euo pipefail
 target=$(cd "$(dirname "$0")/.." && pwd)/target
@@ -102,6 +102,7 @@ install_one() {
     axe) install_axe ;;
     book) install_book ;;
     cargo-deny) install_cargo_deny ;;
+    ceph) { has ceph-mon ceph-kvstore-tool && has_python_module rados; } || apt_install ceph-mon python3-rados ;;
     chromium) has chromium || apt_install chromium ;;
     etcd) has etcd || apt_install etcd-server ;;
     gdb) has gdb || apt_install gdb ;;
@@ -116,12 +117,14 @@ install_one() {
     mariadb) { has /usr/sbin/mariadbd && has_python_module pymysql; } || apt_install mariadb-server-core python3-pymysql ;;
     maturin) has "$target/tools/maturin/bin/maturin" || pip_install "$target/tools/maturin" 'maturin==1.16.0' ;;
     nats) has nats-server || apt_install nats-server ;;
+    ovsdb) has /usr/sbin/ovsdb-server || apt_install openvswitch-common ;;
     patroni)
         install_postgres
         install_one etcd
         has patroni || apt_install patroni python3-etcd
         ;;
     postgres) install_postgres ;;
+    pysyncobj) has "$target/tools/pysyncobj/bin/syncobj_admin" || pip_install "$target/tools/pysyncobj" 'pysyncobj==0.3.17' ;;
     redis) has redis-server || apt_install redis-server ;;
     tools)
         { has cc curl jq unshare && has_python_module pip && python3 -c "import ensurepip" 2>/dev/null; } ||

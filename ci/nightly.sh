@@ -30,10 +30,13 @@ live            protocols  10       a cluster of real processes
 hard-histories  protocols  40       verdicts on histories with many clients, crashes and bursts
 long-histories  protocols  20       ten million operations in each format
 heuristics      protocols  10       that each heuristic of the linearizability checker is needed
-etcd            audits     40       the etcd rows of docs/guides/servers.md
+ceph            audits     15       the Ceph rows of docs/guides/servers.md
+etcd            audits     40       the etcd rows
 mariadb         audits     20       the MariaDB rows
 nats            audits     10       the NATS rows
+ovsdb           audits     15       the OVSDB rows
 postgres        audits     60       the PostgreSQL and Patroni rows
+pysyncobj       audits     15       the PySyncObj rows
 redis           audits     15       the Redis rows
 sqlite          audits     20       the SQLite row
 zookeeper       audits     30       the ZooKeeper rows
@@ -117,7 +120,7 @@ run_step() {
     long-histories) MILLION=$(size 1000000 10000) ci/bench/lengths.sh ;;
     heuristics) ci/bench/ablation.py ${QUICK:+queue-pairing} ;;
 
-    etcd | mariadb | nats | postgres | redis | sqlite | zookeeper) ci/servers.sh "$TRIBUNAL" "$1" ;;
+    ceph | etcd | mariadb | nats | ovsdb | postgres | pysyncobj | redis | sqlite | zookeeper) ci/servers.sh "$TRIBUNAL" "$1" ;;
     debugger)
         ci/install.sh gdb go
         ci/tests/debugger.sh "$TRIBUNAL" go rust

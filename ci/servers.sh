@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Real servers, audited by their names, as in the table of docs/guides/servers.md: what a server promises holds, and what it
 # does not promise breaks, under the same faults.
-# usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all: etcd mariadb nats postgres redis sqlite zookeeper)
+# usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all servers)
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . ci/lib.sh
 tribunal=$(realpath "${1:-target/release/tribunal}")
 servers=("${@:2}")
-[ ${#servers[@]} -gt 0 ] || servers=(etcd mariadb nats postgres redis sqlite zookeeper)
+[ ${#servers[@]} -gt 0 ] || servers=(ceph etcd mariadb nats ovsdb postgres pysyncobj redis sqlite zookeeper)
 out=$(mktemp -d)
 # Runs stay after a failure: they depend on their path and environment, so the seed alone may not repeat them.
 trap '[ $? != 0 ] || rm -rf "$out"' EXIT
@@ -42,9 +42,29 @@ german() {
     LOCPATH=$out LANG=de_DE.UTF-8 LC_ALL='' "$@"
 }
 
+# violates PROPERTY_ID SUBJECT ARGUMENTS…
+violates() {
+    audit invalid "${@:2}"
+    holds ".findings[].violated == \"$1\"" "$out/latest/verdict.json" || failed+=("${*:2}: $1")
+}
+
+# planted PROPERTY_ID SERVER ARGUMENTS…: the same for a copy of the subject that changes an entry in one node's log.
+planted() {
+    local subject=$out/planted/$2/$2.toml
+    cp --recursive --no-target-directory harness/examples/subjects "$out/planted"
+    python3 ci/plant.py subject "$subject"
+    violates "$1" "$subject" --time-limit 5 --seed 0 "${@:3}"
+}
+
 short() {
     ci/install.sh etcd
     audit valid etcd --time-limit 5 --rate 200
+}
+
+ceph() {
+    ci/install.sh ceph
+    audit valid ceph --seeds 0..3
+    planted PX1 ceph --nemesis none # agreement
 }
 
 etcd() {
@@ -78,6 +98,13 @@ nats() {
     audit invalid nats --nemesis disk --time-limit 20 --seeds 0..5
 }
 
+ovsdb() {
+    ci/install.sh ovsdb
+    audit valid ovsdb --seeds 0..3
+    audit invalid ovsdb/local --nemesis partition --time-limit 12 --seeds 0..5
+    planted RI4 ovsdb --nemesis none # log-matching
+}
+
 postgres() {
     ci/install.sh postgres patroni locales
     audit valid postgres --self-test
@@ -95,6 +122,16 @@ postgres() {
     audit invalid postgres/asynchronous --nemesis partition:primaries --time-limit 60 --rate 20 --seeds 0..5
     # Debian's Patroni is 3.0.2, in which an old primary may take the lock of the new one (docs/findings.md).
     audit invalid postgres/patroni --nemesis partition:primaries --time-limit 30 --seeds 5..30
+}
+
+pysyncobj() {
+    ci/install.sh pysyncobj
+    local PATH=$PWD/target/tools/pysyncobj/bin:$PATH
+    audit valid pysyncobj --seeds 0..3
+    planted RI4 pysyncobj --nemesis none # log-matching
+    # In 0.3.17, installing a snapshot can lose writes (docs/findings.md).
+    violates RI6 pysyncobj/snapshots --nemesis packet --seeds 0..10 # state-machine-safety
+    python3 ci/tests/pysyncobj_lost_write.py
 }
 
 redis() {
@@ -116,6 +153,8 @@ zookeeper() {
     ci/install.sh zookeeper
     # Debian's ZooKeeper is 3.8.0, which can lose committed writes if a follower's synchronisation is interrupted.
     audit valid zookeeper --nemesis pause,packet --time-limit 20 --seed 2
+    audit valid zookeeper --workload broadcast --nemesis pause,packet --time-limit 20 --seed 2
+    planted ZI3 zookeeper --workload broadcast # agreement
     audit invalid zookeeper --nemesis disk --time-limit 20 --seeds 0..5
     audit invalid zookeeper/local --nemesis partition --time-limit 12 --concurrency 2n --seeds 0..5
     # It comes with the Java that runs this one.
