@@ -229,7 +229,7 @@ fn held(conclusion: &Conclusion) -> String {
         text += &format!(" without {}", refused.join(", "));
     }
     if let Some(held) = coverage.and_then(events::held) {
-        text += &format!(", {held}");
+        text += &format!("; {held}");
     }
     let accepted = conclusion.decision.accepted();
     if !accepted.is_empty() {

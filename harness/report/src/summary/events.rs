@@ -5,14 +5,13 @@ use tribunal_engine::quantity::{counted, grouped};
 
 use crate::report::Fact;
 
-/// Names the best-known property that was checked: `log-matching and 3 more raft properties hold`.
+/// Names the best-known property that was checked: `4 raft properties hold, including log-matching`.
 pub fn held(coverage: &EventCoverage) -> Option<String> {
     let (first, _) = coverage.rules().find(|(_, count)| *count > 0)?;
     let (name, protocol) = (first.property.name, coverage.protocol);
-    Some(match coverage.checks.len() - 1 {
-        0 => format!("{name} holds"),
-        1 => format!("{name} and 1 more {protocol} property hold"),
-        more => format!("{name} and {more} more {protocol} properties hold"),
+    Some(match coverage.checks.len() {
+        1 => format!("{name} holds"),
+        count => format!("{count} {protocol} properties hold, including {name}"),
     })
 }
 
