@@ -44,11 +44,12 @@ debugger        audits     10       gdb on replays of Go and Rust servers
 scaffolds       audits     20       the Go, Java and Rust projects of `tribunal init`
 slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
-matrix          tests      90       the slow cells of the fault matrix
+matrix          tests      60       the slow cells of the fault matrix
 matrix-fuse     tests      20       its disk faults in real time
 random          tests      60       property tests with more cases and a new seed
 specifications  tests      60       exploration against the state counts of TLA+ specifications
 maelstrom       tests      45       that runs of Maelstrom programs are deterministic
+events          tests      40       a planted bug for each property of protocol events, and exported events
 hosts           tests      30       nodes behind ssh
 libraries       packages   90       known bugs of raft-rs, omnipaxos and openraft
 crates          packages   30       the output of `cargo package`, and the library's examples
@@ -149,6 +150,11 @@ run_step() {
     maelstrom)
         build_examples
         ci/bench/audit.sh "$TRIBUNAL" "$EXAMPLES/maelstrom" "$(size 1000 10)"
+        ;;
+    events)
+        ci/install.sh go
+        ci/tests/events.py "$TRIBUNAL" ${QUICK:+/correct}
+        ci/tests/exported-events.sh "$TRIBUNAL" "$(size 1000 20)"
         ;;
     hosts)
         build_examples
