@@ -35,8 +35,9 @@ struct Node {
     slot_promises: BTreeMap<u64, (Ballot, Witness)>,
     is_leader: bool,
     has_accepted: bool,
-    /// The highest slot at its last restart. Up to there, it may have died between an acceptance and its event.
-    restarted_at: Option<u64>,
+    /// Up to this slot, it may have died between an acceptance and its event. A restart leaves that open for all slots,
+    /// until the node accepts again.
+    unreported_up_to: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -150,7 +151,7 @@ impl Paxos {
         }
         let node = &mut self.nodes[id.index()];
         node.is_leader = false;
-        node.restarted_at = self.slots.last_key_value().map(|(slot, _)| *slot);
+        node.unreported_up_to = Some(u64::MAX);
     }
 
     fn stop_counting(&mut self, cx: &mut Context) {
@@ -172,7 +173,12 @@ impl Paxos {
                 slot,
                 ballot,
                 value,
-            } => self.accept(cx, at, slot, ballot, value)?,
+            } => {
+                if node.unreported_up_to == Some(u64::MAX) {
+                    node.unreported_up_to = self.slots.keys().next_back().copied().max(Some(slot));
+                }
+                self.accept(cx, at, slot, ballot, value)?;
+            }
             PaxosEvent::Learn { slot, value } => self.learn(cx, at, slot, value)?,
             PaxosEvent::Promise { slot, ballot } => {
                 let new = (ballot, DiagnosticOnly(at));
@@ -309,7 +315,7 @@ impl Paxos {
                 && cx.events.get("accept") > 0
             {
                 let has_restarted =
-                    |node: &NodeId| Some(slot) <= self.nodes[node.index()].restarted_at;
+                    |node: &NodeId| Some(slot) <= self.nodes[node.index()].unreported_up_to;
                 let unreported: NodeSet = voters.iter().filter(has_restarted).collect();
                 let same = state
                     .proposals
