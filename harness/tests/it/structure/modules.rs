@@ -27,10 +27,15 @@ pub(crate) fn crates(workspace: &Path) -> Vec<PathBuf> {
 
 /// Returns the Rust files in a folder, without their tests.
 pub(crate) fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
+    let parent = ["lib.rs", "mod.rs"]
+        .map(|file| fs::read_to_string(folder.join(file)).unwrap_or_default())
+        .concat();
+
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
-        if path.file_stem().unwrap() == "tests" {
+        let name = path.file_stem().unwrap().to_str().unwrap();
+        if name == "tests" || parent.contains(&format!("#[cfg(test)]\nmod {name};")) {
             continue;
         }
         if path.is_dir() {
