@@ -24,9 +24,10 @@ valid() {
     done
 
     for run in events/*; do
-        report=$("$tribunal" check --model "${1#multi_}" "$run" 2>&1) && continue
+        report=$("$tribunal" check --model "${1#multi_}" "$run" --message-format json) && continue
         # Faults can keep a cluster from deciding anything.
-        [[ $report = *UNKNOWN*'exercised no property'* ]] || { echo "$1, $run: $report" >&2 && exit 1; }
+        holds '.answer == "unknown" and .protocol_events.checks == {}' <<<"$report" ||
+            { echo "$1, $run: $report" >&2 && exit 1; }
         idle=$((idle + 1))
     done
     echo "$1, $2: $((seeds - idle)) runs valid, $idle with nothing to check, $(find events -type f -exec cat {} + | wc -l) events"
