@@ -29,7 +29,23 @@ fn logs() -> Place {
 fn a_violation_in_files_is_drawn_and_replays() {
     let place = logs();
     let ended = place.run("check -m raft n1.log n3.log").with(1);
-    insta::assert_snapshot!(ended.out, @"");
+    insta::assert_snapshot!(ended.out, @r#"
+    ✗ INVALID  n3 and n1 both have entry 3 of term 3, but entry 2 has term 2 on n3 and term 1 on n1
+      violates log-matching (RI4)
+
+      index   1       2       3
+      n1      t1 x=1  t1 x=2  t3 x=4
+      n3      t1 x=1  t2 <b>  t3 x=4
+                     ^^^^^^^
+      [ ] committed   t term   · absent or not reported
+
+      log-matching: logs that have an entry with the same index and term are identical up to it.
+      n1.log:3: {"tribunal":"raft/1","event":"append","index":3,"term":3,"value":"x=4"}
+      n3.log:3: {"tribunal":"raft/1","event":"append","index":3,"term":3,"value":"x=4"}
+
+      report     target/tribunal/latest/index.html
+      reproduce  tribunal check n1.log n3.log --model raft
+    "#);
     for picture in ["index.html", "failure.svg"].map(|name| place.file(name)) {
         assert!(picture.contains(">term 2<") && picture.contains(">&lt;b&gt;<"));
     }

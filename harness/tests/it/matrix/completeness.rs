@@ -27,6 +27,7 @@ const SUBJECTS: &[(&str, &str)] = &[
 
 /// The implementations that only pass each run on, and inject no faults themselves.
 const WRAPPERS: &[&str] = &[
+    "src/cli/simulate/export.rs",
     "engine/src/compat/experiment.rs",
     "simulator/src/explore/deep.rs",
 ];
