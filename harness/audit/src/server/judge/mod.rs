@@ -40,7 +40,13 @@ use crate::platform::process::program::{Inside, ProgramStart};
 use crate::{Time, embedded, events, timeline};
 
 /// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
-const JUDGED_AT_THE_END: [&str; 4] = ["kafka", "pn-counter", "set-full", "total-queue"];
+const JUDGED_AT_THE_END: [&str; 5] = [
+    "kafka",
+    "pn-counter",
+    "set-full",
+    "total-order",
+    "total-queue",
+];
 
 /// Judges the run of a seed, and cleans up its folder.
 pub(super) fn judge(
