@@ -17,7 +17,8 @@ bin=$CARGO_TARGET_DIR/debug/tribunal
 "$bin" generate --model kv --ops 100000 --keys 50 --unique --crashed 100 -q -o "$here/history.jsonl"
 "$bin" convert "$here/history.jsonl" "$here/history.parquet"
 "$bin" convert "$here/history.parquet" "$here/back.jsonl" -q
-cmp "$here/history.jsonl" "$here/back.jsonl"
+# The header of a converted file also names its original format.
+cmp <(tail -n +2 "$here/history.jsonl") <(tail -n +2 "$here/back.jsonl")
 "$bin" check "$here/history.parquet" --model kv
 wc -c "$here"/history.*
 "$here/venv/bin/python" - "$here/history.parquet" <<'PYTHON'
