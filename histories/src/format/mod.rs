@@ -198,6 +198,13 @@ fn read_erased(
     options: BuildOptions,
 ) -> Result<Loaded, LoadError> {
     let failed = |source| ReadError::Io { line: 1, source };
+
+    // Binary data can look like carriage returns or a terminal's escape sequences.
+    #[cfg(feature = "columnar")]
+    if input.fill_buf().map_err(failed)?.starts_with(b"PAR1") {
+        return read_text(b"PAR1", input, format, options);
+    }
+
     let mut input = Utf8::new(input).map_err(failed)?;
     let sample = sample_of(&mut input).map_err(failed)?;
     let mut text = io::Cursor::new(&sample).chain(input);
