@@ -8,7 +8,7 @@
 //! use tribunal_virtual_time::{Ending, World};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let world = World::new("bash").args(["-c", "sleep 3600; date -u +%T; echo -> CallResultANDOM"]).seed(7);
+//! let world = World::new("bash").args(["-c", "sleep 3600; date -u +%T; echo $RANDOM"]).seed(7);
 //! let outcome = world.run()?;
 //!
 //! // An hour after the beginning, at once; the second line is the same in each run.
@@ -24,7 +24,7 @@
 //!
 //! # Stability
 //! This crate is internal to Tribunal. Apart from the items of earlier releases, only what the crate `tribunal`
-//! re-exports is stable. [`containers`], [`inspection`], [`journal`] and [`nodes`] may change in any release.
+//! re-exports is stable. [`containers`], [`inspection`], [`journal`], [`nodes`] and [`threads`] may change in any release.
 //!
 //! # Limits
 //! Threads switch at system calls. Every fourth seed also pre-empts them at a few instructions, so a race between two
@@ -63,6 +63,8 @@ pub mod journal;
 pub mod nodes;
 mod outcome;
 mod snapshot;
+#[expect(missing_docs, reason = "fields are described with their types")]
+pub mod threads;
 mod world;
 
 use std::fs::File;

@@ -239,6 +239,7 @@ pub(crate) enum NodeOrder {
     Signal(Host, i32),
     Disk(Host, DiskKind, String),
     ListOutside(Host),
+    ListThreads(Host),
     Report(PathBuf),
 }
 

@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 use std::time::Duration;
 
 use tribunal_test_needs::needs;
+use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
 use tribunal_virtual_time::{
     Branch, Difference, Ending, Error, FIRST_DIFFERENCE, REFUSED_CALLS, World,
 };
@@ -356,4 +357,25 @@ fn logging_changes_nothing_else() {
         assert_eq!(text(&quiet.stderr), text(&verbose.stderr));
         assert_eq!((quiet.time, quiet.digest), (verbose.time, verbose.digest));
     }
+}
+
+#[needs(ptrace, cc)]
+#[test]
+fn waiting_threads_are_listed_with_their_functions() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "deadlock.c", &[]);
+    let outcome = World::new(binary).run().unwrap();
+    let [_, locker, poller]: [ThreadState; 3] = serde_json::from_slice(&outcome.stdout).unwrap();
+
+    assert!(matches!(locker.waits_for, WaitsFor::Futex(_)));
+    assert_eq!((locker.waited_us / 1_000_000, locker.timeout_us), (2, None));
+    assert!(
+        locker.functions.contains(&"take_twice".into()),
+        "{locker:?}"
+    );
+    assert_eq!(
+        poller.waits_for,
+        WaitsFor::Descriptors(vec![Resource::Pipe])
+    );
+    assert_eq!(poller.timeout_us.map(|it| it / 1_000_000), Some(4));
 }

@@ -5,6 +5,7 @@
 //! event, even if that is an hour away. So the order of everything that happens depends only on the seed.
 
 mod answer;
+mod backtrace;
 mod branch;
 mod checksums;
 mod clock_page;
@@ -28,6 +29,7 @@ mod start;
 mod stops;
 pub(crate) mod system;
 mod taps;
+mod threads;
 mod waits;
 mod watchdog;
 

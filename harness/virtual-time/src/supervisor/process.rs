@@ -22,6 +22,8 @@ pub(crate) struct Thread {
     pub(crate) signal: i32,
     /// The number of its calls, on which the scheduler's decisions depend.
     pub(crate) calls: u64,
+    /// The time of its last call.
+    pub(super) called_at: Time,
     /// The address of a word that the kernel sets to 0 when the thread ends. The kernel then also wakes the threads
     /// that wait there.
     pub(crate) clears: u64,
@@ -152,6 +154,7 @@ impl Thread {
             is_interrupted: false,
             signal: 0,
             calls: 0,
+            called_at: 0,
             clears,
             empty_polls: 0,
             resumes: None,

@@ -79,6 +79,10 @@ impl Supervisor {
         self.process_mut(&call).calls += 1;
         if let Some(thread) = self.threads.get_mut(&call.thread) {
             thread.calls += 1;
+            // A call that waits for a lock on a file is made again and again.
+            if !thread.found_locked {
+                thread.called_at = self.kernel.now;
+            }
             thread.stopped = Stopped::AtCall(call, registers);
         }
     }

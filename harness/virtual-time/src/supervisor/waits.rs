@@ -62,7 +62,8 @@ impl Thread {
 }
 
 impl Supervisor {
-    pub(super) fn add_thread(&mut self, id: i32, thread: Thread) {
+    pub(super) fn add_thread(&mut self, id: i32, mut thread: Thread) {
+        thread.called_at = self.kernel.now;
         self.waits.set(id, thread.wait(), true);
         self.threads.insert(id, thread);
     }

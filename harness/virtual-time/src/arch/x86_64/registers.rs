@@ -37,6 +37,10 @@ impl Registers {
         self.0.rsp
     }
 
+    pub(crate) fn frame_pointer(&self) -> u64 {
+        self.0.rbp
+    }
+
     /// Returns the number of the call that the thread is in, or [`NO_CALL`].
     pub(crate) fn call_number(&self) -> u64 {
         self.0.orig_rax

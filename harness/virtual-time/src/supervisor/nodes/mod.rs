@@ -183,6 +183,10 @@ impl Supervisor {
                 let reply = serde_json::json!(self.nodes.nodes[index].outside.list());
                 fs::write(REPLY, reply.to_string()).map_err(errno)?;
             }
+            NodeOrder::ListThreads(host) => {
+                let reply = serde_json::json!(self.list_threads(host));
+                fs::write(REPLY, reply.to_string()).map_err(errno)?;
+            }
             NodeOrder::Disk(host, kind, order) => {
                 let node = self.nodes.index_of(host).ok_or(Errno::ENODEV)?;
                 let disk = self.nodes.disk(Place { node, kind }).ok_or(Errno::ENODEV)?;
