@@ -5,6 +5,8 @@
 //! | `fsync` of `wal/0000-002a.wal` | syncing `wal/#-#.wal` |
 //! | `send` of `Ack term=3 ok=1` to a node | sending `Ack`, with the shape `Ack term # ok #` |
 //! | `send` of `Ack term=4 ok=0` | the same, with the shape `Ack term # ok 0` |
+//! | `send` of `{"from":1,"type":"vote"}` | sending `vote` |
+//! | `send` of `POST /raft/vote HTTP/1.1` | sending `POST /raft/vote`, with the shape of its body |
 //! | `send` of 40 binary bytes | sending up to 64 bytes, with the small values among the first bytes as its shape |
 //! | `munmap`, 1,200 bytes deep in the stack | calling `munmap`, at that depth |
 
@@ -20,7 +22,7 @@ use crate::nodes::{CLIENT, DISK, OTHER, PEER, TEAR};
 use crate::supervisor::Supervisor;
 
 /// The parts of a message that make its shape: the first bytes and words of a text, or the first bytes of anything else.
-const TEXT_BYTES: usize = 160;
+const TEXT_BYTES: usize = 512;
 const WORDS: usize = 16;
 const BINARY_BYTES: usize = 24;
 
@@ -139,14 +141,93 @@ impl Shapes {
     }
 }
 
-/// Returns the first word of a text, and a digest of its first words without their numbers.
-fn text_shape(bytes: &[u8]) -> Option<(String, u64)> {
-    if !bytes
+/// The longest binary header before a text, such as its length.
+const HEADER_BYTES_MAX: usize = 12;
+
+/// The keys of JSON whose values usually name a message.
+const TAGS: [&str; 8] = [
+    "type", "kind", "method", "op", "cmd", "command", "action", "t",
+];
+
+/// Returns the text at the beginning of a message, after any short header.
+fn text_of(bytes: &[u8]) -> Option<&str> {
+    let is_text = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
+    let start = match bytes
         .iter()
-        .all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace())
+        .take(HEADER_BYTES_MAX)
+        .rposition(|it| !is_text(it))
     {
-        return None;
+        Some(last) => {
+            last + bytes[last..]
+                .windows(2)
+                .take(4)
+                .position(|it| it == b"{\"")?
+        }
+        None => 0,
+    };
+    let length = bytes[start..].iter().take_while(|it| is_text(it)).count();
+    let text = str::from_utf8(&bytes[start..][..length]).ok()?;
+    (start + length == bytes.len() || text.contains(['{', '\n'])).then_some(text)
+}
+
+/// Names a JSON object by the value of its tag, or else by its first keys.
+fn json_name(text: &str) -> String {
+    // Every second piece is a string, and the next one begins with a colon if that is a key.
+    let pieces: Vec<_> = text.split('"').skip(1).collect();
+    let is_name = |text: &str| text.len() <= 32 && !text.is_empty();
+    let mut keys = Vec::new();
+    for (index, pair) in pieces.chunks_exact(2).enumerate() {
+        let Some(rest) = pair[1].trim().strip_prefix(':').map(str::trim) else {
+            continue;
+        };
+
+        let key = pair[0].to_ascii_lowercase();
+        if TAGS.contains(&&*key) || key.ends_with("type") {
+            let number = rest.trim_end_matches([',', '}']);
+            match pieces.get(2 * index + 2) {
+                Some(value) if rest.is_empty() && is_name(value) => return (*value).to_owned(),
+                _ if key != "t" && number.parse::<u8>().is_ok() => {
+                    return format!("{key} {number}");
+                }
+                _ => {}
+            }
+        }
+        if is_name(pair[0]) && !has_digit(pair[0].as_bytes()) {
+            keys.push(pair[0]);
+        }
+        // The fields of nested data say nothing about the message, unless they are its body.
+        if rest.contains('[') {
+            break;
+        }
     }
+    keys.truncate(3);
+    keys.join(" ")
+}
+
+/// Returns the name of a message in HTTP or JSON, and the part of it that has its shape.
+fn structured(text: &str) -> Option<(String, &str)> {
+    let first_line = text.lines().next()?;
+    if first_line.starts_with("{\"") {
+        return Some((json_name(first_line), first_line));
+    }
+
+    let head = match first_line.split(' ').collect::<Vec<_>>()[..] {
+        ["HTTP/1.1" | "HTTP/1.0", status, ..] => format!("HTTP {status}"),
+        [method, target, "HTTP/1.1" | "HTTP/1.0"] => {
+            let path = target.split('?').next()?.split('/');
+            let path = path.map(|it| if has_digit(it.as_bytes()) { "#" } else { it });
+            format!("{method} {}", Vec::from_iter(path.take(4)).join("/"))
+        }
+        _ => return None,
+    };
+    Some((head, text.split_once("\r\n\r\n").map_or("", |it| it.1)))
+}
+
+/// Returns the name of a text, which is usually its first word, and a digest of its first words without their numbers.
+fn text_shape(bytes: &[u8]) -> Option<(String, u64)> {
+    let text = text_of(bytes)?;
+    let (name, body) = structured(text).unzip();
+    let bytes = body.unwrap_or(text).as_bytes();
 
     let words = bytes.split(|byte| !byte.is_ascii_alphanumeric());
     let words = words.filter(|word| !word.is_empty()).take(WORDS);
@@ -162,9 +243,8 @@ fn text_shape(bytes: &[u8]) -> Option<(String, u64)> {
     let mut digest = Digest::default();
     words.iter().for_each(|word| digest.add_bytes(word));
     let first = words.iter().find(|word| word.len() > 1);
-    let name = first.map_or("text".into(), |word| {
-        format!("`{}`", String::from_utf8_lossy(word))
-    });
+    let name = name.or(first.map(|word| String::from_utf8_lossy(word).into_owned()));
+    let name = name.map_or("text".into(), |name| format!("`{name}`"));
     Some((name, digest.0))
 }
 
@@ -211,6 +291,27 @@ mod tests {
 
         let file = Point::of_file("syncing", Path::new("wal/0000-002a.wal"), false);
         assert_eq!(file.name, "syncing wal/#-#.wal");
+    }
+
+    #[test]
+    fn messages_are_named_by_what_distinguishes_them() {
+        for (message, name) in [
+            (r#"{"type":"promise","from":1}"#, "`promise`"),
+            (r#"{"src": "n1", "body": {"msg_type": "vote"}}"#, "`vote`"),
+            (r#"{"Type":3,"To":2}"#, "`type 3`"),
+            (
+                r#"{"Append":{"term":3,"entries":[{"op":"put"}]}}"#,
+                "`Append term entries`",
+            ),
+            ("\0\0\0*{\"kind\":\"ping\"}", "`ping`"),
+            (
+                "POST /raft/7/vote?x=1 HTTP/1.1\r\nHost: n2\r\n\r\n\u{1}",
+                "`POST /raft/#/vote`",
+            ),
+            ("HTTP/1.1 503 Busy\r\n\r\n", "`HTTP 503`"),
+        ] {
+            assert_eq!(text_shape(message.as_bytes()).unwrap().0, name);
+        }
     }
 
     #[test]
