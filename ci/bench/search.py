@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Scores searches on a list of bugs, at equal CPU time.
+
+Each line of LIST has a name, the CPU-seconds and the arguments of `tribunal audit`, separated by tabs. The arguments
+may begin with NAME=VALUE for the environment, may use $VARIABLES, and are relative to the list. Each ARM is a binary
+with optional flags. The arms take turns, so that the load of the machine affects them alike.
+
+    ci/bench/search.py ci/bench/known-bugs.tsv old/tribunal target/release/tribunal
+    ci/bench/search.py ci/tests/search/bugs.tsv tribunal 'tribunal --without depth' --seeds 100 200
+
+A cell has the CPU-seconds until each search found a failure, `-` for a valid search, or `?` for an unknown one. It ends
+with the operations per CPU-second, of which those in a shared warm-up count once.
+"""
+
+import argparse
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+WIDTH = 28
+
+
+@dataclass
+class Result:
+    answer: str
+    seconds: float
+    operations: int
+
+
+def cpu_seconds(process: int) -> float:
+    """Returns the CPU time of a process and of all its descendants, living or not."""
+    folder = Path(f"/proc/{process}")
+    try:
+        fields = (folder / "stat").read_text().rpartition(")")[2].split()
+        children = [int(child) for file in folder.glob("task/*/children") for child in file.read_text().split()]
+    except OSError:
+        return 0
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK") + sum(map(cpu_seconds, children))
+
+
+def run(command: list[str], environment: dict[str, str], folder: Path, limit: float, log: Path) -> float:
+    """Runs a command, and interrupts it at a limit of CPU time. Returns the time until then."""
+    with log.open("w") as output:
+        child = subprocess.Popen(command, env=environment, cwd=folder, stdout=output, stderr=output)
+    used = 0.0
+    while used < limit:
+        has_ended = os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        used = max(used, cpu_seconds(child.pid))
+        if has_ended:
+            break
+        time.sleep(0.25)
+
+    child.send_signal(signal.SIGINT)
+    child.wait()
+    return used
+
+
+def search(arm: str, arguments: str, seed: int, limit: float, folder: Path, out: Path) -> Result:
+    words, environment = shlex.split(os.path.expandvars(arguments)), dict(os.environ)
+    if unset := re.search(r"\$\w+", " ".join(words)):
+        sys.exit(f"{unset[0]} is not set; set it, or choose other lines with --only")
+    while assignment := re.fullmatch(r"(\w+)=(.*)", words[0]):
+        environment[assignment[1]] = assignment[2]
+        words.pop(0)
+
+    binary, *flags = shlex.split(arm)
+    command = [os.path.abspath(shutil.which(binary) or binary), "audit", *words, *flags, "--virtual-time"]
+    command += ["--seeds", f"{seed}..", "--budget", "1000m", "--jobs", "1", "--shrink", "off"]
+    command += ["--expect", "invalid", "--verbose", "--out-dir", str(out)]
+    out.mkdir(parents=True, exist_ok=True)
+    seconds = run(command, environment, folder, limit, out / "log")
+
+    path = out / "latest/verdict.json"
+    if not path.exists():
+        sys.exit(f"{shlex.join(command)} has no verdict:\n{(out / 'log').read_text()}")
+    verdict = json.loads(path.read_text())
+    totals = verdict["conclusion"]["totals"]
+    answer = "invalid" if totals["failures"] else "valid" if 0 < totals["valid"] == totals["runs"] else "unknown"
+    shared = verdict.get("search", {}).get("shared_operations", 0)
+    return Result(answer, seconds, sum(totals["operations"].values()) - shared)
+
+
+def cell(results: list[Result]) -> str:
+    marks = [{"invalid": f"{it.seconds:.0f}", "valid": "-", "unknown": "?"}[it.answer] for it in results]
+    rate = sum(it.operations for it in results) / sum(it.seconds for it in results)
+    return f"{' '.join(marks)} ({rate:.0f}/s)"
+
+
+def show(name: str, cells: list[str]) -> None:
+    print(name.ljust(WIDTH) + "".join(it.rjust(WIDTH) for it in cells), flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("list", type=Path, metavar="LIST")
+    parser.add_argument("arms", nargs="+", metavar="ARM")
+    parser.add_argument("--seeds", nargs="+", type=int, default=[100_000], help="the first seed of each search")
+    parser.add_argument("--only", default="", metavar="REGEX", help="the names of the lines to run")
+    parser.add_argument("--seconds", type=float, help="the CPU time of each search, instead of that in the list")
+    parser.add_argument("--keep", type=Path, metavar="DIR", help="a folder in which the runs are kept")
+    args = parser.parse_args()
+
+    lines = [line.split("\t") for line in args.list.read_text().splitlines() if line and not line.startswith("#")]
+    lines = [line for line in lines if re.search(args.only, line[0])]
+    if not lines or any(len(line) != 3 for line in lines):
+        parser.error("expected at least one line, each with three fields that tabs separate")
+
+    show("", [arm[2 - WIDTH :] for arm in args.arms])
+    totals: list[list[Result]] = [[] for _ in args.arms]
+    for name, seconds, arguments in lines:
+        for seed in args.seeds:
+            for index, arm in enumerate(args.arms):
+                with tempfile.TemporaryDirectory() as scratch:
+                    out = (args.keep or Path(scratch)).absolute() / f"{name}-{seed}-{index}"
+                    limit = args.seconds or float(seconds)
+                    totals[index].append(search(arm, arguments, seed, limit, args.list.parent, out))
+        show(name, [cell(results[-len(args.seeds) :]) for results in totals])
+
+    show("found", [f"{sum(it.answer == 'invalid' for it in arm)} of {len(arm)}" for arm in totals])
+    show("CPU-seconds", [f"{sum(it.seconds for it in arm):.0f}" for arm in totals])
+
+
+if __name__ == "__main__":
+    main()
