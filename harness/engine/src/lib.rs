@@ -37,6 +37,7 @@ pub mod sweep;
 pub mod system;
 pub mod totals;
 pub mod verdict;
+pub mod warm;
 pub mod workload;
 
 pub use tribunal_histories::stored;

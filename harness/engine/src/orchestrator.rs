@@ -85,6 +85,9 @@ impl Orchestrator {
         kind: Kind,
         value: &Value,
     ) {
+        if kind == Kind::Ok {
+            self.nemesis.note_success(now_us);
+        }
         self.watch.complete(now_us, thread, node, kind, value);
         self.interpreter.complete(now_us, thread, kind, value);
     }

@@ -94,9 +94,20 @@ pub struct Script {
     /// When all faults had ended. If that is earlier in another run, so are the final operations. 0 if they stay.
     #[serde(default)]
     pub healed_us: u64,
+    /// The end of the warm-up, if the run had one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warm_up: Option<WarmUpEnd>,
     /// If this is only the first part of a script: when the second begins, and the index of the branch that has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continues: Option<(u64, usize)>,
+}
+
+/// The moment from which a [warm run](crate::warm) differs from others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WarmUpEnd {
+    pub at_us: u64,
+    /// The seed of the speed of disks and threads after it.
+    pub seed: u64,
 }
 
 /// Waits until a node first makes a certain call within a period, and may then hold the thread or the connection. A fault

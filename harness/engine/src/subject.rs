@@ -46,6 +46,11 @@ pub trait Subject: Send + Sync {
         Corpus::default()
     }
 
+    /// Returns whether a search may choose [warm runs](crate::warm).
+    fn can_warm_up(&self) -> bool {
+        false
+    }
+
     /// Returns the same subject on a second runtime, which must produce the same runs.
     fn on_other_runtime(&self) -> Option<Box<dyn Subject + '_>> {
         None

@@ -178,7 +178,8 @@ pub fn sweep(
         .iter()
         .any(|subject| subject.sampling == Sampling::Search);
     let guide = if is_search {
-        Guide::branching(subjects[0].corpus(), options.seeds.clone(), subjects.len())
+        let can_warm = subjects.iter().map(|it| it.can_warm_up()).collect();
+        Guide::branching(subjects[0].corpus(), options.seeds.clone(), can_warm)
     } else {
         Guide::new(options.seeds.start, subjects.len() - fixed)
     };

@@ -7,9 +7,21 @@ use tribunal_engine::anomaly::{decisive, involved};
 use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::finding::{Finding, Replay};
+use tribunal_engine::guide::Searched;
 
 use crate::explanation::{Explanation, replay_command};
 use crate::summary;
+
+/// Returns the statistics of a search, and what it has measured.
+pub fn search(searched: &Searched) -> Value {
+    json!({
+        "branches": searched.branches,
+        "features": searched.features(),
+        "warm_runs": searched.warm_runs,
+        "shared_operations": searched.shared_operations,
+        "warm_ups": Vec::from_iter(searched.profiles.iter().map(|it| it.1)),
+    })
+}
 
 /// Renders the conclusion of a sweep. `what` describes its runs.
 pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {

@@ -4,6 +4,7 @@ mod doubts;
 mod effects;
 pub mod events;
 mod omissions;
+mod search;
 mod statistics;
 
 use std::cmp::Reverse;
@@ -12,7 +13,6 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::divergence::Divergence;
-use tribunal_engine::guide::Searched;
 use tribunal_engine::nemesis::{Fault, Grudge};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Finish;
@@ -131,37 +131,6 @@ impl<'a> Report<'a> {
         report.elapsed = conclusion.elapsed;
         report.failures = failures;
         report
-    }
-}
-
-impl Report<'_> {
-    /// Adds what a search rests on, and whether it was still reaching new behaviour.
-    pub fn add_search(&mut self, searched: &Searched) {
-        let (runs, features) = (searched.news.len(), searched.features());
-        let text = format!(
-            "{} ({} branched), faults aimed at {}, {} reached",
-            counted(runs as u64, "run"),
-            grouped(searched.branches),
-            counted(searched.aimed.len() as u64, "place"),
-            counted(features, "coverage feature"),
-        );
-
-        let last = &searched.news[runs - runs.div_ceil(4)..];
-        let when = format!("the last {}", counted(last.len() as u64, "run"));
-        let trend = match last.iter().sum() {
-            0 => format!("nothing new in {when}"),
-            new => format!(
-                "still finding new behaviour: {} in {when}",
-                counted(new, "feature")
-            ),
-        };
-
-        let facts = if self.failures.is_empty() {
-            &mut self.facts
-        } else {
-            &mut self.statistics
-        };
-        facts.extend([Fact::new("searched", text), Fact::new("progress", trend)]);
     }
 }
 

@@ -182,8 +182,11 @@ impl<'a> SweepCommand<'a> {
         }
 
         let exit = self.answer.exit(&conclusion);
-        let verdict =
+        let mut verdict =
             json!({ "conclusion": json::conclusion(&conclusion, what), "findings": findings });
+        if let Some(searched) = &swept.searched {
+            verdict["search"] = json::search(searched);
+        }
         let ending = Ending {
             verdict: &verdict,
             extra: observer.pictures(found.first().map(|(finding, _)| finding), options.run_limit),

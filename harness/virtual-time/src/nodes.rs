@@ -10,6 +10,7 @@ use std::fmt::Debug;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -234,6 +235,9 @@ pub struct Hit {
 pub(crate) enum NodeOrder {
     Add(Node),
     Begin(Timing, i32),
+    Retime(Timing),
+    DelayBranches(Duration),
+    CountFileChanges,
     Arm(Trap),
     Calm,
     Signal(Host, i32),
@@ -255,6 +259,22 @@ pub fn add(node: Node) -> io::Result<()> {
 /// Begins to delay threads. Each [`Hit`] is written as a line of JSON to `hits`, which is the descriptor of a pipe.
 pub fn begin(timing: Timing, hits: i32) -> io::Result<()> {
     order(NodeOrder::Begin(timing, hits))
+}
+
+/// Delays threads differently from now on.
+pub fn retime(timing: Timing) -> io::Result<()> {
+    order(NodeOrder::Retime(timing))
+}
+
+/// Makes all [branches](crate::Branch) after the beginning of the test come this much later than they were given.
+pub fn delay_branches(delay: Duration) -> io::Result<()> {
+    order(NodeOrder::DelayBranches(delay))
+}
+
+/// Returns the number of files that each node has created, renamed, truncated or removed during the test.
+pub fn file_changes() -> io::Result<Vec<u64>> {
+    order(NodeOrder::CountFileChanges)?;
+    Ok(decode(&fs::read(REPLY)?))
 }
 
 /// Sets a trap, which fires at most once.

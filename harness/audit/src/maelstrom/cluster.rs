@@ -21,11 +21,12 @@ use rustix::process::Signal;
 use tribunal_engine::evidence::{Effect, Evidence};
 use tribunal_engine::generator::Invocation;
 use tribunal_engine::nemesis::{Fault, Grudge, Nemesis, PacketRates};
+use tribunal_engine::nemesis::{NemesisContext, Progress};
 use tribunal_engine::system::Completion;
 use tribunal_engine::system::{Cut, Disturb, Kill, Pause, RunLog, SystemUnderTest};
 use tribunal_histories::NodeId;
-use tribunal_virtual_time::hosts;
 
+use super::features::MessageOrders;
 use super::members::Node;
 use super::message::{Endpoint, MessageKey};
 use super::network::VirtualNetwork;
@@ -37,6 +38,7 @@ use super::step::Step;
 use super::violation::NodeProblem;
 use super::world::MaelstromWorld;
 use crate::Time;
+use crate::world::{Steering, add_scripted_faults, begin_test};
 
 /// In real time, if nodes have not all started after this long, they probably wait for one another.
 const STUCK_NS: u64 = 2_000_000_000;
@@ -70,14 +72,16 @@ pub(super) struct Cluster {
     events_max: u64,
     /// For each node, how it is watched in real time.
     pub(super) watched: Vec<WatchedNode>,
+    pub(super) steering: Steering,
+    pub(super) message_orders: MessageOrders,
 }
 
 impl Cluster {
     pub(super) fn new(plan: &Plan, setup: WorldSetup) -> Self {
         let is_stepped = setup.is_stepped();
         if setup.time == Time::Virtual {
-            // From here on, the world records messages if it was asked to.
-            let _ = hosts::begin();
+            // This fails only outside a world, where a program is merely started.
+            let _ = begin_test();
         }
         Self {
             network: VirtualNetwork {
@@ -92,6 +96,8 @@ impl Cluster {
             world: MaelstromWorld::new(setup, is_stepped),
             start: (!is_stepped).then(Instant::now),
             now_ns: 0,
+            steering: Steering::default(),
+            message_orders: MessageOrders::default(),
             agenda: BTreeMap::new(),
             scheduled: 0,
             evidence: Evidence::default(),
@@ -226,6 +232,10 @@ impl Cluster {
             }
         }
 
+        if self.steering.warm_up.is_some() {
+            let now_us = self.now_us();
+            self.message_orders.record(&message, now_us);
+        }
         let step = if self.doubled.remove(&key) {
             Step::Duplicate(message)
         } else {
@@ -331,7 +341,25 @@ impl SystemUnderTest for Cluster {
     }
 
     fn poll_triggers(&mut self, nemesis: &mut Nemesis) {
-        crate::world::add_scripted_faults(nemesis, self.now_us());
+        add_scripted_faults(nemesis, self.now_us());
+        if self.world.setup.time != Time::Virtual {
+            return;
+        }
+
+        let context = NemesisContext {
+            time_us: self.now_us(),
+            nodes: self.nodes(),
+            leaders: self.leaders(),
+            up: self.up(),
+            paused: self.paused.clone(),
+            recovering: BTreeSet::new(),
+            progress: Progress::default(),
+        };
+        if let Err(error) = self.steering.poll(nemesis, &context) {
+            self.world
+                .fail(format!("cannot control virtual time: {error}"));
+        }
+        nemesis.plan_ahead(&context);
     }
 
     fn as_kill(&mut self) -> Option<&mut dyn Kill> {

@@ -28,7 +28,7 @@ pub struct EndedRun {
     events: Vec<EventRecord>,
     /// The finding about a node that violated the protocol, if one did.
     violation: Option<Verdict>,
-    printed: JudgedEvents,
+    pub(super) printed: JudgedEvents,
     /// Whether the run was completed, or why not.
     ending: Verdict,
     took_us: u64,
@@ -39,9 +39,18 @@ pub struct EndedRun {
 }
 
 impl EndedRun {
-    pub(super) fn new(plan: &Plan, cluster: &mut Cluster, driven: Driven) -> Self {
+    pub(super) fn new(plan: &Plan, cluster: &mut Cluster, mut driven: Driven) -> Self {
         let is_out_of_events = cluster.is_out_of_events();
         let took_us = cluster.now_ns() / 1_000;
+        // Overlapping faults are short on purpose.
+        if cluster.steering.warm_up.is_some() {
+            driven
+                .faults
+                .faults
+                .values_mut()
+                .for_each(|it| it.too_short = 0);
+        }
+
         let world = &mut cluster.world;
         let ending = match world.failure() {
             Some(failure) => cut_short(failure.to_owned()),

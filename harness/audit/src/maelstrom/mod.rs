@@ -18,6 +18,7 @@ pub mod codec;
 mod command;
 mod error_code;
 mod exact;
+mod features;
 mod judge;
 mod members;
 mod message;

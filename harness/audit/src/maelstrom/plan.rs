@@ -7,10 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::evidence::Omission;
+use tribunal_engine::guide::Depth;
 use tribunal_engine::nemesis::{
-    FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection, WITHOUT_COPIES,
+    AllowedFaults, FAMILIES, MissingCapability, Nemesis, NotASelection, Pace, RealTime, Selection,
+    WITHOUT_COPIES,
 };
 use tribunal_engine::subject::Observed;
+use tribunal_engine::warm::WarmOptions;
 use tribunal_engine::workload;
 use tribunal_histories::NodeId;
 
@@ -19,6 +22,7 @@ use super::setup::WorldSetup;
 use crate::Availability;
 use crate::ending::logs_in;
 use crate::live::capabilities;
+use crate::world::warm_start;
 
 /// In a stepped run, how long a fault lasts, and the time between two faults, in microseconds. Faults are rarer than for
 /// our own protocols, because programs take tenths of a real second to start.
@@ -94,14 +98,48 @@ pub struct KeptRuns {
 }
 
 impl Plan {
+    fn selection(&self) -> Selection {
+        let partition = FAMILIES.iter().filter(|family| family.name == "partition");
+        match &self.nemesis {
+            Faults::Network => Selection::Families(partition.chain([&WITHOUT_COPIES]).collect()),
+            Faults::Selected(selection) => selection.clone(),
+        }
+    }
+
+    /// Returns whether a search may choose warm runs, which set the pace of their faults themselves.
+    pub(super) fn allows_warm_up(&self) -> bool {
+        self.fault_every_us.is_none()
+            && self.availability.is_none()
+            && !self.selection().is_for_leaders()
+    }
+
+    /// Returns the options of this world's run, if it is warm.
+    pub(super) fn warm_options(&self, seed: u64, start_us: u64) -> Option<WarmOptions> {
+        let (value_bytes_max, nodes) = (warm_start()?, self.world.config.nodes);
+        let families = self.selection().chosen(&capabilities(), seed).ok()?;
+        // These programs seldom take snapshots, and many send all their data again and again.
+        let mut depth = Depth::of(seed);
+        depth.updates /= 10;
+
+        Some(WarmOptions {
+            faults: AllowedFaults {
+                operation_us: (1e6 / self.rate_per_s) as u64,
+                ..AllowedFaults::timed(families, nodes, ELECTION_US, self.options.time_limit_us)
+            },
+            clients: Vec::from_iter(
+                (0..self.options.concurrency).map(|it| NodeId::from_index(it % nodes)),
+            ),
+            depth,
+            operations_max: self.options.operations,
+            value_bytes_max,
+            start_us,
+            uses_profile: true,
+        })
+    }
+
     /// Returns the nemesis for a seed.
     pub fn nemesis(&self, seed: u64) -> Result<Nemesis, MissingCapability> {
-        let partition = FAMILIES.iter().filter(|family| family.name == "partition");
-        let network = Selection::Families(partition.chain([&WITHOUT_COPIES]).collect());
-        let selection = match &self.nemesis {
-            Faults::Network => &network,
-            Faults::Selected(selection) => selection,
-        };
+        let selection = self.selection();
         let powers = capabilities();
         match self.fault_every_us {
             Some(every_us) => {

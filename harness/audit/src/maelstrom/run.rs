@@ -5,6 +5,7 @@ use std::path::Path;
 
 use tribunal_checkers::Answer;
 use tribunal_engine::generator::{Call, once, phases};
+use tribunal_engine::nemesis::Nemesis;
 use tribunal_engine::subject::Observed;
 use tribunal_engine::system::drive::{Driven, Options, drive};
 use tribunal_engine::workload::Workload;
@@ -18,7 +19,7 @@ use super::script::recorded;
 use super::setup::WorldSetup;
 use super::world::MaelstromWorld;
 use crate::platform::pinned::Pinned;
-use crate::world::{as_scripted, keep_script};
+use crate::world::{as_scripted, feedback, keep_script, warm_start, workload_options};
 
 /// Makes and judges a run. Its world is kept for a closer look at the run.
 pub(super) fn run_from(
@@ -37,6 +38,13 @@ pub(super) fn run_from(
 pub(super) fn make(plan: &Plan, seed: u64, stop: &dyn Fn() -> bool) -> EndedRun {
     let (mut cluster, driven) = run_workload(plan, plan.setup(seed), stop);
     let ended = EndedRun::new(plan, &mut cluster, driven);
+
+    let mut reached = cluster.steering.feedback;
+    reached.features.extend(cluster.message_orders.reached);
+    reached.features.extend(ended.printed.states.clone());
+    // Without the file, the search learns less from this run.
+    let _ = feedback::write(&reached, &cluster.world.setup.folder);
+
     tidy(&cluster.world.setup.folder);
     ended
 }
@@ -47,7 +55,7 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
     cluster.start(plan.world.config.nodes, stop);
     let workload = workload(plan);
     let seed = cluster.world.setup.seed;
-    let options = Options {
+    let mut options = Options {
         generator: workload.generator,
         final_generator: workload.final_generator,
         concurrency: plan.options.concurrency,
@@ -55,6 +63,11 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
         nemesis: plan.nemesis(seed).expect("the plan was checked"),
         timeout_us: plan.timeout_us(),
     };
+    if let Some(warm) = plan.warm_options(seed, cluster.now_ns() / 1_000) {
+        options.generator = cluster.steering.warm(warm, options.generator);
+        options.nemesis = Nemesis::default();
+    }
+
     let driven = drive(&mut cluster, as_scripted(plan.world.time, options), stop);
     let world = &cluster.world;
     keep_script(
@@ -63,6 +76,7 @@ fn run_workload(plan: &Plan, setup: WorldSetup, stop: &dyn Fn() -> bool) -> (Clu
         &world.run_log,
         &driven,
         plan.options.concurrency,
+        cluster.steering.warm_up,
     );
     if plan.world.is_stepped() {
         // The program may still do something by itself.
@@ -95,8 +109,8 @@ fn workload(plan: &Plan) -> Workload {
     } else {
         1_000_000
     };
-    let mut workload = entry.workload(&options);
-    if !is_whole {
+    let mut workload = entry.workload(&workload_options(options));
+    if !is_whole && warm_start().is_none() {
         let gap_us = (1e6 / plan.rate_per_s).round() as u64;
         workload.generator = workload.generator.stagger(gap_us);
     }

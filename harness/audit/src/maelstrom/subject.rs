@@ -63,6 +63,10 @@ impl Subject for Plan {
         run
     }
 
+    fn can_warm_up(&self) -> bool {
+        self.allows_warm_up()
+    }
+
     fn command(&self, seed: u64) -> String {
         self.command_line(seed)
     }

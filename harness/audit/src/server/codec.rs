@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer};
 use tribunal_engine::generator::Call;
-use tribunal_engine::workload::{self, Entry, kafka, transactions};
+use tribunal_engine::workload::{self, Entry, kafka, large_values, transactions};
 use tribunal_histories::{Kind, Value};
 
 use crate::config::operations::operations;
@@ -14,12 +14,19 @@ pub(crate) fn is_own(workload: &Entry) -> bool {
     operations(workload).is_empty()
 }
 
+fn has_large_values(workload: &Entry) -> bool {
+    large_values::WRITES.iter().any(|it| it.0 == workload.name)
+}
+
 /// Returns the expected form of an operation's result, in words, and whether a value has that form. Forms that the
 /// workload itself checks are accepted here.
 fn result(workload: &Entry, value: &Value) -> (&'static str, bool) {
-    let (is_null, is_number) = (value.is_nil(), value.as_int().is_some());
+    let is_value = |it: &Value| {
+        it.as_int().is_some() || has_large_values(workload) && large_values::is_expanded(it)
+    };
+    let (is_null, is_number) = (value.is_nil(), is_value(value));
     let mut items = value.as_items().into_iter().flatten();
-    let is_list = value.as_items().is_some() && items.all(|item| item.as_int().is_some());
+    let is_list = value.as_items().is_some() && items.all(is_value);
     match workload.name {
         "register" | "kv" => ("a number, or null", is_number || is_null),
         "append" => ("a list of numbers, or null", is_list || is_null),
@@ -56,7 +63,8 @@ struct ClientReply {
 
 /// Returns whether a client's line rests on a reply that the death of the server would have cut unnoticed.
 pub(crate) fn is_unframed(line: &str) -> bool {
-    serde_json::from_str(line).is_ok_and(|reply: ClientReply| reply.unframed)
+    line.contains("unframed")
+        && serde_json::from_str(line).is_ok_and(|reply: ClientReply| reply.unframed)
 }
 
 /// Reads a value that is present, which may be null.
@@ -98,6 +106,7 @@ pub(crate) fn request(workload: &Entry, call: &Call) -> String {
     let (key, value) = match workload.name {
         // In a history, sends and polls have another form than in requests.
         "kafka" => kafka::arguments(call),
+        _ if has_large_values(workload) => (call.key.clone(), large_values::expand(&call.value)),
         _ => (call.key.clone(), call.value.clone()),
     };
     let function = function_of(call).into();
@@ -139,6 +148,7 @@ pub(crate) fn completion(
 
     let result = match workload.name {
         "kafka" => kafka::answered(call, &value),
+        _ if is_right && has_large_values(workload) => Ok(large_values::shorten(&value)),
         _ => is_right.then_some(value).ok_or(what),
     };
     let wrong = |what| format!("for `{function}`, `value` must be {what}");

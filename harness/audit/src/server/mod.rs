@@ -24,10 +24,12 @@ mod command;
 mod controls;
 mod earlier_faults;
 mod failure;
+mod hang;
 mod judge;
 mod logs;
 mod plan;
 mod plugins;
+mod recovery;
 mod run;
 pub mod self_test;
 mod subject;
@@ -53,5 +55,7 @@ pub use crate::platform::process::clock::has_clocks;
 
 /// Applies the choices of the command line to a subject, and loads its images and test templates.
 pub fn prepare(settings: &mut Settings, choices: Choices) -> Result<(), Failure> {
-    settings.prepare(choices, load_images)
+    settings.prepare(choices, load_images)?;
+    plan::register_restarts(settings);
+    Ok(())
 }

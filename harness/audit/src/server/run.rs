@@ -10,6 +10,8 @@ use tribunal_engine::evidence::Evidence;
 use tribunal_engine::generator::{phases, sleep};
 use tribunal_engine::guide::Feedback;
 use tribunal_engine::judge::RunStats;
+use tribunal_engine::nemesis::Nemesis;
+use tribunal_engine::system::SystemUnderTest;
 use tribunal_engine::system::drive::{Driven, Options, drive};
 use tribunal_histories::{EventRecord, Kind};
 
@@ -17,8 +19,9 @@ use super::assertions::Received;
 use super::cluster::Cluster;
 use super::earlier_faults;
 use super::failure::{Crash, failed};
+use super::hang::Hang;
 use super::logs::lines::LogLengths;
-use super::plan::Plan;
+use super::plan::{Plan, Technique};
 use crate::config::topology::Addresses;
 use crate::ending::ending;
 use crate::events::JudgedEvents;
@@ -40,6 +43,7 @@ pub struct EndedRun {
     pub(super) ending: Verdict,
     /// The first node that exited unexpectedly, if any did.
     pub(super) crashed: Option<Crash>,
+    pub(super) hang: Option<Hang>,
     /// The finding about nodes that communicated in spite of cuts, if there were any.
     pub(super) bypass: Option<Verdict>,
     pub(super) traffic: RunStats,
@@ -77,12 +81,13 @@ pub(super) fn make(
         }
     };
 
+    let start_us = cluster.now_us();
     cluster.begin();
 
     // After the last fault, the system is left alone for a while. Then everything is read.
     let settle = sleep(1_000 * plan.settings.tables.faults.settle_ms.unwrap_or(1_000));
     let reads = workload.final_generator.back_off(FINAL_PAUSE_US);
-    let options = Options {
+    let mut options = Options {
         generator: workload.generator.until(Arc::clone(&cluster.is_over)),
         final_generator: phases([settle, reads]),
         concurrency: plan.threads(),
@@ -91,7 +96,14 @@ pub(super) fn make(
         timeout_us: plan.settings.timeout_us(),
     };
 
-    let mut driven = drive(&mut cluster, as_scripted(plan.time, options), stop);
+    if let Some(warm) = plan.warm_options(seed, start_us, listing.available()) {
+        options.generator = cluster.steering.warm(warm, options.generator);
+        options.nemesis = Nemesis::default();
+    }
+    let mut options = as_scripted(plan.time, options);
+    options.final_generator = cluster.recovery.extend(options.final_generator);
+
+    let mut driven = drive(&mut cluster, options, stop);
     let folder = plan.directory.join(seed.to_string());
     earlier_faults::keep(&folder, cluster.run_log.faults());
     keep_script(
@@ -100,6 +112,7 @@ pub(super) fn make(
         &cluster.run_log,
         &driven,
         plan.threads(),
+        cluster.steering.warm_up,
     );
 
     if let Some(healed_after) = driven.healed_after {
@@ -133,6 +146,11 @@ impl EndedRun {
             }
         }
 
+        let mut feedback = cluster.steering.feedback;
+        if !cluster.plan.search.uses(Technique::Feedback) {
+            feedback.branches_until = 0;
+        }
+
         let ports = &cluster.plan.settings.ports;
         let bypass = cluster.network.bypass(ports);
         let bypass = bypass.map(|why| Verdict::unknown("cuts", why, vec!["partitions".to_owned()]));
@@ -142,9 +160,9 @@ impl EndedRun {
             took_us: cluster.run_log.now_ns.unwrap_or_default() / 1_000,
             ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
             crashed: cluster.first_crash,
-
+            hang: cluster.hang,
             had_disk_errors: cluster.damages.had_errors,
-            feedback: cluster.triggers.map(|triggers| triggers.feedback),
+            feedback: cluster.triggers.map(|_| feedback),
             received: cluster.channels.received,
             violated: cluster.violated,
             evidence: cluster.evidence,

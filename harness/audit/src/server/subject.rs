@@ -5,7 +5,7 @@ use tribunal_checkers::{CheckerEntry, Verdict};
 use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::events::Timeline;
-use tribunal_engine::judge::Outcomes;
+use tribunal_engine::judge::{LIVENESS, Outcomes};
 use tribunal_engine::nemesis::Selection;
 use tribunal_engine::subject::{
     Affinity, Artifacts, Description, HistoryCheck, Observed, Repeat, Subject,
@@ -17,7 +17,7 @@ use super::judge::judge;
 use super::plan::Plan;
 use super::run::{EndedRun, make};
 use crate::ending::logs_in;
-use crate::world::JudgedApart;
+use crate::world::{JudgedApart, ValueLimit};
 
 const SUBJECT: &str = "file";
 
@@ -80,6 +80,10 @@ impl Subject for Plan {
         self.judge(seed, self.make(seed, stop), stop)
     }
 
+    fn can_warm_up(&self) -> bool {
+        self.allows_warm_up()
+    }
+
     fn command(&self, seed: u64) -> String {
         self.command_line(seed)
     }
@@ -99,6 +103,7 @@ impl Subject for Plan {
         let is_built_in = CheckerEntry::named(model).is_some()
             && !self.settings.tables.checker.contains_key(&run.violated)
             && !run.violated.starts_with(VIOLATED)
+            && run.violated != LIVENESS
             && property(&run.violated).is_none()
             && !self.settings.output.has(&run.violated);
         let check = HistoryCheck {
@@ -127,5 +132,9 @@ impl JudgedApart for Plan {
 
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed {
         judge(self, seed, run, stop)
+    }
+
+    fn value_limit(&self) -> ValueLimit {
+        self.limit_of_values()
     }
 }

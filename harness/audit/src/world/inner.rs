@@ -3,7 +3,7 @@
 //!
 //! `TRIBUNAL_WORLD=0:1` tells a process to make the run of the first plan with seed 1. When the world has ended, its
 //! folder is `nodes/1`. Then `TRIBUNAL_WORLD=0:1:…/nodes/1` tells another process, outside the world, to judge that
-//! run.
+//! run. The seed of a warm run is followed by the size of its largest value: `0:1+80000`.
 
 use std::fs;
 use std::io;
@@ -20,6 +20,7 @@ use tribunal_engine::totals::Totals;
 use tribunal_virtual_time::{REFUSED_CALLS, journal};
 
 use super::outcomes::{self, JudgedRun};
+use super::value_probe::ValueLimit;
 use crate::timeline;
 
 /// The variable that says which run this process makes or judges: the position of its plan and its seed. A process that
@@ -39,6 +40,11 @@ pub trait JudgedApart: Subject {
 
     /// Judges the run of a seed.
     fn judge(&self, seed: u64, run: Self::Ended, stop: &dyn Fn() -> bool) -> Observed;
+
+    /// Returns the limit on the size of the values that warm runs write.
+    fn value_limit(&self) -> ValueLimit {
+        ValueLimit::Known(0)
+    }
 }
 
 /// The run that [`INSIDE`] describes.
@@ -46,6 +52,8 @@ pub trait JudgedApart: Subject {
 pub struct InnerRun {
     plan: usize,
     seed: u64,
+    /// For a warm run, the size of the largest value that it may write.
+    warm: Option<u64>,
     /// The folder of the ended world, if this process judges.
     left: Option<PathBuf>,
 }
@@ -54,11 +62,19 @@ pub struct InnerRun {
 pub fn inner_run() -> Option<InnerRun> {
     let text = std::env::var(INSIDE).ok()?;
     let mut parts = text.splitn(3, ':');
+    let plan = parts.next()?.parse().ok()?;
+    let mut numbers = parts.next()?.split('+').map(|it| it.parse().ok());
     Some(InnerRun {
-        plan: parts.next()?.parse().ok()?,
-        seed: parts.next()?.parse().ok()?,
+        plan,
+        seed: numbers.next()??,
+        warm: numbers.next().flatten(),
         left: parts.next().map(PathBuf::from),
     })
+}
+
+/// Returns the size of the largest value that this process's run may write, if that run is warm.
+pub(crate) fn warm_start() -> Option<u64> {
+    inner_run()?.warm
 }
 
 /// Returns whether this process is in a world.

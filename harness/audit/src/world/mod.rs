@@ -18,12 +18,14 @@ mod recipe;
 mod replay;
 mod script;
 mod snapshots;
+mod steering;
 mod trial;
+mod value_probe;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tribunal_engine::guide::{Corpus, Lineage};
@@ -36,6 +38,7 @@ use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
+pub(crate) use inner::warm_start;
 pub use inner::{JudgedApart, inner_run, is_in_world};
 pub use inspect::{Inspected, Progress, Request, inspect};
 pub use outcomes::JudgedRun;
@@ -49,9 +52,17 @@ use script::take_script;
 pub(crate) use script::{
     add_scripted_faults, as_scripted, given_script, keep_script, scripted_hit, scripted_holds,
 };
+pub(crate) use steering::{Steering, begin_test, workload_options};
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::inspection::Target;
 pub use tribunal_virtual_time::{Branch, Outcome};
+pub(crate) use value_probe::{ValueLimit, ValueProbe};
+
+/// The time from the end of a warm-up to the first branch. Operations that were in flight end meanwhile.
+const AFTER_WARM_UP: Duration = Duration::from_millis(20);
+
+/// The most virtual time that a warm-up can take, apart from waiting for a node to start.
+const WARM_UP_MAX: Duration = Duration::from_secs(300);
 
 /// A plan whose runs each have their own world.
 #[derive(Clone, Debug)]
@@ -68,6 +79,9 @@ pub struct InVirtualTime<E> {
     tried: Arc<Mutex<Option<Observed>>>,
     /// The corpus of earlier searches, if this is a search.
     corpus: Option<Arc<Corpus>>,
+    value_limit: ValueLimit,
+    /// The result of its probe.
+    value_bytes_max: Arc<OnceLock<u64>>,
     /// The locks for the folders of seeds, which all plans share.
     folders: Arc<Mutex<BTreeMap<u64, Arc<Mutex<()>>>>>,
 }
@@ -81,13 +95,15 @@ struct Extras<'a> {
 
 /// Returns the same plans, but with a world for each run. A run is aborted after `limit` of virtual time. `folder`
 /// will contain a folder for each seed.
-pub fn in_virtual_time<E: Subject>(
+pub fn in_virtual_time<E: JudgedApart>(
     plans: Vec<E>,
     folder: &Path,
     limit: Duration,
 ) -> Vec<InVirtualTime<E>> {
     let (plans, folders) = (plans.into_iter().enumerate(), Arc::default());
-    let in_world = |(place, plan)| InVirtualTime {
+    let in_world = |(place, plan): (usize, E)| InVirtualTime {
+        value_limit: plan.value_limit(),
+        value_bytes_max: Arc::default(),
         plan,
         place,
         folder: folder.to_owned(),
@@ -108,14 +124,31 @@ pub fn as_search<E>(plans: &mut [InVirtualTime<E>], corpus: Corpus) {
 }
 
 /// Returns the branches of a seed. A quarter of them also change the order of threads and the latencies. In the others,
-/// the nodes repeat what they did until a fault interferes, so the faults can be aimed at that.
-fn branches_of(lineage: &Lineage) -> Vec<Branch> {
+/// the nodes repeat what they did until a fault interferes, so the faults can be aimed at that. `script` is that of
+/// a warm run.
+fn branches_of(lineage: &Lineage, script: Option<&Script>) -> Vec<Branch> {
+    // Without a script, the world adds the length of the warm-up itself.
+    let origin = match script.map(|it| it.warm_up) {
+        Some(Some(end)) => Duration::from_micros(end.at_us),
+        Some(None) => return Vec::new(),
+        None => Duration::ZERO,
+    };
+    let first = lineage.seed_after_warm_up().map(|seed| Branch {
+        after: origin + AFTER_WARM_UP,
+        seed: Some(seed),
+        note: seed.to_string(),
+    });
+    let earliest = first.as_ref().map_or(Duration::ZERO, |it| it.after);
+
     let branch = |(after_us, seed): (u64, u64)| Branch {
-        after: Duration::from_micros(after_us),
+        after: earliest.max(origin + Duration::from_micros(after_us)),
         seed: seed.is_multiple_of(4).then_some(seed),
         note: seed.to_string(),
     };
-    lineage.branches().into_iter().map(branch).collect()
+    first
+        .into_iter()
+        .chain(lineage.branches().into_iter().map(branch))
+        .collect()
 }
 
 /// Returns the script that the world of an attempt begins with, and adds the attempt's branches.
@@ -152,6 +185,35 @@ impl<E: Subject> InVirtualTime<E> {
         self.folder.join(format!("{seed}-smaller"))
     }
 
+    /// Returns the size of the largest value that the subject accepts.
+    fn value_bytes_max(&self, stop: &dyn Fn() -> bool) -> u64 {
+        let probe = match &self.value_limit {
+            ValueLimit::Known(bytes) => return *bytes,
+            ValueLimit::Probed(probe) => probe,
+        };
+        *self.value_bytes_max.get_or_init(|| {
+            let (script, folder) = (
+                probe.script(),
+                self.folder.join(format!("values-{}", self.place)),
+            );
+            let attempt = Attempt {
+                number: 0,
+                variation: 0,
+                shared_us: 0,
+            };
+            let extras = Extras {
+                script: Some((&script, attempt)),
+                ..Extras::default()
+            };
+            let run = self.live(0, extras, &folder, stop);
+
+            // A folder that remains does no harm.
+            let _ = fs::remove_dir_all(folder);
+            snapshots::release();
+            run.map_or(0, |run| probe.largest(&run.outcomes.history))
+        })
+    }
+
     /// Runs a seed in its own folder.
     fn run_with(&self, seed: u64, extras: Extras<'_>, stop: &dyn Fn() -> bool) -> Observed {
         let lived = self.live(seed, extras, &self.folder, stop);
@@ -168,9 +230,17 @@ impl<E: Subject> InVirtualTime<E> {
     ) -> Result<Observed, String> {
         let lineage = Lineage::of(seed);
         let root = lineage.root;
-        let recipe = Recipe::of_this_command(format!("{}:{root}", self.place), root, self.limit);
+        let (mut run, mut limit) = (format!("{}:{root}", self.place), self.limit);
+        if lineage.warm_up().is_some() && self.plan.can_warm_up() {
+            run += &format!("+{}", self.value_bytes_max(stop));
+            limit += WARM_UP_MAX;
+        }
+        let recipe = Recipe::of_this_command(run, root, limit);
         let mut recipe = recipe.map_err(|error| error.to_string())?;
-        recipe.branches = branches_of(&lineage);
+        recipe.branches = branches_of(
+            &lineage,
+            extras.script.map(|it| it.0).filter(|_| recipe.is_warm()),
+        );
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
@@ -233,6 +303,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
         // Two workloads that ran a seed at once could read each other's verdict.
         let mut folders = self.folders.lock().unwrap_or_else(PoisonError::into_inner);
+        folders.retain(|_, lock| Arc::strong_count(lock) > 1);
         let folder = Arc::clone(folders.entry(seed).or_default());
         drop(folders);
         let _turn = folder.lock();
@@ -242,6 +313,10 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
     fn corpus(&self) -> Corpus {
         self.corpus.as_deref().cloned().unwrap_or_default()
+    }
+
+    fn can_warm_up(&self) -> bool {
+        self.plan.can_warm_up()
     }
 
     fn command(&self, seed: u64) -> String {

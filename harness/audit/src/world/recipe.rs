@@ -179,6 +179,11 @@ impl Recipe {
         })
     }
 
+    /// Returns whether the run begins with a warm-up.
+    pub(super) fn is_warm(&self) -> bool {
+        self.run.contains('+')
+    }
+
     /// Records the outcome of the world, and the files that it depended on.
     pub(super) fn ended(&mut self, mut outcome: Outcome) {
         self.files = inputs::digests(&std::mem::take(&mut outcome.files));

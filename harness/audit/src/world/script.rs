@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tribunal_engine::generator::{Call, Context, Generator, Next, deferred, scripted};
 use tribunal_engine::nemesis::{Fault, Nemesis};
-use tribunal_engine::script::{Hold, Script, ScriptedOperation};
+use tribunal_engine::script::{Hold, Script, ScriptedOperation, WarmUpEnd};
 use tribunal_engine::system::RunLog;
 use tribunal_engine::system::drive::{Driven, Options};
 use tribunal_histories::{EventRecord, Kind, Process};
@@ -245,7 +245,7 @@ fn script_of(log: &RunLog, driven: &Driven, concurrency: usize) -> Script {
         faults: log.faults()[..kept].to_vec(),
         holds: log.holds().to_vec(),
         healed_us: log.healed_us(),
-        continues: None,
+        ..Script::default()
     }
 }
 
@@ -304,9 +304,13 @@ pub(crate) fn keep_script(
     log: &RunLog,
     driven: &Driven,
     concurrency: usize,
+    warm_up: Option<WarmUpEnd>,
 ) {
     if time == Time::Virtual {
-        let script = script_of(log, driven, concurrency);
+        let script = Script {
+            warm_up,
+            ..script_of(log, driven, concurrency)
+        };
         let text = serde_json::to_vec(&script).unwrap_or_default();
         // Without the file, the run cannot be reduced, but nothing else is wrong.
         let _ = fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(DONE), text));

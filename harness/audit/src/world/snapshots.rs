@@ -4,20 +4,25 @@
 //! once, and each attempt continues a snapshot. The same holds for runs that differ only in their last branch. A
 //! snapshot is only a cache: if it cannot be taken or restored, the run is made from the start, with the same outcome.
 
+use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
+use tribunal_report::progress::note;
 use tribunal_virtual_time::{Error, Outcome, Snapshot, World};
 
 /// The number of beginnings that are remembered for each processor. Each may have a copy of all nodes' memory.
 const KEPT_PER_PROCESSOR: usize = 2;
 
+/// The same for a search with warm runs, on any number of processors.
+const WARM_UPS_KEPT: usize = 2;
+
 /// A beginning that a run has had.
 struct Beginning {
     world: World,
     after: Duration,
-    snapshot: OnceLock<Option<Snapshot>>,
+    snapshot: OnceLock<io::Result<Snapshot>>,
     has_failed: AtomicBool,
 }
 
@@ -34,6 +39,33 @@ pub(super) fn run(
     stop: &dyn Fn() -> bool,
 ) -> Result<Option<Outcome>, Error> {
     resume(world, after, false, stop).map_or_else(|| world.run_until(stop), Ok)
+}
+
+/// Runs a world whose warm-up, which ends this long `after` the beginning, many other runs share.
+pub(super) fn run_warm(
+    world: &World,
+    after: Duration,
+    stop: &dyn Fn() -> bool,
+) -> Result<Option<Outcome>, Error> {
+    static WARNING: Once = Once::new();
+
+    // A search never returns to an earlier batch.
+    beginnings().truncate(WARM_UPS_KEPT);
+    if let Some(outcome) = resume(world, after, true, stop) {
+        return Ok(outcome);
+    }
+
+    let why = beginnings()
+        .iter()
+        .find_map(|it| Some(it.snapshot.get()?.as_ref().err()?.to_string()));
+    if let Some(why) = why.filter(|_| !stop()) {
+        WARNING.call_once(|| {
+            note(&format!(
+                "note: runs repeat their warm-up, which is slower ({why})"
+            ))
+        });
+    }
+    world.run_until(stop)
 }
 
 /// Runs a world with a script, whose second part may arrive later.
@@ -74,9 +106,9 @@ fn resume(
 
     if (is_sure || place.is_some())
         && !beginning.has_failed.load(Ordering::Relaxed)
-        && let Some(snapshot) = beginning
+        && let Ok(snapshot) = beginning
             .snapshot
-            .get_or_init(|| world.snapshot(after, stop).ok())
+            .get_or_init(|| world.snapshot(after, stop))
     {
         match snapshot.resume(world, stop) {
             Ok(outcome) => return Some(outcome),

@@ -139,6 +139,7 @@ impl CoverageWatch {
             // A new partition replaces the old one, which therefore ends.
             Fault::Partition(_) | Fault::Heal => self.end(now_us, long_us, "partition", None),
             Fault::Restart { nodes } => self.end(now_us, long_us, "kill", Some(nodes)),
+            Fault::OwnOver { fault } => self.end(now_us, long_us, fault.name, None),
             Fault::Resume { nodes } => self.end(now_us, long_us, "pause", Some(nodes)),
             _ => {}
         }

@@ -60,6 +60,8 @@ pub enum Omission {
     LogTruncated { has_properties: bool },
     /// A node reported a defect, which does not count because a disk was full or failed.
     DefectExcused { line: String },
+    /// The cluster did not recover from a fault after which it needs an operator, so a run had no final reads.
+    OperatorNeeded { fault: String },
     /// A run began although no program had reported the end of the setup.
     SetupNotReported { waited_s: u64 },
     /// The assertions in the sources of a group of nodes could not be listed.
@@ -108,6 +110,7 @@ impl Omission {
             | Self::SyncsNotSeen { .. }
             | Self::SharedFileSynced
             | Self::DefectExcused { .. }
+            | Self::OperatorNeeded { .. }
             | Self::RealTime { .. }
             | Self::Loopback
             | Self::IoUringRefused

@@ -5,6 +5,9 @@
 //! less often it is chosen (after Go-Explore: Ecoffet and others, Nature 2021).
 //!
 //! *Goals* are features that the user has named. They are few, so they get their own share of the runs.
+//!
+//! Most runs are [warm](crate::warm), if the subject allows it. They come in batches with one warm-up each, so that few
+//! snapshots are needed at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,18 +16,24 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::Digest;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::lineage::{Lineage, MOMENT_US, ROOTS, VARIATIONS};
+use super::lineage::{DEPTHS, Lineage, MOMENT_US, ROOTS, VARIATIONS, WARM_UPS};
 use super::mutator::Choice;
-use super::{Feedback, Recipe};
+use super::{Feedback, Profile, Recipe};
 use crate::stored::Version;
 
 /// The newest format version of a stored [`Corpus`].
 pub const CORPUS_VERSION: u32 = 2;
 
-/// The highest share of branches among all runs, per million. It is reached after [`EARLY_RUNS`]. Before that, nearly
-/// every feature is rare, and new seeds find more.
+/// The share of branches at rare features among all runs, per million. It is half of this at first, when nearly every
+/// feature is rare, and grows during the [`EARLY_RUNS`].
 const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
+
+/// If there are warm runs, one in this many starts with empty disks.
+const COLD_EVERY: u64 = 10;
+
+/// The fewest and the most runs of a batch. Between these, a batch is half as long as the search before it.
+const BATCH: (u64, u64) = (32, 512);
 
 /// The share of runs that continue from a goal, per million, if at most half of all new seeds reach it.
 const GOALS_PPM: u32 = 600_000;
@@ -63,9 +72,11 @@ struct Known {
 
 impl Known {
     /// Counts a run that has reached it. The sooner a run does, the more time its branches have.
-    fn visit(&mut self, place: Option<(usize, u64, u8)>) {
+    fn visit(&mut self, place: Option<(usize, u64, u8)>, batch: Option<Batch>) {
         self.visits += 1;
-        self.place = self.place.into_iter().chain(place).min_by_key(|it| it.2);
+        let places = self.place.into_iter().chain(place);
+        self.place =
+            places.min_by_key(|it| (batch.is_some_and(|batch| !batch.has(it.0, it.1)), it.2));
     }
 }
 
@@ -102,6 +113,12 @@ pub struct Searched {
     pub aimed: BTreeSet<u64>,
     /// For each run, the number of features that it was the first to reach.
     pub news: Vec<u64>,
+    /// The number and the measurements of each warm-up.
+    pub profiles: Vec<(u64, Profile)>,
+    /// The number of warm runs.
+    pub warm_runs: u64,
+    /// The operations of warm-ups that these have shared with an earlier run.
+    pub shared_operations: u64,
 }
 
 impl Searched {
@@ -111,18 +128,39 @@ impl Searched {
     }
 }
 
+/// Runs with the same warm-up.
+#[derive(Clone, Copy, Debug)]
+struct Batch {
+    plan: usize,
+    warm_up: u64,
+    /// The number of the first run after it.
+    end: u64,
+}
+
+impl Batch {
+    fn has(self, plan: usize, seed: u64) -> bool {
+        plan == self.plan && Lineage::of(seed).warm_up() == Some(self.warm_up)
+    }
+}
+
 /// Chooses between new seeds and branches.
 pub(super) struct Brancher {
     pub(super) searched: Searched,
     seeds: Range<u64>,
     plans: usize,
-    /// The number of new seeds so far.
+    /// The plans that allow warm runs.
+    warm_plans: Vec<usize>,
+    batch: Option<Batch>,
+    /// The numbers of all runs, of new seeds, of batches and of continuations of warm-ups so far.
+    chosen: u64,
     fresh: u64,
+    batches: usize,
+    continuations: u64,
     draw: Draw,
 }
 
 impl Brancher {
-    pub(super) fn new(corpus: Corpus, seeds: Range<u64>, plans: usize) -> Self {
+    pub(super) fn new(corpus: Corpus, seeds: Range<u64>, can_warm: Vec<bool>) -> Self {
         Self {
             draw: Draw::keyed(seeds.start, Domain::Swarm, 0, 10),
             searched: Searched {
@@ -130,8 +168,13 @@ impl Brancher {
                 ..Searched::default()
             },
             seeds,
-            plans,
+            plans: can_warm.len(),
+            warm_plans: (0..can_warm.len()).filter(|plan| can_warm[*plan]).collect(),
+            batch: None,
+            chosen: 0,
             fresh: 0,
+            batches: 0,
+            continuations: 0,
         }
     }
 
@@ -141,26 +184,68 @@ impl Brancher {
 
     /// Chooses the next run. Returns `None` once all seeds were chosen.
     pub(super) fn choose(&mut self) -> Option<Choice> {
-        let (start, number) = (self.seeds.start, self.fresh);
-        if number >= self.seeds.end.saturating_sub(start) {
+        if self.fresh >= self.seeds.end.saturating_sub(self.seeds.start) {
             return None;
         }
 
-        if number > 0
-            && self.has_goals()
+        // A search over a range is meant to get through it.
+        let every = if self.seeds.end == u64::MAX {
+            COLD_EVERY
+        } else {
+            2
+        };
+        let is_cold = self.chosen < self.plans as u64
+            || !self.warm_plans.is_empty() && self.chosen.is_multiple_of(every);
+        self.chosen += 1;
+        if is_cold {
+            return Some(self.new_seed());
+        }
+
+        self.renew_batch();
+        if self.has_goals()
             && self.draw.chance(GOALS_PPM)
             && let Some(branch) = self.branch(true)
         {
             return Some(branch);
         }
-        let share = BRANCHES_PPM * self.searched.corpus.runs.min(EARLY_RUNS) / EARLY_RUNS;
-        if number > 0
-            && self.draw.chance(share as u32)
+        let age = EARLY_RUNS + self.searched.corpus.runs.min(EARLY_RUNS);
+        if self
+            .draw
+            .chance((BRANCHES_PPM * age / (2 * EARLY_RUNS)) as u32)
             && let Some(branch) = self.branch(false)
         {
             return Some(branch);
         }
 
+        let Some(batch) = self.batch else {
+            return Some(self.new_seed());
+        };
+        let lineage = Lineage::warm(
+            batch.warm_up,
+            self.seeds.start.wrapping_add(self.continuations),
+        );
+        self.continuations += 1;
+        Some((batch.plan, Recipe(lineage.seed())))
+    }
+
+    /// Begins the next batch if one is due. Plans take turns, and each goes through all depths.
+    fn renew_batch(&mut self) {
+        if self.warm_plans.is_empty() || self.batch.is_some_and(|it| self.chosen < it.end) {
+            return;
+        }
+
+        let (plans, depths) = (self.warm_plans.len(), DEPTHS.len() as u64);
+        let depth = (self.batches / plans) as u64 % depths;
+        self.batch = Some(Batch {
+            plan: self.warm_plans[self.batches % plans],
+            warm_up: self.draw.below(WARM_UPS / depths) * depths + depth,
+            end: self.chosen + (self.chosen / 2).clamp(BATCH.0, BATCH.1),
+        });
+        self.batches += 1;
+    }
+
+    fn new_seed(&mut self) -> Choice {
+        let (start, number) = (self.seeds.start, self.fresh);
         self.fresh += 1;
         let next_seed = &mut self.searched.corpus.next_seed;
         *next_seed = (*next_seed).max(start + self.fresh);
@@ -172,7 +257,7 @@ impl Brancher {
         };
         // Subjects may treat every eighth seed differently. Each plan gets its share of these.
         let plan = (number + number / (8 * self.plans as u64)) as usize % self.plans;
-        Some((plan, Recipe(seed)))
+        (plan, Recipe(seed))
     }
 
     /// Picks a rare feature, and returns a branch just before or after it. A branch always comes after a goal.
@@ -185,8 +270,14 @@ impl Brancher {
             ..
         } = &mut self.searched.corpus;
         let features = if is_goal { goals } else { features };
+        // Only a goal is worth a run that has no snapshot to begin with.
+        let is_usable = |plan: usize, seed| match self.batch {
+            Some(batch) if !is_goal => batch.has(plan, seed),
+            _ if Lineage::of(seed).warm_up().is_some() => self.warm_plans.contains(&plan),
+            _ => plan < self.plans,
+        };
         let weight = |known: &Known| match known.place {
-            Some((plan, ..)) if plan < self.plans && known.roots <= Some(*roots / 2) => {
+            Some((plan, seed, _)) if is_usable(plan, seed) && known.roots <= Some(*roots / 2) => {
                 (1 << 30) / known.visits.max(1).pow(2)
             }
             _ => 0,
@@ -213,20 +304,25 @@ impl Brancher {
 
     /// Learns what a run has reached.
     pub(super) fn learn(&mut self, (plan, Recipe(seed)): Choice, feedback: Feedback) {
+        let lineage = Lineage::of(seed);
+        self.learn_warm_up(&lineage, &feedback);
+
         let Searched {
             corpus,
             branches,
             aimed,
             news,
+            ..
         } = &mut self.searched;
         corpus.runs += 1;
-        let is_root = Lineage::of(seed).root == seed;
+        let is_root = lineage.branches().is_empty();
         corpus.roots += u64::from(is_root);
         *branches += u64::from(!is_root);
         aimed.extend(feedback.triggers);
 
+        let origin_us = feedback.warm_up.map_or(0, |it| it.0);
         let place = |at_us: u64| {
-            let moment = u8::try_from(at_us / MOMENT_US).ok();
+            let moment = u8::try_from(at_us.checked_sub(origin_us)? / MOMENT_US).ok();
             moment
                 .filter(|_| at_us < feedback.branches_until)
                 .map(|moment| (plan, seed, moment))
@@ -234,14 +330,33 @@ impl Brancher {
         let (before, mut seen) = (corpus.features.len(), BTreeSet::new());
         for (feature, at_us) in feedback.features.into_iter().filter(|it| seen.insert(it.0)) {
             let known = corpus.features.entry(feature).or_default();
-            known.visit(place(at_us));
+            known.visit(place(at_us), self.batch);
         }
         for (goal, at_us) in feedback.goals {
             let known = corpus.goals.entry(goal).or_default();
-            known.visit(place(at_us));
+            known.visit(place(at_us), self.batch);
             *known.roots.get_or_insert(0) += u64::from(is_root);
         }
         news.push((corpus.features.len() - before) as u64);
+    }
+
+    fn learn_warm_up(&mut self, lineage: &Lineage, feedback: &Feedback) {
+        let Some(number) = lineage.warm_up() else {
+            return;
+        };
+        let Some((_, profile)) = feedback.warm_up else {
+            // The warm-up has failed, and would do so in every other run of its batch.
+            self.batch.take_if(|batch| batch.warm_up == number);
+            return;
+        };
+
+        let searched = &mut self.searched;
+        searched.warm_runs += 1;
+        if searched.profiles.contains(&(number, profile)) {
+            searched.shared_operations += profile.operations;
+        } else {
+            searched.profiles.push((number, profile));
+        }
     }
 }
 
@@ -251,7 +366,7 @@ mod tests {
 
     /// Returns a corpus in which seed 42 alone has reached something, at 2.1 s.
     fn corpus() -> Corpus {
-        let mut brancher = Brancher::new(Corpus::default(), 0..0, 1);
+        let mut brancher = Brancher::new(Corpus::default(), 0..0, vec![false]);
         for seed in 0..EARLY_RUNS {
             let rare = (0..20)
                 .filter(|_| seed == 42)
@@ -279,7 +394,7 @@ mod tests {
 
     #[test]
     fn a_young_search_continues_after_a_rare_goal() {
-        let mut brancher = Brancher::new(Corpus::default(), 10..20, 1);
+        let mut brancher = Brancher::new(Corpus::default(), 10..20, vec![false]);
         for seed in 0..10 {
             let rare = (seed == 3).then_some((2, 1_000_000));
             let feedback = Feedback {
@@ -301,13 +416,38 @@ mod tests {
     }
 
     #[test]
+    fn warm_runs_come_in_batches_and_branch_from_branches() {
+        let mut brancher = Brancher::new(Corpus::default(), 0..u64::MAX, vec![true]);
+        let mut lineages = Vec::new();
+        for number in 0..60 {
+            let choice = brancher.choose().unwrap();
+            let lineage = Lineage::of(choice.1.0);
+            let after_us = lineage.branches().last().map_or(0, |it| it.0);
+            let feedback = Feedback {
+                features: vec![(number, 41_000_000 + after_us)],
+                branches_until: u64::MAX,
+                warm_up: lineage.warm_up().map(|_| (40_000_000, Profile::default())),
+                ..Feedback::default()
+            };
+            brancher.learn(choice, feedback);
+            lineages.push(lineage);
+        }
+
+        let mut warm_ups: Vec<_> = lineages.iter().filter_map(Lineage::warm_up).collect();
+        assert_eq!(warm_ups.len(), 54);
+        warm_ups.dedup();
+        assert_eq!(warm_ups.len(), 2);
+        assert!(lineages.iter().any(|it| it.branches().len() > 1));
+    }
+
+    #[test]
     fn a_stored_corpus_branches_where_something_rare_happened() {
         let stored = serde_json::to_string(&corpus()).unwrap();
         let mut merged = Corpus::default();
         merged.merge(&serde_json::from_str(&stored).unwrap());
         assert_eq!(merged, corpus());
 
-        let mut brancher = Brancher::new(merged, 500..520, 1);
+        let mut brancher = Brancher::new(merged, 500..520, vec![false]);
         let seeds = std::iter::from_fn(|| brancher.choose()).map(|(_, seed)| Lineage::of(seed.0));
         let (branches, fresh): (Vec<_>, Vec<_>) = seeds.partition(|it| it.root < 500);
         assert!(fresh.iter().map(|it| it.root).eq(500..520));

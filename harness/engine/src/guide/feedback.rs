@@ -18,4 +18,24 @@ pub struct Feedback {
     pub salt: u64,
     /// The run can branch at any earlier position.
     pub branches_until: u64,
+    /// The end of the warm-up and its measurements, if the run has completed one.
+    pub warm_up: Option<(u64, Profile)>,
+}
+
+/// The measurements of a [warm-up](crate::warm). Times are in microseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Profile {
+    /// From the start of the first node until the cluster is ready.
+    pub start_us: u64,
+    /// From the loss of the leader until the others continue.
+    pub failover_us: Option<u64>,
+    /// From the restart of a node until its clients succeed.
+    pub recovery_us: Option<u64>,
+    /// The updates between two snapshots, log rotations or other changes of a node's list of files.
+    pub rare_work_every: Option<u64>,
+    /// The size of the largest value that the system accepts, or 0 if it accepts only numbers.
+    pub value_bytes_max: u64,
+    /// The operations of the warm-up, and the successful updates among them.
+    pub operations: u64,
+    pub updates: u64,
 }

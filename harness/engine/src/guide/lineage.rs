@@ -3,16 +3,59 @@
 //! For example, seed 5 reaches something new at 2.1 s. A branch of it at 2 s is the same run up to that moment, and has
 //! other faults from then on. Its seed holds the 5, the moment and the number of the variation, so it needs no other
 //! name. A branch can have branches of its own.
+//!
+//! The seed of a [warm run](crate::warm) also holds which of the runs after that warm-up it is. Its moments count from
+//! the end of the warm-up.
 
 use tribunal_histories::Digest;
 
 /// The distance between two moments at which a run can branch.
-pub(super) const MOMENT_US: u64 = 125_000;
+pub const MOMENT_US: u64 = 125_000;
 
 /// The bit that marks a seed with branches.
 const MARK: u64 = 1 << 63;
 
-const ROOT_BITS: u32 = 24;
+/// The bit that marks a warm run. The bits of its root hold the numbers of its warm-up and of its continuation.
+const WARM: u64 = 1 << 62;
+pub(super) const CONTINUATIONS: u64 = 1 << 11;
+pub(super) const WARM_UPS: u64 = ROOTS / CONTINUATIONS;
+
+/// The depths that consecutive warm-ups have in turn. They pass round numbers, at which servers have their limits.
+pub(super) const DEPTHS: [Depth; 4] = [
+    Depth {
+        updates: 1_050,
+        has_lag: true,
+    },
+    Depth {
+        updates: 300,
+        has_lag: false,
+    },
+    Depth {
+        updates: 550,
+        has_lag: true,
+    },
+    Depth {
+        updates: 4_200,
+        has_lag: false,
+    },
+];
+
+/// The state to which a warm-up brings a cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Depth {
+    pub updates: u64,
+    /// True if a follower misses further updates after these.
+    pub has_lag: bool,
+}
+
+impl Depth {
+    /// Returns the depth of the warm runs with this root.
+    pub fn of(root: u64) -> Self {
+        DEPTHS[(root / 2) as usize % DEPTHS.len()]
+    }
+}
+
+const ROOT_BITS: u32 = 23;
 const VARIATION_BITS: u32 = 5;
 const BRANCH_BITS: u32 = u8::BITS + VARIATION_BITS;
 const BRANCHES_MAX: usize = 3;
@@ -28,6 +71,8 @@ pub(super) const VARIATIONS: u64 = (1 << VARIATION_BITS) - 1;
 pub struct Lineage {
     /// The seed of the first run.
     pub root: u64,
+    /// For a warm run, its number among those with the same warm-up.
+    continuation: Option<u64>,
     /// The moment and the variation of each branch, in order of time.
     branches: Vec<(u8, u64)>,
 }
@@ -39,23 +84,56 @@ impl Lineage {
             ((bits >> VARIATION_BITS) as u8, bits & VARIATIONS)
         };
         let branches = (0..BRANCHES_MAX).map(branch);
+        let root = seed % ROOTS;
+        let first = if seed & WARM == 0 {
+            Self::cold(root)
+        } else {
+            Self::warm(root / CONTINUATIONS, root % CONTINUATIONS)
+        };
         let lineage = Self {
-            root: seed % ROOTS,
             branches: branches.take_while(|branch| branch.1 > 0).collect(),
+            ..first
         };
 
         let is_ordered = lineage.branches.is_sorted_by(|one, next| one.0 < next.0);
         if is_ordered && lineage.seed() == seed {
             return lineage;
         }
+        Self::cold(seed)
+    }
+
+    fn cold(root: u64) -> Self {
         Self {
-            root: seed,
+            root,
+            continuation: None,
             branches: Vec::new(),
         }
     }
 
-    fn seed(&self) -> u64 {
-        let mut seed = self.root;
+    /// Returns a run after a warm-up. Its root is odd, because only the worlds of such seeds can hold any thread.
+    pub(super) fn warm(warm_up: u64, continuation: u64) -> Self {
+        Self {
+            continuation: Some(continuation % CONTINUATIONS),
+            ..Self::cold(2 * (warm_up % WARM_UPS) + 1)
+        }
+    }
+
+    /// Returns the number of the run's warm-up, if it has one.
+    pub fn warm_up(&self) -> Option<u64> {
+        self.continuation.map(|_| self.root / 2)
+    }
+
+    /// Returns the seed of the decisions after the warm-up. Its low bits count the runs, so that styles can take turns.
+    pub fn seed_after_warm_up(&self) -> Option<u64> {
+        let number = self.continuation?;
+        Some(Digest(self.root).then(&number).0 & !(CONTINUATIONS - 1) | number)
+    }
+
+    pub(super) fn seed(&self) -> u64 {
+        let mut seed = match self.continuation {
+            Some(number) => MARK | WARM | (self.root / 2 * CONTINUATIONS + number),
+            None => self.root,
+        };
         for (index, (moment, variation)) in (0..).zip(&self.branches) {
             let bits = u64::from(*moment) << VARIATION_BITS | variation;
             seed |= MARK | bits << (ROOT_BITS + BRANCH_BITS * index);
@@ -65,7 +143,7 @@ impl Lineage {
 
     /// Returns the time of each branch in microseconds, and the seed of the decisions after it.
     pub fn branches(&self) -> Vec<(u64, u64)> {
-        let mut digest = Digest(self.root);
+        let mut digest = Digest(self.seed_after_warm_up().unwrap_or(self.root));
         let branches = self.branches.iter().map(|branch| {
             digest = digest.then(branch);
             (u64::from(branch.0) * MOMENT_US, digest.0)
@@ -106,6 +184,16 @@ mod tests {
             branch(second, 255)
         );
         assert_eq!(branch(branch(second, 30).unwrap(), 40), None);
+    }
+
+    #[test]
+    fn a_branch_of_a_warm_run_keeps_its_warm_up() {
+        let warm = Lineage::warm(WARM_UPS - 1, 77);
+        assert_eq!(Lineage::of(warm.seed()), warm);
+
+        let branch = Lineage::of(warm.clone().branch(9, 3).unwrap());
+        assert_eq!(branch.warm_up(), Some(WARM_UPS - 1));
+        assert_eq!(branch.seed_after_warm_up(), warm.seed_after_warm_up());
     }
 
     #[test]

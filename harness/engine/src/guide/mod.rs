@@ -21,8 +21,8 @@ mod steps;
 mod turns;
 
 pub use corpus::{CORPUS_VERSION, Corpus, Searched};
-pub use feedback::Feedback;
-pub use lineage::Lineage;
+pub use feedback::{Feedback, Profile};
+pub use lineage::{Depth, Lineage, MOMENT_US};
 pub use recipe::{Part, Recipe};
 pub use steps::{StepClass, StepCoverage};
 pub(crate) use turns::{Guide, Turn};

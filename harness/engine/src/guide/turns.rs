@@ -25,7 +25,7 @@ pub(crate) struct Guide {
 /// The way in which runs are derived from earlier ones.
 enum Strategy {
     Mutate(Mutator),
-    Branch(Brancher),
+    Branch(Box<Brancher>),
 }
 
 struct State {
@@ -46,8 +46,12 @@ pub(crate) struct Turn {
 impl State {
     /// Returns the number of runs of which the strategy need not have heard. A chain of goals waits this long at each.
     fn lag(&self) -> u64 {
-        let has_goals = matches!(&self.strategy, Strategy::Branch(it) if it.has_goals());
-        (self.chosen / if has_goals { 8 } else { 2 }).clamp(LAG.0, LAG.1)
+        let share = match &self.strategy {
+            Strategy::Mutate(_) => 2,
+            Strategy::Branch(brancher) if brancher.has_goals() => 8,
+            Strategy::Branch(_) => 4,
+        };
+        (self.chosen / share).clamp(LAG.0, LAG.1)
     }
 
     /// Tells the strategy of the next run. Returns false if that has not ended.
@@ -70,9 +74,9 @@ impl Guide {
         Self::with_strategy(Strategy::Mutate(Mutator::new(seed, plans)))
     }
 
-    /// Returns a guide that chooses these seeds in turn, and branches between them.
-    pub(crate) fn branching(corpus: Corpus, seeds: Range<u64>, plans: usize) -> Self {
-        Self::with_strategy(Strategy::Branch(Brancher::new(corpus, seeds, plans)))
+    /// Returns a guide that chooses these seeds in turn, and branches between them. `can_warm` has an entry for each plan.
+    pub(crate) fn branching(corpus: Corpus, seeds: Range<u64>, can_warm: Vec<bool>) -> Self {
+        Self::with_strategy(Strategy::Branch(Box::new(Brancher::new(corpus, seeds, can_warm))))
     }
 
     fn with_strategy(strategy: Strategy) -> Self {

@@ -33,7 +33,7 @@ const CLOCK: Family = Family {
         ),
         Variant::new(
             "bump",
-            "some clocks jump ahead or back, by a millisecond to half a second",
+            "some clocks jump ahead or back, by a millisecond to half a second, or to hours in virtual time",
             bump,
         ),
         Variant::new(
@@ -53,7 +53,8 @@ fn skew(round: &mut RoundContext<'_>, lowest_ppm: u32, highest_ppm: u32) -> Plan
 /// Draws the size of a clock's jump. Each power of two milliseconds has the same probability, so small jumps are as
 /// common as large ones.
 fn jump_us(round: &mut RoundContext<'_>) -> i64 {
-    1_000 << round.draw.index(10)
+    let most_ms = round.jump_max_us.map_or(512, |it| (it / 1_000).max(1));
+    1_000 << round.draw.index(most_ms.ilog2() as usize + 1)
 }
 
 fn bump(round: &mut RoundContext<'_>) -> Plan {

@@ -41,6 +41,8 @@ pub(super) enum PlanRound {
     Known(fn(&mut RoundContext<'_>) -> Plan),
     /// By a fault of the user's own, at the nodes that the target picks.
     Own(OwnFault, PickNodes),
+    /// By such a fault at one of these nodes.
+    Rolling(OwnFault, &'static [NodeId]),
 }
 
 impl Family {
@@ -58,8 +60,14 @@ impl Family {
 
     /// Returns whether it keeps nodes away from the others for a while.
     pub(super) fn takes_nodes_away(&self) -> bool {
-        let away = ["partition", "kill", "pause", "full disk"];
-        self.strikes.iter().any(|kind| away.contains(kind))
+        let away = ["partition", "pause", "full disk"];
+        self.needs.contains(&Capability::Kill)
+            || self.strikes.iter().any(|kind| away.contains(kind))
+    }
+
+    /// Returns whether the user's programs carry out its faults.
+    pub(super) fn is_user_defined(&self) -> bool {
+        self.needs == [Capability::Own]
     }
 }
 
@@ -77,6 +85,10 @@ impl Variant {
     pub(super) fn plan(&self, round: &mut RoundContext<'_>) -> Plan {
         match self.plan {
             PlanRound::Known(plan) => plan(round),
+            PlanRound::Rolling(fault, nodes) => {
+                let nodes = BTreeSet::from([*round.draw.pick(nodes)]);
+                round.lasting(Fault::Own { fault, nodes }, Fault::OwnOver { fault })
+            }
             PlanRound::Own(fault, target) => {
                 let nodes = target(round);
                 round.lasting(Fault::Own { fault, nodes }, Fault::OwnOver { fault })
@@ -113,6 +125,8 @@ pub(super) struct RoundContext<'a> {
     pub(super) draw: Draw,
     /// How long a fault lasts.
     pub(super) duration_us: u64,
+    /// The largest jump of a clock, if that is not the usual one.
+    pub(super) jump_max_us: Option<u64>,
 }
 
 impl RoundContext<'_> {

@@ -32,7 +32,7 @@ pub(super) struct Lane {
     /// The remaining faults of the current round, with their times in microseconds since the start of the run.
     pub(super) plan: VecDeque<(u64, Fault)>,
     /// When the next round begins; `None` if there is none.
-    due_us: Option<u64>,
+    pub(super) due_us: Option<u64>,
     /// The number of the next round, from 1.
     number: u64,
     variants: Vec<&'static Variant>,
@@ -45,6 +45,7 @@ pub(super) struct Lane {
     scheduled: Option<ScheduledRound>,
     /// The duration of the current round.
     duration_us: u64,
+    pub(super) jump_max_us: Option<u64>,
 }
 
 impl Lane {
@@ -197,6 +198,7 @@ impl Lane {
             context: &seen,
             draw,
             duration_us,
+            jump_max_us: self.jump_max_us,
         });
         if let Some(round) = &scheduled {
             round.aim(&mut plan, &seen.leaders);

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_histories::Additions;
+use tribunal_histories::{Additions, NodeId};
 
 use super::families::TARGETS;
 use super::family::PlanRound;
@@ -18,6 +18,12 @@ use super::{Capability, Family, OwnFault, Variant};
 
 /// The families that files have added.
 static FAMILIES: Additions<&'static Family> = Additions::new();
+
+/// The fault that stops a node gracefully. Its end starts the node again.
+pub const STOP: &str = "stop";
+
+/// Like [`STOP`], but the node starts as its new version.
+pub const UPGRADE: &str = "upgrade";
 
 /// Adds a family with a fault of the user's own. The targets say which nodes it hits: `one`, `minority`, `majority`,
 /// `all` or `primaries`.
@@ -38,6 +44,31 @@ pub fn add_disk_family(name: &str) -> &'static Family {
     }));
     FAMILIES.add([family]);
     family
+}
+
+/// Adds the family [`STOP`].
+#[doc(hidden)]
+pub fn add_stop_family() {
+    add_restarts(family(STOP, &["one", "all", "primaries"]).expect("these targets exist"));
+}
+
+/// Adds the family [`UPGRADE`], for the nodes that have a new version.
+#[doc(hidden)]
+pub fn add_upgrade_family(nodes: Vec<NodeId>) {
+    let variant = Variant {
+        name: "rolling",
+        about: "one node at a time",
+        plan: PlanRound::Rolling(OwnFault::named(UPGRADE), nodes.leak()),
+    };
+    add_restarts(Family {
+        variants: vec![variant].leak(),
+        ..family(UPGRADE, &[]).expect("there are no targets")
+    });
+}
+
+fn add_restarts(family: Family) {
+    let needs = &[Capability::Kill, Capability::Own];
+    FAMILIES.add([&*Box::leak(Box::new(Family { needs, ..family }))]);
 }
 
 fn family(name: &str, targets: &[&str]) -> Result<Family, String> {

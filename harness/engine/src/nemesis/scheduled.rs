@@ -83,6 +83,12 @@ impl ScheduledRound {
         if self.target == Target::Drawn || self.family.aimed().is_some() {
             return;
         }
+
+        // A minority of two nodes is empty, so the plan has no restart.
+        if let [(_, Fault::Kill { nodes, .. })] = &**plan {
+            let nodes = nodes.clone();
+            plan.push((self.duration_us, Fault::Restart { nodes }));
+        }
         for (_, fault) in plan {
             if let Fault::Kill { nodes, .. }
             | Fault::Restart { nodes }

@@ -95,6 +95,57 @@ impl Nemesis {
         }
     }
 
+    /// Lets clocks jump by up to this time, instead of half a second.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_jump_max(mut self, jump_max_us: u64) -> Self {
+        for lane in &mut self.lanes {
+            lane.jump_max_us = Some(jump_max_us);
+        }
+        self
+    }
+
+    /// Replaces all later rounds by overlapping ones. The current faults end as planned.
+    #[doc(hidden)]
+    pub fn begin_overlap(&mut self, allowed: AllowedFaults, seed: u64) {
+        for lane in &mut self.lanes {
+            lane.due_us = None;
+        }
+        let now_us = allowed.begin_us;
+        self.overlapping = Some(OverlappingLanes::new(allowed, [seed; 2], now_us));
+    }
+
+    pub(crate) fn prolong_overlap(&mut self, end_us: u64) {
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.prolong(end_us);
+        }
+    }
+
+    /// Records that an operation has succeeded. Overlapping faults leave a cluster time for that.
+    pub(crate) fn note_success(&mut self, now_us: u64) {
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.note_success(now_us);
+        }
+    }
+
+    /// Returns when a node resumes, if an overlapping fault has paused it or is about to.
+    pub(crate) fn resume_us(&self, node: NodeId) -> Option<u64> {
+        let resumes =
+            |fault: &Fault| matches!(fault, Fault::Resume { nodes } if nodes.contains(&node));
+        self.pending
+            .plan
+            .iter()
+            .find(|it| resumes(&it.1))
+            .map(|it| it.0)
+    }
+
+    /// Makes the runtime ask again at this time.
+    #[doc(hidden)]
+    pub fn wake_at(&mut self, at_us: u64) {
+        let nodes = BTreeSet::new();
+        self.add_round(vec![(at_us, Fault::Restart { nodes })]);
+    }
+
     /// Returns whether overlapping faults may still begin.
     pub fn has_overlap(&self) -> bool {
         self.overlapping.is_some()
@@ -139,9 +190,16 @@ impl Nemesis {
     }
 
     /// Adds faults with their times, which may overlap with those that were added before. A partition replaces the
-    /// current one, so the end of that one is dropped.
+    /// current one, so the end of that one is dropped. A fault of a subject file never overlaps with itself.
     pub fn add_round(&mut self, round: Vec<(u64, Fault)>) {
         let plan = &mut self.pending.plan;
+        if let Some((from_us, first @ Fault::Own { .. })) = round.first()
+            && plan
+                .iter()
+                .any(|(at_us, end)| end.ends(first) && at_us > from_us)
+        {
+            return;
+        }
         if let Some((from_us, Fault::Partition(_))) = round.first() {
             plan.retain(|(at_us, fault)| *fault != Fault::Heal || at_us <= from_us);
         }

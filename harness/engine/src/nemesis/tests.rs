@@ -250,6 +250,7 @@ fn faults_and_their_times() {
 /// Plans a round of 100 ms.
 fn plan(variant: &Variant, context: &NemesisContext, number: u64) -> Plan {
     variant.plan(&mut RoundContext {
+        jump_max_us: None,
         context,
         draw: Draw::keyed(1, Domain::Nemesis, 0, number),
         duration_us: 100_000,

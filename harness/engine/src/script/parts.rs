@@ -165,6 +165,7 @@ impl Script {
     pub(super) fn with(&self, parts: &[Part]) -> Self {
         let mut script = Self {
             healed_us: self.healed_us,
+            warm_up: self.warm_up,
             ..Self::default()
         };
         let mut faults = Vec::new();

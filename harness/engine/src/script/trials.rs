@@ -38,7 +38,19 @@ impl Trials<'_> {
             variation,
             shared_us,
         };
-        let script = self.script.with(parts);
+        let mut script = self.script.with(parts);
+
+        // Parts that were moved to the start must still come after the warm-up.
+        let original = &self.script;
+        let is_in_place = script.faults.iter().any(|it| original.faults.contains(it))
+            || script
+                .operations
+                .iter()
+                .any(|it| !it.is_last && it.at_us > 0 && original.operations.contains(it));
+        if let Some(warm_up) = script.warm_up.as_mut().filter(|_| !is_in_place) {
+            warm_up.at_us = 0;
+        }
+
         let run = self
             .subject
             .run_script(self.original, &script, attempt, stop)?;

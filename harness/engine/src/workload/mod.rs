@@ -13,6 +13,8 @@ mod consensus;
 mod dissemination;
 mod entry;
 pub mod kafka;
+#[doc(hidden)]
+pub mod large_values;
 mod locks;
 mod long_fork;
 mod operations;

@@ -66,6 +66,9 @@ pub(super) fn describe(omission: &Omission) -> String {
             "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`".to_owned()
         }
         Omission::DefectExcused { line } => format!("a run had disk errors, so this report was ignored: {line}"),
+        Omission::OperatorNeeded { fault } => {
+            format!("the cluster did not recover from `{fault}`, which needs an operator, so a run lacks final reads")
+        }
         Omission::SetupNotReported { waited_s } => format!(
             "no program sent antithesis_setup within {waited_s} s, so runs began without it: set template.wait_for_setup"
         ),

@@ -9,7 +9,7 @@ use tribunal_audit::maelstrom::codec::WorkloadCodec;
 use tribunal_audit::maelstrom::{
     Config, Distribution, Edition, Faults, Latency, Members, PROTOCOL, Plan, Topology, WorldSetup,
 };
-use tribunal_audit::world::{InVirtualTime, in_virtual_time, inner_run};
+use tribunal_audit::world::{InVirtualTime, as_search, in_virtual_time, inner_run};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::{sweep, workload};
 use tribunal_report::progress::note;
@@ -255,7 +255,10 @@ impl Args {
 
         let (what, options) = (self.described(&plans[0], &clock), self.sweep(&clock)?);
         if clock == Clock::Virtual {
-            let worlds = worlds.map_or_else(|| self.worlds(&directory), Ok)?;
+            let mut worlds = worlds.map_or_else(|| self.worlds(&directory), Ok)?;
+            if options.seeds.end == u64::MAX {
+                as_search(&mut worlds, Default::default());
+            }
             return session.run(&worlds, what, &self.seeds, &options);
         }
         session.run(&plans, what, &self.seeds, &options)

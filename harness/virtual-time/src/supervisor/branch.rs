@@ -25,6 +25,8 @@ pub(super) struct Branches {
     pub(super) pending: Vec<Change>,
     /// The time at which to hold for a snapshot, before the changes of that time.
     pub(super) hold: Option<Duration>,
+    /// The time that is added to those of all changes after the beginning.
+    pub(super) delay: Duration,
     /// When the test began.
     began: Option<Time>,
     /// The thread that has begun the test. It waits for the changes of that moment.
@@ -66,7 +68,12 @@ impl Supervisor {
             let Some(after) = next.into_iter().chain(self.branches.hold).min() else {
                 return false;
             };
-            let due = began.saturating_add(u64::try_from(after.as_nanos()).unwrap_or(NEVER));
+            let delayed = if after.is_zero() {
+                after
+            } else {
+                after.saturating_add(self.branches.delay)
+            };
+            let due = began.saturating_add(u64::try_from(delayed.as_nanos()).unwrap_or(NEVER));
             if self.kernel.now < due || self.kernel.now - due < SETTLE_TIMEOUT && !self.is_settled()
             {
                 return false;

@@ -347,6 +347,11 @@ impl Settings {
             .unwrap_or_default()
     }
 
+    /// Returns the time for which a run in virtual time waits until the cluster answers again.
+    pub fn recovery_limit(&self) -> Duration {
+        Duration::from_micros(self.tables.faults.recovery_us())
+    }
+
     /// Returns the longest possible time of a run outside its time limit, as far as the file decides it.
     pub fn start_limit(&self) -> Duration {
         let setup = self.tables.setup.as_ref();

@@ -9,11 +9,14 @@
 //! end = ["{here}/install.sh", "{node}", "1.9"]
 //! ```
 
+use std::num::NonZeroU32;
+
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use toml::Spanned;
-use tribunal_engine::nemesis::{FAMILIES, SELECTIONS, add_family};
+use tribunal_engine::nemesis::{FAMILIES, SELECTIONS, STOP, UPGRADE, add_family};
 
+use crate::config::claims::DISK_ERRORS;
 use crate::config::error::{CommandLine, ConfigError, Text, default_ms, ensure, wrong};
 
 #[derive(Debug, Default)]
@@ -21,6 +24,12 @@ pub(crate) struct FaultsTable {
     pub(crate) calm_ms: Option<Spanned<[u64; 2]>>,
     pub(crate) last_ms: Option<Spanned<[u64; 2]>>,
     pub(crate) settle_ms: Option<u64>,
+    /// The time after the last fault from which a cluster that answers nothing hangs.
+    recovery_ms: Option<NonZeroU32>,
+    /// The families of faults from which it need not recover by itself.
+    pub(crate) needs_operator: Vec<Text>,
+    pub(crate) jump_max_ms: Option<NonZeroU32>,
+    pub(crate) value_bytes_max: Option<u64>,
     pub(crate) survives: Vec<Text>,
     /// The user's own faults, by their names.
     pub(crate) own: Vec<(Text, OwnFaultTable)>,
@@ -29,7 +38,7 @@ pub(crate) struct FaultsTable {
 #[derive(Debug, Deserialize)]
 #[serde(
     deny_unknown_fields,
-    expecting = "calm_ms, last_ms, settle_ms, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
+    expecting = "calm_ms, last_ms, settle_ms, recovery_ms, jump_max_ms, value_bytes_max, needs_operator, survives, or a table that defines a fault with `begin = [\"PROGRAM\", …]`"
 )]
 pub(crate) struct OwnFaultTable {
     pub(crate) begin: CommandLine,
@@ -44,9 +53,41 @@ pub(crate) struct OwnFaultTable {
 /// Which nodes a fault hits by default.
 const DEFAULT_TARGETS: [&str; 2] = ["one", "primaries"];
 
+/// The default of `recovery_ms`. TCP and gRPC back off for up to two minutes.
+const RECOVERY_MS: u64 = 150_000;
+
+impl FaultsTable {
+    pub(crate) fn recovery_us(&self) -> u64 {
+        1_000 * self.recovery_ms.map_or(RECOVERY_MS, |it| it.get().into())
+    }
+
+    /// Registers the user's faults, and checks the names in `needs_operator`.
+    pub(crate) fn register(&self) -> Result<(), ConfigError> {
+        for (name, fault) in &self.own {
+            fault.register(name)?;
+        }
+
+        let built_in = FAMILIES
+            .iter()
+            .map(|it| it.name)
+            .chain(DISK_ERRORS)
+            .chain([STOP, UPGRADE]);
+        let mut known: Vec<&str> = built_in.collect();
+        known.extend(self.own.iter().map(|it| it.0.get_ref().as_str()));
+        for name in &self.needs_operator {
+            let why = format!(
+                "unknown fault `{name}`; expected one of: {}",
+                known.join(", ")
+            );
+            ensure(known.contains(&name.get_ref().as_str()), name, why)?;
+        }
+        Ok(())
+    }
+}
+
 impl OwnFaultTable {
     /// Registers the fault, so that `--faults` accepts its name.
-    pub(crate) fn register(&self, name: &Text) -> Result<(), ConfigError> {
+    fn register(&self, name: &Text) -> Result<(), ConfigError> {
         let families = FAMILIES.iter().map(|family| family.name);
         let mut taken = families.chain(SELECTIONS.iter().map(|(name, _)| *name));
         let why = format!("`{name}` is a built-in fault; choose another name");
@@ -89,6 +130,10 @@ impl<'de> Deserialize<'de> for FaultsTable {
                         "calm_ms" => table.calm_ms = Some(map.next_value()?),
                         "last_ms" => table.last_ms = Some(map.next_value()?),
                         "settle_ms" => table.settle_ms = Some(map.next_value()?),
+                        "recovery_ms" => table.recovery_ms = Some(map.next_value()?),
+                        "jump_max_ms" => table.jump_max_ms = Some(map.next_value()?),
+                        "value_bytes_max" => table.value_bytes_max = Some(map.next_value()?),
+                        "needs_operator" => table.needs_operator = map.next_value()?,
                         "survives" => table.survives = map.next_value()?,
                         _ => table.own.push((name, map.next_value()?)),
                     }

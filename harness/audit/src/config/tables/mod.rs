@@ -317,9 +317,7 @@ impl Tables {
             ensure(!is_taken(name.get_ref()), name, why)?;
         }
 
-        for (name, fault) in &self.faults.own {
-            fault.register(name)?;
-        }
+        self.faults.register()?;
 
         for name in self.workload.keys() {
             let why = format!("`{name}` is a built-in workload; choose another name");

@@ -6,7 +6,7 @@ use std::process::ExitStatus;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
 use tribunal_histories::NodeId;
 
 use super::netns::NetworkHost;
@@ -38,6 +38,13 @@ pub(crate) struct NodeExit {
     pub(crate) left: Vec<String>,
 }
 
+/// A graceful stop that is under way.
+pub(crate) struct Stopping {
+    deadline: Instant,
+    /// True if the node is to start again once it has exited.
+    pub(crate) restarts: bool,
+}
+
 pub(crate) struct ServerNode {
     pub(crate) id: NodeId,
     pub(crate) start: ProgramStart,
@@ -54,6 +61,7 @@ pub(crate) struct ServerNode {
     pub(crate) program: Option<Program>,
     pub(crate) health: Arc<Health>,
     pub(crate) is_paused: bool,
+    pub(crate) stopping: Option<Stopping>,
     /// The length of its log when it was last started.
     pub(crate) log_start: u64,
     pub(crate) retries: Retries,
@@ -137,6 +145,7 @@ impl ServerNode {
             program: None,
             health: Arc::default(),
             is_paused: false,
+            stopping: None,
             log_start: 0,
             retries: Retries::default(),
             signal_error: OnceCell::new(),
@@ -227,7 +236,8 @@ impl ServerNode {
 
     /// If the process has exited unexpectedly, returns how. The node then counts as down.
     pub(crate) fn poll_exit(&mut self) -> Option<NodeExit> {
-        let status = self.program.as_mut()?.child.try_wait().ok().flatten()?;
+        let program = self.program.as_mut().filter(|_| self.stopping.is_none())?;
+        let status = program.child.try_wait().ok().flatten()?;
         // These programs are killed with the node, so they must be found before that.
         let left = if status.success() && self.container.is_none() {
             self.start.processes.running(self.id)
@@ -247,13 +257,55 @@ impl ServerNode {
 
     /// Kills its process and everything that the process has started. Does nothing if the node is down.
     pub(crate) fn kill(&mut self) {
-        self.is_paused = false;
+        (self.is_paused, self.stopping) = (false, None);
         if self.is_up() {
             // Children are killed first, because they can no longer be identified after their parent is gone.
             self.signal(Signal::KILL);
             self.program = None;
             self.health = Arc::default();
         }
+    }
+
+    /// Asks the node to exit, without waiting for that. As in Docker, only the first process of a container gets the
+    /// signal. Elsewhere its whole group does, because it may be a script around the server.
+    pub(crate) fn begin_stop(&mut self, signal: Option<Signal>, timeout: Duration) {
+        let Some(program) = self.program.as_ref().filter(|_| self.stopping.is_none()) else {
+            return;
+        };
+
+        // A process that has just ended needs no signal.
+        let (pid, signal) = (
+            Pid::from_child(&program.child),
+            signal.unwrap_or(Signal::TERM),
+        );
+        if self.start.remote.is_some() {
+            self.signal(signal);
+        } else if self.container.is_some() {
+            let _ = kill_process(pid, signal);
+        } else {
+            let _ = kill_process_group(pid, signal);
+        }
+
+        self.health = Arc::default();
+        self.stopping = Some(Stopping {
+            deadline: Instant::now() + timeout,
+            restarts: false,
+        });
+    }
+
+    /// Completes a graceful stop if the node has exited, or has had its time.
+    pub(crate) fn poll_stop(&mut self) -> Option<Stopping> {
+        let deadline = self.stopping.as_ref()?.deadline;
+        let child = &mut self.program.as_mut()?.child;
+        let has_exited = child.try_wait().is_ok_and(|status| status.is_some())
+            && (self.container.is_some()
+                || test_kill_process_group(Pid::from_child(child)).is_err());
+
+        let stopped = self
+            .stopping
+            .take_if(|_| has_exited || deadline <= Instant::now())?;
+        self.kill();
+        Some(stopped)
     }
 
     /// Asks its process to end, and kills it if it does not end in time.

@@ -1,6 +1,8 @@
 //! The state of a client: its process, and the operation that it was sent.
 
+use std::fs::File;
 use std::io::Write;
+use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
 
 use rustix::io::ioctl_fionread;
@@ -11,6 +13,9 @@ use crate::platform::quiescence::{ProgramActivity, QuiescenceProbe};
 
 /// How long a new client may take to read its first request.
 const START_MAX: Duration = Duration::from_secs(30);
+
+/// The bytes that fit into a pipe. A client that does not read must not block the audit.
+const PIPE_BYTES: usize = 64 << 10;
 
 /// Returns the name of a client's log, without its extension. `process` is the client's number in the history.
 pub(crate) fn client_name(process: usize) -> String {
@@ -35,6 +40,8 @@ pub(crate) struct ClientThread {
     pub(crate) in_flight: Option<Invocation>,
     /// True if a node has gone down since that operation was sent.
     pub(crate) has_seen_crash: bool,
+    /// True if the audit has stopped waiting for it.
+    pub(crate) has_timed_out: bool,
     /// The request for that operation, while the client repeats an earlier one for a self-test.
     pub(crate) postponed: Option<String>,
     /// The last time at which the client was known not to have taken its operation. `None` once the beginning of the
@@ -48,9 +55,18 @@ pub(crate) type ClientLine = (usize, Option<Instant>, Option<String>);
 
 impl ClientThread {
     pub(crate) fn send(&mut self, request: &str) {
-        if let Some(stdin) = self.program.as_mut().and_then(|it| it.child.stdin.as_mut()) {
-            // If the client has ended, that is noticed elsewhere.
-            let _ = stdin.write_all(request.as_bytes());
+        let Some(stdin) = self.program.as_mut().and_then(|it| it.child.stdin.as_mut()) else {
+            return;
+        };
+
+        // If the client has ended, that is noticed elsewhere.
+        let (head, rest) = request.as_bytes().split_at(request.len().min(PIPE_BYTES));
+        let _ = stdin.write_all(head);
+        if !rest.is_empty()
+            && let Ok(pipe) = stdin.as_fd().try_clone_to_owned()
+        {
+            let rest = rest.to_vec();
+            std::thread::spawn(move || File::from(pipe).write_all(&rest));
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use tribunal_engine::evidence::Effect;
-use tribunal_engine::nemesis::{DiskLoss, Fault, Grudge, OwnFault};
+use tribunal_engine::nemesis::{DiskLoss, Fault, Grudge, OwnFault, STOP, UPGRADE};
 use tribunal_engine::system::{Cut, Damage, Kill, Pause, RunOwnFault, SetClock};
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
@@ -321,7 +321,11 @@ impl Cluster {
         let settings = Arc::clone(&self.plan.settings);
         let mut own = settings.tables.faults.own.iter();
         let Some((_, table)) = own.find(|(name, _)| name.get_ref() == fault.name) else {
-            return self.fail_disk(fault.name, node, is_end);
+            return match fault.name {
+                STOP | UPGRADE if is_end => self.end_stop(node),
+                STOP | UPGRADE => self.begin_stop(fault.name, node),
+                name => self.fail_disk(name, node, is_end),
+            };
         };
         let command = if is_end {
             table.end.as_ref()
@@ -359,6 +363,8 @@ impl Cluster {
 
     /// Starts the next programs of user-defined faults, and notes if one failed.
     pub(crate) fn poll_own_faults(&mut self) {
+        self.poll_stops();
+
         let is_healthy = |node: NodeId| self.nodes[node.index()].is_healthy();
         if let Err(failure) = self.own_faults.poll(is_healthy) {
             self.failure.get_or_insert(*failure);

@@ -6,10 +6,12 @@ mod commands;
 mod damages;
 mod evidence;
 mod faults;
+mod hang;
 mod machines;
 mod memory;
 mod operations;
 mod sabotage;
+mod stops;
 mod supervision;
 mod triggers;
 
@@ -33,7 +35,6 @@ use tribunal_engine::system::{RunLog, SystemUnderTest};
 use tribunal_engine::workload::Workload;
 use tribunal_histories::NodeId;
 use tribunal_report::progress::note;
-use tribunal_virtual_time::hosts;
 
 use self::client::{ClientLine, ClientThread};
 use self::commands::Commands;
@@ -44,12 +45,14 @@ use super::assertions::Channels;
 use super::client::{CLIENT, leader};
 use super::controls::Control;
 use super::failure::{Crash, failed, failed_with_log};
+use super::hang::Hang;
 use super::logs::lines::LogLengths;
 use super::plan::Plan;
 use super::plugins;
 use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::plugins::workload::Listing;
+use super::recovery::SharedRecovery;
 use crate::Time;
 use crate::config::error::Text;
 use crate::config::network_kind::NetworkKind;
@@ -64,7 +67,7 @@ use crate::platform::process::node::ServerNode;
 use crate::platform::process::owner::Processes;
 use crate::platform::process::program::{Inside, ProgramStart};
 use crate::platform::process::remote;
-use crate::world::feedback;
+use crate::world::{Steering, begin_test, feedback, workload_options};
 
 pub(super) struct Cluster {
     pub(super) plan: Plan,
@@ -98,6 +101,11 @@ pub(super) struct Cluster {
     pub(super) own_faults: OwnFaults,
     /// In virtual time, once the workload has started.
     pub(super) triggers: Option<CallTriggers>,
+    pub(super) steering: Steering,
+    pub(super) recovery: SharedRecovery,
+    /// The failure of a health check after the faults, until the final reads have shown whether the cluster hangs.
+    unhealthy: Option<Verdict>,
+    pub(super) hang: Option<Hang>,
     /// True while faults may overlap, so that a node may start in the middle of one.
     has_overlap: bool,
     /// When the nodes were last checked, and how often so far.
@@ -237,6 +245,10 @@ impl Cluster {
             damages: Damages::default(),
             own_faults: OwnFaults::default(),
             triggers: None,
+            steering: Steering::default(),
+            recovery: SharedRecovery::new(plan.client_nodes()),
+            unhealthy: None,
+            hang: None,
             has_overlap: false,
             last_poll: Instant::now(),
             ticks: 0,
@@ -399,13 +411,16 @@ impl Cluster {
             }
         }
         if self.plan.time == Time::Virtual {
-            // From here on, the world records messages if it was asked to.
-            let _ = hosts::begin();
+            self.supervised(begin_test());
             let sender = self.sender.clone();
             let triggers =
                 CallTriggers::begin(&self.plan, self.seed, move || drop(sender.send(None)));
             self.triggers = self.supervised(triggers);
             self.has_overlap = self.plan.has_overlap(self.seed);
+            if self.has_overlap {
+                self.steering.feedback.branches_until =
+                    self.plan.options_of(self.seed).time_limit_us;
+            }
         }
         self.start = Instant::now();
         self.log_lengths = LogLengths::new(self.nodes.iter().map(|node| node.start.log.clone()));
@@ -415,6 +430,7 @@ impl Cluster {
     pub(super) fn end(&mut self, coverage: &mut Coverage) {
         self.poll_assertions();
         self.events.end(self.event_time());
+        self.judge_recovery(coverage);
         self.collect_evidence(coverage);
         self.log_lengths.note(self.now_us());
         if self.triggers.is_some() {
@@ -443,7 +459,10 @@ impl Cluster {
             Some(table) => plugins::workload::build(entry.name, table, options, |command| {
                 self.program(None, command.get_ref(), &BTreeMap::new(), "operations")
             })?,
-            None if self.plan.has_clients() => (entry.workload(options), Listing::default()),
+            None if self.plan.has_clients() => (
+                entry.workload(&workload_options(*options)),
+                Listing::default(),
+            ),
             None => (
                 Workload {
                     generator: seq([]),

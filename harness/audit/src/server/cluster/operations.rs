@@ -16,12 +16,12 @@ use tribunal_engine::system::{
     Cut, Damage, Disturb, Kill, Pause, RunLog, RunOwnFault, SetClock, SystemUnderTest,
 };
 use tribunal_histories::{EventRecord, Kind, NodeId, SortedMap, Value};
+use tribunal_virtual_time::nodes;
 
 use super::Cluster;
 use super::client::{ClientLine, client_name};
 use crate::config::topology::ProcessOwner;
 use crate::output::shown;
-use crate::platform::process::node::ServerNode;
 use crate::platform::process::program::TICK;
 use crate::server::codec::{self, CRASH, is_read};
 use crate::server::failure::failed_with_log;
@@ -56,6 +56,21 @@ impl Cluster {
         let is_new = kind == Kind::Info && self.has_begun;
         let step = if is_new { self.clients.len() } else { 0 };
         self.start_client(self.clients[thread].process + step);
+    }
+
+    /// Continues with a new client after one has reported an unknown outcome. The built-in client and the function of a
+    /// test keep nothing of an operation, so their processes can go on.
+    fn replace_client(&mut self, thread: usize) {
+        let table = self.plan.settings.tables.client.get_ref();
+        let operation = self.clients[thread].in_flight.as_ref();
+        let is_crash = operation.is_some_and(|it| it.call.function == CRASH);
+        if embedded::host().is_none()
+            && (is_crash || table.program(self.plan.workload.name).is_some())
+        {
+            self.restart_client(thread, Kind::Info);
+        } else if self.has_begun {
+            self.clients[thread].process += self.clients.len();
+        }
     }
 
     /// Records that a node has gone down, which may have cut the replies that are on their way.
@@ -110,7 +125,8 @@ impl Cluster {
         if self.damages.had_errors && codec::is_unframed(&line) {
             self.poll_nodes();
         }
-        let is_cut = self.clients[thread].has_seen_crash && codec::is_unframed(&line);
+        let has_seen_crash = self.clients[thread].has_seen_crash || self.has_stopping_node();
+        let is_cut = has_seen_crash && codec::is_unframed(&line);
         let workload = self.plan.workload;
         let ended = match &call {
             Some(_) if is_cut => Ok((self.unanswered_kind(thread), Value::text(MAY_BE_CUT))),
@@ -121,9 +137,8 @@ impl Cluster {
             Ok((kind, value)) => {
                 self.clients[thread].has_answered = true;
                 self.silent_exits = None;
-                // The client function of a test has returned, so its process can go on.
-                if kind == Kind::Info && embedded::host().is_none() {
-                    self.restart_client(thread, kind);
+                if kind == Kind::Info {
+                    self.replace_client(thread);
                 }
                 Some(self.complete(thread, kind, value))
             }
@@ -209,8 +224,12 @@ impl Cluster {
         let operation = operation.expect("an operation that ends was in flight");
         let (process, call) = (operation.process, operation.call);
         self.run_log.complete(process, kind, &call, &value);
+
+        let node = self.plan.settings.node_of_client(thread);
+        let is_timeout = std::mem::take(&mut self.clients[thread].has_timed_out);
+        self.recovery.lock().record(node, &call, kind, is_timeout);
         if kind == Kind::Ok {
-            self.nodes[self.plan.settings.node_of_client(thread).index()].has_served();
+            self.nodes[node.index()].has_served();
         }
         Completion {
             thread,
@@ -304,6 +323,7 @@ impl SystemUnderTest for Cluster {
         } else {
             "no answer in time"
         };
+        self.clients[thread].has_timed_out = true;
         self.unanswered(thread, why)
     }
 
@@ -341,10 +361,7 @@ impl SystemUnderTest for Cluster {
             self.supervised(calmed);
         }
         self.finish_own_faults(stop);
-        self.nodes
-            .iter_mut()
-            .for_each(ServerNode::retry_health_check);
-        self.wait_until_healthy(stop);
+        self.await_recovery(stop);
     }
 
     fn is_broken(&self) -> bool {
@@ -389,19 +406,28 @@ impl SystemUnderTest for Cluster {
             return;
         }
 
-        // The nemesis leaves out what is impossible when the time has come, so the state of the nodes does not matter.
         let context = NemesisContext {
             time_us: self.now_us(),
             nodes: self.nodes(),
             leaders: self.leaders(),
-            up: BTreeSet::new(),
-            paused: BTreeSet::new(),
+            up: self.up(),
+            paused: self.paused(),
             recovering: BTreeSet::new(),
             progress: Progress::default(),
         };
         self.run_log.now_ns = u64::try_from(self.start.elapsed().as_nanos()).ok();
+        let steered = self.steering.poll(nemesis, &context);
+        if let Some(seed) = self.supervised(steered).flatten() {
+            // The low bits have chosen the style of the faults.
+            self.supervised(nodes::retime(self.plan.timing(seed >> 16)));
+        }
         if let Some(triggers) = &mut self.triggers {
-            let polled = triggers.poll(nemesis, &context, &mut self.run_log);
+            let polled = triggers.poll(
+                nemesis,
+                &context,
+                &mut self.run_log,
+                &mut self.steering.feedback,
+            );
             self.supervised(polled);
         }
     }

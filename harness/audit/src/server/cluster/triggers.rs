@@ -15,8 +15,8 @@ use tribunal_virtual_time::hosts;
 use tribunal_virtual_time::nodes::{self, Hit, Rule, Trap};
 
 use crate::platform::hosts::{host_of_node, node_on};
-use crate::server::plan::{Plan, Technique};
-use crate::world::{add_scripted_faults, scripted_hit, scripted_holds};
+use crate::server::plan::Plan;
+use crate::world::{add_scripted_faults, scripted_hit, scripted_holds, warm_start};
 
 /// A shrunk run waits for a call from the previous one of its kind on, and equally long after its time, within these limits.
 const EARLY_MAX_US: u64 = 3_000_000;
@@ -25,9 +25,6 @@ const LATE_US: (u64, u64) = (50_000, 1_000_000);
 /// The triggers of a run in a world.
 pub(crate) struct CallTriggers {
     hits: Receiver<Hit>,
-    /// The number of branches that the run has taken.
-    branches: usize,
-    pub(crate) feedback: Feedback,
 }
 
 impl CallTriggers {
@@ -38,7 +35,9 @@ impl CallTriggers {
         wake: impl Fn() + Send + 'static,
     ) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
-        nodes::begin(plan.timing(seed), writer.as_raw_fd())?;
+        // A warm-up has the speed of a sequential run.
+        let timing = plan.timing(warm_start().map_or(seed, |_| 0));
+        nodes::begin(timing, writer.as_raw_fd())?;
         let (sender, hits) = channel();
         std::thread::spawn(move || {
             let lines = BufReader::new(reader).lines().map_while(Result::ok);
@@ -49,19 +48,7 @@ impl CallTriggers {
             }
         });
 
-        let can_branch = plan.has_overlap(seed) && plan.search.uses(Technique::Feedback);
-        Ok(Self {
-            hits,
-            branches: 0,
-            feedback: Feedback {
-                branches_until: if can_branch {
-                    plan.options_of(seed).time_limit_us
-                } else {
-                    0
-                },
-                ..Feedback::default()
-            },
-        })
+        Ok(Self { hits })
     }
 
     /// Passes the calls that have matched to the nemesis, or to the world's script, and arms their next triggers.
@@ -70,6 +57,7 @@ impl CallTriggers {
         nemesis: &mut Nemesis,
         context: &NemesisContext,
         log: &mut RunLog,
+        feedback: &mut Feedback,
     ) -> io::Result<()> {
         let now_us = context.time_us;
         while let Ok(hit) = self.hits.try_recv() {
@@ -77,10 +65,10 @@ impl CallTriggers {
                 continue;
             };
             let fault_us = if nemesis.has_overlap() {
-                self.feedback
+                feedback
                     .triggers
                     .push(call.point ^ u64::from(hit.trap.is_after));
-                self.fire(nemesis, call, context)
+                Self::fire(nemesis, call, context, feedback)
             } else {
                 scripted_hit(call.lane, now_us)
             };
@@ -95,10 +83,6 @@ impl CallTriggers {
             return Ok(());
         }
 
-        while let Some(note) = hosts::branch_note(self.branches) {
-            nemesis.branch(note.parse().map_err(io::Error::other)?, now_us);
-            self.branches += 1;
-        }
         let triggers = nemesis.plan_ahead(context);
         triggers
             .iter()
@@ -108,17 +92,17 @@ impl CallTriggers {
 
     /// Fires the trigger of a call. Returns the time of its first fault, if it has one.
     fn fire(
-        &mut self,
         nemesis: &mut Nemesis,
         call: SystemCall,
         context: &NemesisContext,
+        feedback: &mut Feedback,
     ) -> Option<u64> {
         let (at_us, fault) = nemesis.fire(Trigger::Call(call), context).unzip();
 
         // Each kind of fault at each point is a coverage feature.
         if call.sites != Sites::OTHER {
             let feature = Digest(call.point).then(&fault.map(|fault| fault.kind()));
-            self.feedback.features.push((feature.0, context.time_us));
+            feedback.features.push((feature.0, context.time_us));
         }
         at_us
     }

@@ -178,7 +178,8 @@ impl Judge<'_> {
         } = self.run;
         let (mut judged, exercised, mut remarks) = self.judged(history, files, stop);
         let is_definite = !JUDGED_AT_THE_END.contains(&&*judged.violated);
-        if ending.answer() != Answer::Valid && !is_definite {
+        let is_cut_short = ending.answer() != Answer::Valid || self.run.hang.is_some();
+        if is_cut_short && !is_definite {
             judged.parts.retain(|part| part.answer() != Answer::Invalid);
             judged.violated = String::new();
         }
@@ -206,6 +207,7 @@ impl Judge<'_> {
             judged.violated = name;
         }
 
+        self.add_hang(&mut judged);
         judged.parts.extend(self.check_assertions());
         if ending.answer() == Answer::Valid && !self.plan.has_clients() {
             judged.parts.push(ending.clone());
@@ -214,7 +216,12 @@ impl Judge<'_> {
             let (success, warnings) = succeeded(history);
             if success.answer() == Answer::Valid {
                 remarks.extend(warnings);
-                judged.parts.push(self.check_recovery(history));
+                judged.parts.extend(
+                    self.run
+                        .hang
+                        .is_none()
+                        .then(|| self.check_recovery(history)),
+                );
             }
             // The first part is the example of what went wrong.
             if success.answer() == Answer::Valid {
@@ -238,6 +245,29 @@ impl Judge<'_> {
         }
         self.add_context(&mut verdict, is_wrong, &violated);
         (verdict, violated, exercised)
+    }
+
+    /// Adds the verdict on a hang, unless something else explains it.
+    fn add_hang(&self, judged: &mut Judged) {
+        let Some(hang) = self
+            .run
+            .hang
+            .as_ref()
+            .filter(|_| judged.violated.is_empty())
+        else {
+            return;
+        };
+        let verdict = hang.judge(&self.plan.settings, &self.folder);
+        if verdict.answer() == Answer::Invalid {
+            LIVENESS.clone_into(&mut judged.violated);
+        }
+        judged.parts.insert(0, verdict);
+    }
+
+    /// Returns whether the run lacks its final reads because of a fault that needs an operator.
+    fn needs_operator(&self) -> bool {
+        let mut omissions = self.run.evidence.omissions.iter();
+        omissions.any(|it| matches!(it, Omission::OperatorNeeded { .. }))
     }
 
     /// Completes the evidence of the run. `excused` is a line of its output that reports a defect.
@@ -265,6 +295,7 @@ impl Judge<'_> {
         // A Rust test has its own rule for its final operations.
         if self.plan.has_clients()
             && embedded::host().is_none()
+            && !self.needs_operator()
             && let Some(operation) = run
                 .healed_after
                 .and_then(|since| unanswered_final(history, since))
@@ -437,6 +468,13 @@ impl Judge<'_> {
 
     /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
     fn check_recovery(&self, history: &History) -> Verdict {
+        if self.needs_operator() {
+            return holds(
+                LIVENESS,
+                "the cluster need not recover without an operator",
+                1,
+            );
+        }
         let test = embedded::host().zip(self.run.healed_after);
         if let Some(doubt) = test.and_then(|(test, since)| test.doubt(history, since)) {
             return doubt;

@@ -2,6 +2,7 @@
 
 mod seeds;
 pub(super) mod turns;
+mod warm;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -10,12 +11,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use rustix::process::Signal;
 use tribunal_checkers::Limits;
 use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{
-    Capability, MissingCapability, Nemesis, RealTime, ScheduledRound, Selection,
+    Capability, MissingCapability, Nemesis, RealTime, STOP, ScheduledRound, Selection, UPGRADE,
+    add_stop_family, add_upgrade_family,
 };
 use tribunal_engine::workload;
 use tribunal_histories::NodeId;
@@ -39,6 +42,9 @@ const CUT_US: (u64, u64) = (5_000_000, 7_000_000);
 
 /// How long servers need to elect a leader, in microseconds.
 const ELECTION_US: u64 = 5_000_000;
+
+/// The largest jump of a clock in virtual time: nearly five hours.
+const JUMP_MAX_MS: u64 = 1 << 24;
 
 /// How many client logs a report names for one node.
 const CLIENT_LOGS_MAX: usize = 2;
@@ -76,6 +82,29 @@ pub struct Plan {
     pub trial: Option<Trial>,
 }
 
+/// Adds the faults `stop` and `upgrade` where they apply, unless the file has faults of its own with these names.
+pub(super) fn register_restarts(settings: &Settings) {
+    let is_free = |name| {
+        settings
+            .tables
+            .faults
+            .own
+            .iter()
+            .all(|it| it.0.get_ref() != name)
+    };
+    let nodes = || NodeId::all(settings.exposed_nodes());
+
+    let is_graceful = |node| settings.group_of(node).stop_signal != Some(Signal::KILL);
+    if is_free(STOP) && nodes().any(is_graceful) {
+        add_stop_family();
+    }
+
+    let upgraded: Vec<_> = nodes().filter(|_node| false).collect();
+    if is_free(UPGRADE) && !upgraded.is_empty() {
+        add_upgrade_family(upgraded);
+    }
+}
+
 impl Plan {
     /// Returns the kinds of faults that can be injected.
     pub(crate) fn capabilities(&self) -> BTreeSet<Capability> {
@@ -99,10 +128,36 @@ impl Plan {
             return Nemesis::scheduled(&self.schedule, powers, seed);
         }
 
-        let sequential = self.sequential_faults(seed);
-        let selection = sequential.as_ref().unwrap_or(&self.nemesis);
-        let nemesis = selection.nemesis_in_real_time(powers, self.fault_time(), seed)?;
-        Ok(nemesis.with_overlap(self.allowed_faults(seed), seed))
+        let mut nemesis = self
+            .nemesis
+            .nemesis_in_real_time(powers, self.fault_time(), seed)?;
+        if self.has_overlap(seed) && self.search.uses(Technique::Overlap) {
+            nemesis = Nemesis::default();
+        }
+        Ok(nemesis
+            .with_jump_max(self.jump_max_us())
+            .with_overlap(self.allowed_faults(seed), seed))
+    }
+
+    /// Returns the largest jump of a clock. In real time, a sleep until a time of day would be off by as much.
+    fn jump_max_us(&self) -> u64 {
+        let most_ms = if self.time == Time::Virtual {
+            JUMP_MAX_MS
+        } else {
+            512
+        };
+        1_000
+            * self
+                .settings
+                .tables
+                .faults
+                .jump_max_ms
+                .map_or(most_ms, |it| it.get().into())
+    }
+
+    /// Returns the node of each client.
+    pub(crate) fn client_nodes(&self) -> Vec<NodeId> {
+        Vec::from_iter((0..self.clients()).map(|thread| self.settings.node_of_client(thread)))
     }
 
     /// Returns how long faults last: what the file says, or else long enough for any election.

@@ -25,6 +25,12 @@ pub enum Technique {
     Aim,
     /// Runs branch where they reach something new
     Feedback,
+    /// Most runs continue a shared warm-up
+    WarmUp,
+    /// Faults and load follow what the warm-up has measured
+    Profile,
+    /// The warm-up fills the cluster with data
+    Depth,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -43,8 +49,7 @@ impl SearchOptions {
 /// Returns whether a node must have recovered before any other fault begins. A cluster that loses two disks in a row
 /// may lose data, and be correct.
 fn needs_recovery(family: &Family) -> bool {
-    let mut needs = family.needs.iter();
-    needs.any(|need| [Capability::Wipe, Capability::Space].contains(need))
+    family.needs.contains(&Capability::Wipe)
 }
 
 impl Plan {
@@ -73,27 +78,9 @@ impl Plan {
         }
     }
 
-    /// Returns the families that keep their usual pace while the others overlap: the user's own.
-    pub(crate) fn sequential_faults(&self, seed: u64) -> Option<Selection> {
-        if !self.has_overlap(seed) || !self.search.uses(Technique::Overlap) {
-            return None;
-        }
-        let chosen = self
-            .nemesis
-            .chosen(&self.capabilities(), seed)
-            .ok()?
-            .into_iter();
-        let own = chosen
-            .map(|(family, _)| family)
-            .filter(|family| family.needs.contains(&Capability::Own));
-        Some(Selection::Families(own.collect()))
-    }
-
     pub(super) fn allowed_faults(&self, seed: u64) -> Option<AllowedFaults> {
         let mut families = self.nemesis.chosen(&self.capabilities(), seed).ok()?;
-        families.retain(|(family, _)| {
-            !needs_recovery(family) && !family.needs.contains(&Capability::Own)
-        });
+        families.retain(|(family, _)| !needs_recovery(family));
         let noticeable_us = self.settings.pace.fault_us.1;
         let is_limited = self.settings.tables.faults.last_ms.is_some();
         self.has_overlap(seed).then(|| AllowedFaults {
@@ -103,6 +90,11 @@ impl Plan {
             noticeable_us,
             longest_us: if is_limited { noticeable_us } else { u64::MAX },
             operation_us: 1_000_000 / u64::from(self.options.rate_per_s.max(1)),
+            time_scale_us: None,
+            recovery_us: 0,
+            own_fault_us: self.settings.pace.fault_us,
+            jump_max_us: self.jump_max_us(),
+            begin_us: 0,
             end_us: self.options_of(seed).time_limit_us,
             has_timed: self.search.uses(Technique::Overlap),
             has_aimed: self.search.uses(Technique::Aim),

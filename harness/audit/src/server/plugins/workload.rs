@@ -30,6 +30,7 @@ use crate::config::tables::workload::{OperationLine, WorkloadTable};
 use crate::output::{end_of_log, shown};
 use crate::platform::process::program::ProgramStart;
 use crate::server::codec::is_read;
+use crate::world::workload_options;
 
 /// How long a program may take to list the operations.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,11 +53,18 @@ const NAMES_MAX: usize = 100;
 pub(crate) struct Listing {
     /// The number of operations that are not final.
     count: usize,
+    /// The number of those that the run can use.
+    kept: Option<usize>,
     /// True if the program was stopped before its end.
     is_cut: bool,
 }
 
 impl Listing {
+    /// Returns the number of operations that are not final, if a program has listed them.
+    pub(crate) fn available(self) -> Option<usize> {
+        self.kept
+    }
+
     /// Returns what a run has left out that began this many operations before the final ones.
     pub(crate) fn omission(self, begun: usize) -> Option<Omission> {
         let listed = self.count;
@@ -74,15 +82,20 @@ pub(crate) fn build(
     options: &Options,
     start: impl FnOnce(&CommandLine) -> Result<ProgramStart, String>,
 ) -> Result<(Workload, Listing), String> {
+    let (wanted, options) = (wanted(options), &workload_options(*options));
     let Some(command) = &table.operations else {
         let (last, others) = split(&table.mix)?;
         let workload = Workload::of(mixed(others.into()), finally(last), options);
         return Ok((workload, Listing::default()));
     };
 
-    let (operations, listing) = read_operations(&start(command)?, wanted(options))
+    let (operations, listing) = read_operations(&start(command)?, wanted)
         .map_err(|why| format!("the program of [workload.{name}] {why}"))?;
     let (last, others) = split(&operations)?;
+    let listing = Listing {
+        kept: Some(others.len()),
+        ..listing
+    };
     Ok((
         Workload::of(in_order(others), finally(last), options),
         listing,
@@ -133,6 +146,7 @@ fn read_operations(
                     Listing {
                         count,
                         is_cut: false,
+                        kept: None,
                     },
                 ));
             }
@@ -169,6 +183,7 @@ fn read_operations(
         Listing {
             count,
             is_cut: true,
+            kept: None,
         },
     ))
 }
@@ -212,6 +227,8 @@ fn known(name: &str) -> Result<&'static str, String> {
 /// Returns these operations one after another.
 fn in_order(operations: Vec<Weighted>) -> Box<dyn Generator> {
     let (count, mut next) = (operations.len(), 0);
+    // The generator may be copied for each operation.
+    let operations: Arc<[Weighted]> = operations.into();
     let one_more = move |_: &mut _| {
         next += 1;
         operations[next - 1].0.clone()

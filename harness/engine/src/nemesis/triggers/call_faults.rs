@@ -10,6 +10,8 @@ use super::calls::Sites;
 use super::victim::{PlanFault, QUICK_RESTART_US, Victim};
 use crate::nemesis::family::Plan;
 use crate::nemesis::fault::{DiskLoss, Fault};
+use crate::nemesis::own::STOP;
+use crate::nemesis::own_fault::OwnFault;
 
 /// The part of a node that is held at the call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +80,7 @@ pub(super) const HOLD_THREAD: CallFault = CallFault {
     ..holding(&["pause"], 2, |_| Vec::new())
 };
 
-pub(super) static FAULTS: [CallFault; 14] = [
+pub(super) static FAULTS: [CallFault; 15] = [
     holding(&["kill"], 4, |at| crash(at, [at.node], DiskLoss::Nothing)),
     holding(&["kill"], 1, |at| {
         crash(at, NodeId::all(at.context.nodes), DiskLoss::Nothing)
@@ -93,6 +95,14 @@ pub(super) static FAULTS: [CallFault; 14] = [
     },
     holding(&["disk"], 2, |at| {
         power_failure(at, NodeId::all(at.context.nodes))
+    }),
+    holding(&[STOP], 3, |at| {
+        let (fault, nodes) = (OwnFault::named(STOP), BTreeSet::from([at.node]));
+        let down_us = *at.rng.pick(&[QUICK_RESTART_US, at.duration_us]);
+        vec![
+            (0, Fault::Own { fault, nodes }),
+            (down_us, Fault::OwnOver { fault }),
+        ]
     }),
     ISOLATE,
     partition(3, |at| at.isolate_peer()),

@@ -9,9 +9,11 @@
 //! | `steps` | chooses the steps of a simulation that trigger faults |
 //! | `calls` | describes the system calls that trigger faults |
 //! | `call_faults`, `call_lanes` | choose these calls and their faults |
+//! | `bursts` | chains timed faults |
 //! | `allowed`, `overlap` | draw such lanes for a seed, together with timed ones |
 
 mod allowed;
+mod bursts;
 mod call_faults;
 mod call_lanes;
 mod calls;

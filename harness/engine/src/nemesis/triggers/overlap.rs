@@ -8,16 +8,17 @@
 //! | aimed | at a disk call that the node has not made for a while | a power failure |
 //! | aimed | at any message, with the same chance for each shape | its connection is held |
 //!
-//! Nobody knows how fast a server is, so the time scale differs from seed to seed, and all times vary by powers of two.
+//! A [warm run](crate::warm) has measured its time scale. Other seeds guess one, and all times vary by powers of two.
 
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::allowed::{AllowedFaults, Focus};
+use super::allowed::{AllowedFamily, AllowedFaults, Focus};
+use super::bursts::Bursts;
 use super::call_lanes::{CallLane, LaneContext};
 use super::calls::{CallTrigger, Sites, SystemCall};
 use super::victim::{Victim, other_node};
 use crate::nemesis::context::NemesisContext;
-use crate::nemesis::family::{Family, Plan, RoundContext, Variant, delayed};
+use crate::nemesis::family::{Plan, PlanRound, delayed};
 use crate::nemesis::fault::{DiskLoss, Fault, PacketRates};
 use crate::nemesis::pace::{SHORTEST_US, log_uniform};
 
@@ -33,7 +34,13 @@ pub(crate) struct OverlappingLanes {
     losses: Vec<DiskLoss>,
     timed: Vec<TimedLane>,
     aimed: Vec<CallLane>,
+    bursts: Option<Bursts>,
+    /// The remaining rounds of a rolling upgrade.
+    upgrades: Vec<Plan>,
     slow_network: Option<SlowNetwork>,
+    focus: Focus,
+    /// When an operation last succeeded.
+    served_us: Option<u64>,
     /// When a race is given up for other lanes, because no node has shown a second thread.
     gives_up_us: Option<u64>,
     rng: Draw,
@@ -41,7 +48,7 @@ pub(crate) struct OverlappingLanes {
 
 #[derive(Clone, Debug)]
 struct TimedLane {
-    variants: Vec<&'static Variant>,
+    family: AllowedFamily,
     due_us: u64,
 }
 
@@ -54,64 +61,141 @@ struct SlowNetwork {
 
 impl OverlappingLanes {
     /// Returns lanes that begin now. `style` decides on the lanes, and `seed` on what happens in them.
-    pub(crate) fn new(allowed: AllowedFaults, [style, seed]: [u64; 2], now_us: u64) -> Self {
+    pub(crate) fn new(mut allowed: AllowedFaults, [style, seed]: [u64; 2], now_us: u64) -> Self {
         let mut rng = Draw::keyed(style, Domain::Swarm, 0, 11);
-        let time_scale_us = (allowed.noticeable_us >> rng.between(1, 3)).min(allowed.end_us / 8);
         let focus = allowed.focus(style);
+        let time_scale_us = match allowed.time_scale_us {
+            None => allowed.guess_time_scale_us(&mut rng),
+            Some(measured_us) if focus == Focus::Bursts => measured_us,
+            // Their faults last for up to four time scales.
+            Some(measured_us) => measured_us >> rng.below(2),
+        };
+        let time_scale_us = time_scale_us.max(SHORTEST_US);
+
+        // After a jump of hours, a hang proves nothing. So most runs of a search have smaller ones.
+        if allowed.time_scale_us.is_some() && rng.chance(666_000) {
+            allowed.jump_max_us = allowed.jump_max_us.min(16 * time_scale_us);
+        }
+
+        // At the beginning of a run, every call is new.
+        let begin_us = now_us.max(time_scale_us);
         let mut schedule = Self {
             style,
-            time_scale_us: time_scale_us.max(SHORTEST_US),
+            time_scale_us,
             losses: rng.subset(allowed.losses()),
             timed: Vec::new(),
-            aimed: Vec::new(),
+            aimed: allowed.lanes(focus, [time_scale_us, begin_us], &mut rng),
+            bursts: None,
+            upgrades: Vec::new(),
             slow_network: None,
-            gives_up_us: None,
+            focus,
+            served_us: None,
+            gives_up_us: (focus == Focus::Race).then_some(begin_us + time_scale_us),
             rng: Draw::keyed(seed, Domain::Nemesis, 0, 11),
             allowed,
         };
-
-        // At the beginning of a run, every call is new.
-        let begin_us = now_us.max(schedule.time_scale_us);
-        schedule.aimed =
-            schedule
-                .allowed
-                .lanes(focus, [schedule.time_scale_us, begin_us], &mut rng);
-        schedule.gives_up_us = (focus == Focus::Race).then_some(begin_us + schedule.time_scale_us);
-
-        // Most seeds have few families. With a narrow focus, they wait for the last quarter.
-        let mut families = schedule.allowed.families.clone();
-        let is_packet = |it: &(&Family, _)| it.0.name == "packet";
-        if schedule.allowed.has_timed
-            && schedule.allowed.nodes > 1
-            && families.iter().any(is_packet)
-            && matches!(focus, Focus::Broad | Focus::Chase)
-            && rng.chance(333_000)
-        {
-            families.retain(|it| !is_packet(it));
-            schedule.slow_network = Some(SlowNetwork {
-                delay_us_max: log_uniform(
-                    &mut rng,
-                    schedule.time_scale_us / 16,
-                    schedule.time_scale_us / 2,
-                ),
-                due_us: begin_us,
-            });
-        }
-        rng.shuffle(&mut families);
-        if !schedule.allowed.needs_all {
-            families.truncate(*rng.pick(&[1, 1, 2, 2, 3]));
-        }
-        families.retain(|_| schedule.allowed.has_timed);
-        let end_us = schedule.allowed.end_us;
-        for (_, variants) in families {
-            let due_us = if focus == Focus::Broad {
-                now_us + schedule.calm_us().min(end_us / 4)
-            } else {
-                end_us - end_us / 4
-            };
-            schedule.timed.push(TimedLane { variants, due_us });
+        if schedule.allowed.has_timed {
+            schedule.draw_timed_lanes(now_us, &mut rng);
         }
         schedule
+    }
+
+    fn draw_timed_lanes(&mut self, now_us: u64, rng: &mut Draw) {
+        let (scale_us, mut families) = (self.time_scale_us, self.allowed.families.clone());
+        families.retain(|family| !self.plan_upgrade(family, now_us));
+
+        let slow_ppm = match self.focus {
+            Focus::Broad | Focus::Chase => 333_000,
+            Focus::Bursts => 200_000,
+            Focus::Crash | Focus::Race => 0,
+        };
+        if self.allowed.nodes > 1
+            && self.allowed.has("packet")
+            && slow_ppm > 0
+            && rng.chance(slow_ppm)
+        {
+            families.retain(|it| it.0.name != "packet");
+            self.slow_network = Some(SlowNetwork {
+                delay_us_max: log_uniform(rng, scale_us / 16, scale_us / 2),
+                due_us: now_us.max(scale_us),
+            });
+        }
+        if self.focus == Focus::Bursts {
+            self.bursts = Some(Bursts::new(families, now_us + rng.below(scale_us)));
+            return;
+        }
+
+        // Most seeds have few families. With a narrow focus, they wait for the last quarter.
+        rng.shuffle(&mut families);
+        if !self.allowed.needs_all {
+            // The user's own faults are what the test is about, so they get a second chance.
+            let others = families.split_off(families.len().min(*rng.pick(&[1, 1, 2, 2, 3])));
+            families.extend(
+                others
+                    .into_iter()
+                    .find(|it| it.0.is_user_defined() && rng.chance(500_000)),
+            );
+        }
+        let quarter_us = (self.allowed.end_us - self.allowed.begin_us) / 4;
+        for family in families {
+            let due_us = if self.focus == Focus::Broad || family.0.is_user_defined() {
+                now_us + self.calm_us().min(quarter_us)
+            } else {
+                self.allowed.end_us - quarter_us
+            };
+            self.timed.push(TimedLane { family, due_us });
+        }
+    }
+
+    /// Spreads a rolling upgrade over most runs, so that the other faults meet mixed versions. Returns false for any
+    /// other family.
+    fn plan_upgrade(&mut self, (family, _): &AllowedFamily, now_us: u64) -> bool {
+        let Some(PlanRound::Rolling(fault, nodes)) = family.variants.first().map(|it| it.plan)
+        else {
+            return false;
+        };
+        if !self.allowed.needs_all && self.rng.chance(333_000) {
+            return true;
+        }
+
+        let mut nodes = nodes.to_vec();
+        self.rng.shuffle(&mut nodes);
+        let slot_us = self.allowed.end_us.saturating_sub(now_us) / nodes.len() as u64;
+        for (slot, node) in (0..).zip(nodes) {
+            let at_us = now_us + slot * slot_us + self.rng.below(slot_us / 2);
+            let down_us = log_uniform(
+                &mut self.rng,
+                SHORTEST_US,
+                self.time_scale_us.min(slot_us / 2),
+            );
+            let nodes = [node].into();
+            self.upgrades.push(vec![
+                (at_us, Fault::Own { fault, nodes }),
+                (at_us + down_us, Fault::OwnOver { fault }),
+            ]);
+        }
+        true
+    }
+
+    pub(crate) fn prolong(&mut self, end_us: u64) {
+        self.allowed.end_us = end_us;
+    }
+
+    pub(crate) fn note_success(&mut self, now_us: u64) {
+        self.served_us = Some(now_us);
+        if let Some(bursts) = &mut self.bursts {
+            bursts.note_success(now_us);
+        }
+    }
+
+    /// Returns whether new faults wait, because the cluster has not served for a while. A chase depends on that state.
+    fn awaits_progress(&self, now_us: u64) -> bool {
+        let Some((scale_us, served_us)) = self.allowed.time_scale_us.zip(self.served_us) else {
+            return false;
+        };
+        let patience_us = 2 * scale_us..6 * scale_us + self.allowed.recovery_us;
+        matches!(self.focus, Focus::Broad | Focus::Crash)
+            && patience_us.contains(&now_us.saturating_sub(served_us))
     }
 
     /// Continues under another seed. Half of the branches keep the lanes.
@@ -134,16 +218,7 @@ impl OverlappingLanes {
         } else {
             log_uniform(&mut self.rng, time_scale_us, 4 * time_scale_us)
         };
-        self.limited(duration_us, now_us)
-    }
-
-    /// Shortens a fault that would last longer than the subject file allows, or than the phase with faults.
-    fn limited(&self, duration_us: u64, now_us: u64) -> u64 {
-        let left_us = self.allowed.end_us.saturating_sub(now_us);
-        duration_us
-            .min(self.allowed.longest_us)
-            .min(left_us)
-            .max(SHORTEST_US)
+        self.allowed.limited(duration_us, now_us)
     }
 
     fn calm_us(&mut self) -> u64 {
@@ -152,22 +227,38 @@ impl OverlappingLanes {
 
     /// Plans the timed rounds that begin soon, with their times since the start.
     pub(crate) fn timed_rounds(&mut self, context: &NemesisContext) -> Vec<Plan> {
-        let mut rounds = Vec::from_iter(self.slow_round(context.time_us));
+        let now_us = context.time_us;
+        let mut rounds = Vec::from_iter(self.slow_round(now_us));
+        rounds.extend(
+            self.upgrades
+                .extract_if(.., |it| it[0].0 <= now_us + AHEAD_US),
+        );
+        if self.awaits_progress(now_us) {
+            return rounds;
+        }
+
+        let end_us = self.allowed.end_us;
+        let is_due = |due_us: u64| due_us <= now_us + AHEAD_US && due_us.max(now_us) < end_us;
+        if let Some(bursts) = self.bursts.as_mut().filter(|it| is_due(it.due_us)) {
+            rounds.extend(bursts.plan(&self.allowed, self.time_scale_us, context, &mut self.rng));
+        }
         for index in 0..self.timed.len() {
-            let begin_us = self.timed[index].due_us.max(context.time_us);
-            if begin_us > context.time_us + AHEAD_US || begin_us >= self.allowed.end_us {
+            if !is_due(self.timed[index].due_us) {
                 continue;
             }
 
-            let duration_us = self.duration_us(begin_us);
-            let variant = self.rng.pick(&self.timed[index].variants);
-            let round = variant.plan(&mut RoundContext {
-                context,
-                draw: self.rng.fork(0),
-                duration_us,
-            });
+            let begin_us = self.timed[index].due_us.max(now_us + 1);
+            let wanted_us = self.duration_us(begin_us);
+            let (family, rng) = (&self.timed[index].family, &mut self.rng);
+            let duration_us = self.allowed.duration_us(family.0, wanted_us, begin_us, rng);
+            let round = self.allowed.plan_at(family, &[], duration_us, context, rng);
             rounds.push(delayed(round, begin_us));
             self.timed[index].due_us = begin_us + duration_us + self.calm_us();
+        }
+
+        for round in &mut rounds {
+            self.allowed
+                .add_clock_jump(round, self.time_scale_us, &mut self.rng);
         }
         rounds
     }
@@ -182,7 +273,7 @@ impl OverlappingLanes {
             return None;
         }
 
-        let duration_us = self.limited(u64::MAX, due_us);
+        let duration_us = self.allowed.limited(u64::MAX, due_us);
         self.slow_network.as_mut()?.due_us += duration_us + 1;
         let rates = PacketRates {
             delay_us_max,
@@ -201,8 +292,9 @@ impl OverlappingLanes {
         }
 
         let mut triggers = Vec::new();
+        let is_open = now_us < self.allowed.end_us && !self.awaits_progress(now_us);
         for number in 0..self.aimed.len() {
-            if self.aimed[number].due_us <= now_us && now_us < self.allowed.end_us {
+            if self.aimed[number].due_us <= now_us && is_open {
                 let duration_us = self.duration_us(now_us);
                 let (lanes, mut lane_context) = self.lane_context(now_us);
                 triggers.push(lanes[number].arm(number, duration_us, &mut lane_context));
@@ -234,15 +326,17 @@ impl OverlappingLanes {
         };
 
         let other = other_node(node, context.nodes, &mut self.rng);
-        let round = (armed.fault.plan)(&mut Victim {
+        let mut round = (armed.fault.plan)(&mut Victim {
             node,
             peer: Some(call.peer.unwrap_or(other)),
             leader: Some(leader.unwrap_or(node)),
             context,
             losses: &self.losses,
-            duration_us: self.limited(armed.duration_us, now_us),
+            duration_us: self.allowed.limited(armed.duration_us, now_us),
             rng: &mut self.rng,
         });
+        self.allowed
+            .add_clock_jump(&mut round, self.time_scale_us, &mut self.rng);
         delayed(round, now_us + armed.lead_us)
     }
 }
@@ -254,22 +348,21 @@ mod tests {
     use tribunal_histories::NodeId;
 
     use super::*;
-    use crate::nemesis::{CallFilter, Progress, Selection};
+    use crate::nemesis::{CallFilter, Family, Progress, Selection};
 
     fn allowed(selection: &str) -> AllowedFaults {
         let families = selection.parse::<Selection>().unwrap().families();
         let whole = |family: &'static Family| (family, family.variants.iter().collect());
         AllowedFaults {
-            families: families.into_iter().map(whole).collect(),
             needs_all: true,
-            nodes: 3,
-            noticeable_us: 1_500_000,
             longest_us: 2_000_000,
-            operation_us: 20_000,
-            end_us: 10_000_000,
-            has_timed: true,
             has_aimed: true,
-            can_race: false,
+            ..AllowedFaults::timed(
+                families.into_iter().map(whole).collect(),
+                3,
+                1_500_000,
+                10_000_000,
+            )
         }
     }
 

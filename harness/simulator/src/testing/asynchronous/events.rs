@@ -5,8 +5,8 @@ use std::cell::RefCell;
 use madsim::time::TimeHandle;
 use tribunal_checkers::properties::Monitor;
 use tribunal_checkers::properties::events::{EventChecker, Origin};
-use tribunal_histories::NodeId;
 use tribunal_histories::protocol_events::ProtocolEvent;
+use tribunal_histories::{Digest, NodeId};
 
 thread_local! {
     static MONITOR: RefCell<Option<Monitor>> = const { RefCell::new(None) };
@@ -43,6 +43,11 @@ pub(super) fn leaders() -> Vec<NodeId> {
         let checker = monitor.iter().filter_map(Monitor::events);
         checker.flat_map(EventChecker::leaders).collect()
     })
+}
+
+/// Returns the abstract state of the cluster from the view of a node, if events were reported.
+pub(super) fn state(node: NodeId) -> Option<Digest> {
+    MONITOR.with_borrow(|monitor| Some(monitor.as_ref()?.events()?.abstract_state(node)))
 }
 
 /// Ends a run, and returns its monitor.

@@ -231,7 +231,10 @@ impl<S: Spec> SimulateAsync<S> {
         );
         let what = format!("{nodes}, {clients}");
         let test = TestRun {
-            subject: Arc::new(self.plan.clone()),
+            subject: Arc::new(Plan {
+                is_search: seeds.range.as_ref().is_some_and(|it| it.end == u64::MAX),
+                ..self.plan.clone()
+            }),
             what: &what,
             trace_dir: self.trace_dir.as_deref(),
             accepted: &self.accepted,

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_checkers::Spec;
-use tribunal_engine::nemesis::{Capability, Nemesis, Pace, Selection};
+use tribunal_engine::nemesis::{AllowedFaults, Capability, Nemesis, Pace, Selection};
 use tribunal_engine::script::Script;
 use tribunal_protocols::draw::{Domain, Draw};
 
@@ -112,6 +112,8 @@ pub(super) struct Plan<S: Spec> {
     pub(super) patience: Duration,
     pub(super) faults: Selection,
     pub(super) panics: Tolerated,
+    /// True if the guide adds branches to the seeds.
+    pub(super) is_search: bool,
 }
 
 impl<S: Spec> Default for Plan<S> {
@@ -129,6 +131,7 @@ impl<S: Spec> Default for Plan<S> {
             patience: Duration::from_millis(300),
             faults: Selection::Swarm,
             panics: Tolerated::default(),
+            is_search: false,
         }
     }
 }
@@ -182,6 +185,20 @@ impl<S: Spec> Plan<S> {
         };
         self.faults
             .nemesis(&BTreeSet::from(CAPABILITIES), pace, seed)
+    }
+
+    /// Returns the faults of a branch that begins now.
+    pub(super) fn faults_of_branch(&self, seed: u64, now_us: u64) -> AllowedFaults {
+        let families = self.faults.chosen(&BTreeSet::from(CAPABILITIES), seed);
+        let (families, patience_us) = (
+            families.expect("the plan was checked"),
+            self.patience.as_micros() as u64,
+        );
+        AllowedFaults {
+            time_scale_us: Some(patience_us),
+            begin_us: now_us,
+            ..AllowedFaults::timed(families, self.nodes, patience_us, self.healed_us())
+        }
     }
 
     /// Returns the number of operations that begin while there are faults.

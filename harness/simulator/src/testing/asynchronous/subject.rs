@@ -5,7 +5,7 @@ use tribunal_engine::coverage::Demands;
 use tribunal_engine::judge::{LINEARIZABILITY, LIVENESS, Outcomes};
 use tribunal_engine::nemesis::{Capability, Selection};
 use tribunal_engine::script::{Attempt, Script, Scripted};
-use tribunal_engine::subject::{Description, Observed, Repeat, Subject};
+use tribunal_engine::subject::{Description, Observed, Repeat, Sampling, Subject};
 use tribunal_engine::workload::{self, Entry};
 
 use super::plan::{Plan, Rerun};
@@ -54,6 +54,11 @@ impl<S: Spec> Subject for Plan<S> {
 
         Description {
             has_faults: !matches!(self.faults, Selection::None),
+            sampling: if self.is_search {
+                Sampling::Search
+            } else {
+                Sampling::Always
+            },
             checks_liveness: true,
             required_probes: Vec::from_iter(
                 needs_disk

@@ -3,6 +3,7 @@
 //! madsim has the network, the timers and the tasks; clients, faults and the record of what happens are ours. All of it
 //! is one thread, and a fresh one for each run: the order of a `HashMap` depends on what its thread did before.
 
+mod branches;
 mod clients;
 mod hosts;
 mod judge;
@@ -53,7 +54,10 @@ pub(super) fn run<S: Spec>(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> 
 /// The state that all hosts of a run share.
 struct World<S: Spec> {
     plan: Plan<S>,
+    /// The seed that names the run, its root, and the time and seed of each of its branches.
+    full_seed: u64,
     seed: u64,
+    branches: Vec<(u64, u64)>,
     rerun: Option<Rerun>,
     recorder: Recorder<S>,
     tasks: Tasks,
@@ -72,6 +76,7 @@ struct Log {
     ended: BTreeSet<NodeId>,
     /// The number of clients that have nothing to do any more.
     done: usize,
+    features: branches::Features,
     liveness: Liveness,
     evidence: Evidence,
     has_disk: bool,
@@ -94,9 +99,12 @@ async fn sleep_until_us(at_us: u64) {
 
 impl<S: Spec> World<S> {
     fn new(plan: &Plan<S>, seed: u64, rerun: Option<&Rerun>) -> Arc<Self> {
+        let (root, branches) = branches::split(seed);
         Arc::new(Self {
             plan: plan.clone(),
-            seed,
+            full_seed: seed,
+            seed: root,
+            branches,
             rerun: rerun.cloned(),
             recorder: Recorder::new(),
             tasks: Tasks::default(),

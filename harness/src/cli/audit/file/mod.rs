@@ -114,6 +114,8 @@ pub(super) struct Args {
     load: LoadArgs,
 
     /// Operations per second, across all clients
+    ///
+    /// A search multiplies this by 20 during a warm-up, and by up to 6 in some runs.
     #[arg(long, value_name = "N", default_value = "50", env = "TRIBUNAL_RATE", value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
 
@@ -253,7 +255,7 @@ impl Args {
         let what = self.described(&plans, &clock);
         let mut options = self.sweep(&audit, &corpus, &clock)?;
         if clock == Clock::Virtual {
-            let mut worlds = in_virtual_time(plans, &folder, self.limit(&audit));
+            let mut worlds = in_virtual_time(plans, &folder, self.world_limit(&audit));
             if let Some(FirstWorld { run, .. }) = first {
                 session.add_time(run.took);
                 if self.is_search(&clock) && !self.seeds.names_seeds() {
@@ -315,7 +317,7 @@ impl Args {
             .settings
             .load_without_clients(plans[0].workload)
             .is_none();
-        let worlds = in_virtual_time(plans, &folder, self.limit(audit));
+        let worlds = in_virtual_time(plans, &folder, self.world_limit(audit));
         let (began, is_told) = (now(), Cell::new(has_containers));
         let stop = || {
             if !is_told.get() && began.elapsed() >= SLOW_WORLD {
@@ -357,6 +359,11 @@ impl Args {
     /// Returns the time after which a run is stopped.
     fn limit(&self, audit: &Audit) -> Duration {
         self.run_timeout + self.time_limit(audit) + audit.settings.start_limit()
+    }
+
+    /// Returns the same in virtual time, in which a run also waits for a slow recovery.
+    fn world_limit(&self, audit: &Audit) -> Duration {
+        self.limit(audit) + audit.settings.recovery_limit()
     }
 
     fn sweep(

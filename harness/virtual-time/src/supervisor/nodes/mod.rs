@@ -39,7 +39,8 @@ use crate::draw::{Domain, KeyedRng};
 use crate::hosts::{Host, NOWHERE};
 use crate::kernel::{ObjectId, Time};
 use crate::nodes::{
-    Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing, sees_call_sites,
+    Disk, DiskFolder, Hit, Node, NodeOrder, OpenDisk, REPLY, Reached, Timing, encode,
+    sees_call_sites,
 };
 
 const MICROSECOND: Time = 1000;
@@ -80,6 +81,8 @@ struct NodeState {
     /// The number of calls that have changed its folder, and that number when its last complete sync began.
     changes: u64,
     synced: u64,
+    /// The number of those calls that changed a name or emptied a file.
+    file_changes: u64,
     /// True if its last write crossed the boundary of a sector.
     can_tear: bool,
     activity: Activity,
@@ -136,6 +139,7 @@ impl Nodes {
             outside: OutsideFiles::default(),
             changes: 0,
             synced: 0,
+            file_changes: 0,
             can_tear: false,
             activity: Activity::default(),
         });
@@ -157,6 +161,12 @@ impl Supervisor {
                 let pipe = watcher.descriptors.get(&hits).ok_or(Errno::EBADF)?.object;
                 self.kernel.hold(pipe);
                 (self.nodes.begun, self.nodes.timing) = (Some((self.kernel.now, pipe)), timing);
+            }
+            NodeOrder::Retime(timing) => self.nodes.timing = timing,
+            NodeOrder::DelayBranches(delay) => self.branches.delay = delay,
+            NodeOrder::CountFileChanges => {
+                let counts = Vec::from_iter(self.nodes.nodes.iter().map(|it| it.file_changes));
+                fs::write(REPLY, encode(&counts)).map_err(errno)?;
             }
             NodeOrder::Arm(trap) => self.nodes.traps.arm(trap, self.kernel.now),
             NodeOrder::Calm => {
@@ -323,6 +333,9 @@ impl Supervisor {
         let point = match placed.filter(|(_, place)| place.node == index) {
             Some((access, place)) => {
                 delay = delay.saturating_add(self.nodes.duration_of(access, place));
+                let changes_files =
+                    matches!(access.action, Action::Names { .. } | Action::Resize(0));
+                self.nodes.nodes[index].file_changes += u64::from(changes_files);
                 self.nodes.point_of(access, place)
             }
             None => self.other_point(call, index),

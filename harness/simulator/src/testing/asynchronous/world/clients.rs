@@ -13,6 +13,7 @@ use tribunal_histories::{NodeId, Value};
 
 use super::{World, now_us, sleep_until_us};
 use crate::testing::asynchronous::callbacks::Failed;
+use crate::testing::asynchronous::events;
 use crate::testing::asynchronous::liveness::kind_of;
 
 /// The most operations that a client draws at a time, in search of a kind that has not recovered.
@@ -104,6 +105,15 @@ impl<S: Spec> World<S> {
             .expect("the plan was checked");
         let answer = timeout(self.plan.timeout(), call(client, op)).await;
         let answer = answer.unwrap_or_else(|_| Err(Failed::maybe("timed out")));
+        if self.plan.is_search {
+            let log = &mut *self.log();
+            log.features.record(
+                (&kind, answer.is_ok()),
+                &log.script,
+                events::state(node),
+                now_us(),
+            );
+        }
         self.log()
             .liveness
             .record(kind, node, is_final, answer.as_ref().err());

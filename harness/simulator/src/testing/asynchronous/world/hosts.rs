@@ -33,9 +33,19 @@ pub(super) async fn supervise<S: Spec>(world: Arc<World<S>>, handle: Handle) {
     let mut hosts = Hosts::start(world, handle);
 
     let healed_us = plan.healed_us();
+    let mut branches = world
+        .branches
+        .iter()
+        .filter(|_| world.rerun.is_none())
+        .peekable();
     while now_us() < healed_us {
         hosts.restart_ended();
         let context = hosts.context();
+        if let Some((_, seed)) = branches.next_if(|it| it.0 <= context.time_us) {
+            nemesis.begin_overlap(plan.faults_of_branch(*seed, context.time_us), *seed);
+        }
+        nemesis.plan_ahead(&context);
+
         match nemesis.next(&context) {
             NextFault::Inject(fault) => hosts.inject(fault),
             NextFault::Wait(until_us) => {

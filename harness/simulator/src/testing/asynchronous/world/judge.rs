@@ -39,7 +39,7 @@ impl<S: Spec> World<S> {
             violated,
             exercised: exercised(&monitor),
             simulated_us: log.times_us.last().copied().unwrap_or_default(),
-            ..Outcomes::new(self.seed, history, verdict)
+            ..Outcomes::new(self.full_seed, history, verdict)
         };
         for (_, fault) in &log.script.faults {
             outcomes
@@ -59,7 +59,11 @@ impl<S: Spec> World<S> {
             .events()
             .and_then(|events| events.coverage())
             .map(Box::new);
-        (Observed::new(outcomes, evidence), log.script.clone())
+
+        let mut observed = Observed::new(outcomes, evidence);
+        observed.feedback.features.extend(log.features.0.clone());
+        observed.feedback.branches_until = self.plan.healed_us();
+        (observed, log.script.clone())
     }
 
     /// Returns what clients saw, with the times.

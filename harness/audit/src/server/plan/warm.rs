@@ -1,0 +1,74 @@
+//! The settings of a server's [warm runs](tribunal_engine::warm).
+
+use tribunal_engine::guide::Depth;
+use tribunal_engine::warm::WarmOptions;
+use tribunal_engine::workload::large_values::WRITES;
+
+use super::{Plan, Technique};
+use crate::world::{ValueLimit, ValueProbe, warm_start};
+
+/// The most updates in the warm-up of containers. They have no snapshots, so each run pays for it.
+const UPDATES_WITHOUT_SNAPSHOT: u64 = 100;
+
+impl Plan {
+    /// Returns whether a search may choose warm runs. Test commands have phases of their own, and a required share of
+    /// successes would be met by the warm-up alone.
+    pub(crate) fn allows_warm_up(&self) -> bool {
+        self.has_overlap(1)
+            && self.has_clients()
+            && self.settings.templates.is_empty()
+            && self.availability.is_none()
+            && self.search.uses(Technique::Overlap)
+            && self.search.uses(Technique::WarmUp)
+    }
+
+    /// Returns the options of this world's run, if it is warm. `listed` limits the number of its operations.
+    pub(crate) fn warm_options(
+        &self,
+        seed: u64,
+        start_us: u64,
+        listed: Option<usize>,
+    ) -> Option<WarmOptions> {
+        let mut depth = Depth::of(seed);
+        if !self.search.uses(Technique::Depth) {
+            depth = Depth::default();
+        } else if self.settings.has_containers() {
+            depth.updates = UPDATES_WITHOUT_SNAPSHOT;
+        }
+
+        Some(WarmOptions {
+            value_bytes_max: warm_start()?,
+            faults: self.allowed_faults(seed)?,
+            clients: self.client_nodes(),
+            depth,
+            operations_max: self.options.operations.min(listed.unwrap_or(usize::MAX)),
+            start_us,
+            uses_profile: self.search.uses(Technique::Profile),
+        })
+    }
+
+    /// Returns the operation that writes a value, if the workload can have large ones.
+    pub fn large_write(&self) -> Option<&'static str> {
+        WRITES
+            .iter()
+            .find(|it| it.0 == self.workload.name)
+            .map(|it| it.1)
+    }
+
+    pub(crate) fn limit_of_values(&self) -> ValueLimit {
+        let tables = &self.settings.tables;
+        let Some(write) = self.large_write() else {
+            return ValueLimit::Known(0);
+        };
+        match tables.faults.value_bytes_max {
+            Some(bytes) => ValueLimit::Known(bytes),
+            // The user's programs may expect numbers in histories and logs.
+            None if !tables.checker.is_empty() || tables.events.is_some() => ValueLimit::Known(0),
+            None => ValueLimit::Probed(ValueProbe {
+                write,
+                key: (self.workload.keys)(&self.options).remove(0),
+                readers: self.clients().min(self.settings.served_nodes()),
+            }),
+        }
+    }
+}

@@ -1,0 +1,287 @@
+//! Tells a hang from a slow recovery, in virtual time.
+//!
+//! For example, all faults end at second 10, and no final read is answered. Clients then ask again and again, less and
+//! less often. If the cluster answers at second 50, the final reads start over. If it has not by second 160, it hangs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tribunal_engine::generator::{Call, Context, Generator, Next, Update, phases, scripted, seq};
+use tribunal_histories::{Kind, NodeId};
+
+use super::codec::{CRASH, is_read};
+
+/// The longest wait for a node that refuses requests while others serve. It may have become a standby.
+const REFUSAL_MAX_US: u64 = 30_000_000;
+
+/// The shortest and the longest pause between two rounds of requests.
+const PAUSE_US: (u64, u64) = (500_000, 10_000_000);
+
+/// The best that the clients of a node have got since the faults ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Response {
+    Timeout,
+    Error,
+    Answer,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Recovery {
+    /// The node of each client.
+    clients: Vec<NodeId>,
+    /// The nodes at which an operation has succeeded.
+    served: BTreeSet<NodeId>,
+    /// When the faults ended, and how long the cluster may take from then on. `None` if it is not waited for.
+    wait_us: Option<(u64, u64)>,
+    responses: BTreeMap<NodeId, Response>,
+    /// A final operation that may be made again.
+    request: Option<Call>,
+    /// True if some final operation may not.
+    has_unique_call: bool,
+    /// The nodes that hang.
+    pub(super) hung: Vec<NodeId>,
+}
+
+fn is_read_only(call: &Call) -> bool {
+    is_read(call) || ["txn", "drain"].contains(&call.function)
+}
+
+impl Recovery {
+    /// Begins to wait for the cluster.
+    pub(super) fn begin(&mut self, now_us: u64, limit_us: u64) {
+        self.wait_us = (!self.served.is_empty()).then_some((now_us, limit_us));
+    }
+
+    /// Records the end of an operation, which `is_timeout` if its client never replied.
+    pub(super) fn record(&mut self, node: NodeId, call: &Call, kind: Kind, is_timeout: bool) {
+        if kind == Kind::Ok {
+            self.served.insert(node);
+        }
+        if self.wait_us.is_none() || call.function == CRASH {
+            return;
+        }
+
+        let response = match kind {
+            _ if is_timeout => Response::Timeout,
+            Kind::Ok => Response::Answer,
+            // Any other operation may be refused by right.
+            Kind::Fail if !is_read_only(call) => Response::Answer,
+            _ => Response::Error,
+        };
+        let best = self.responses.entry(node).or_insert(response);
+        *best = response.max(*best);
+    }
+
+    fn unanswered(&self) -> BTreeSet<NodeId> {
+        let nodes = self.clients.iter().copied();
+        nodes
+            .filter(|node| self.responses.get(node) < Some(&Response::Answer))
+            .collect()
+    }
+
+    /// Returns whether the cluster hangs if nothing changes: no node answers, or a minority that has served before does
+    /// not even refuse.
+    fn seems_hung(&self) -> bool {
+        let (unanswered, nodes) = (self.unanswered(), BTreeSet::from_iter(&self.clients).len());
+        let is_silent = |node: &NodeId| {
+            self.served.contains(node) && self.responses.get(node) == Some(&Response::Timeout)
+        };
+        !unanswered.is_empty()
+            && (unanswered.len() == nodes
+                || 2 * unanswered.len() < nodes && unanswered.iter().all(is_silent))
+    }
+
+    /// Returns the next round of requests, if another one is worthwhile.
+    fn next_round(&self, now_us: u64) -> Option<Box<dyn Generator>> {
+        let ((since_us, limit_us), request) = self.wait_us.zip(self.request.as_ref())?;
+        let (waited_us, unanswered) = (now_us - since_us, self.unanswered());
+        let may_return = !unanswered.is_empty()
+            && unanswered.is_subset(&self.served)
+            && waited_us < REFUSAL_MAX_US.min(limit_us);
+        // A shrunk script may lack the final reads of some nodes.
+        let has_failure = self.responses.values().any(|it| *it != Response::Answer);
+        if !(has_failure && (may_return || self.seems_hung())) {
+            return None;
+        }
+
+        let at_us = now_us + (waited_us / 4).clamp(PAUSE_US.0, PAUSE_US.1);
+        let threads = unanswered
+            .iter()
+            .filter_map(|node| self.clients.iter().position(|it| it == node));
+        Some(scripted(
+            threads.map(|thread| (at_us, thread, request.clone())),
+        ))
+    }
+
+    /// Gives up if an operation that began after the time limit has failed too.
+    fn give_up_if_late(&mut self, began_us: u64) {
+        let is_late = self
+            .wait_us
+            .is_some_and(|(since_us, limit_us)| began_us >= since_us + limit_us);
+        let are_all_asked = self
+            .clients
+            .iter()
+            .all(|node| self.responses.contains_key(node));
+        if is_late && are_all_asked && self.seems_hung() {
+            self.hung = self.unanswered().into_iter().collect();
+        }
+    }
+}
+
+/// The state that the cluster and the generator of its final operations share.
+#[derive(Clone, Debug)]
+pub(super) struct SharedRecovery(Arc<Mutex<Recovery>>);
+
+impl SharedRecovery {
+    pub(super) fn new(clients: Vec<NodeId>) -> Self {
+        Self(Arc::new(Mutex::new(Recovery {
+            clients,
+            ..Recovery::default()
+        })))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, Recovery> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Extends the final operations until the cluster has recovered, or hangs.
+    pub(super) fn extend(&self, operations: Box<dyn Generator>) -> Box<dyn Generator> {
+        Box::new(UntilRecovered {
+            recovery: self.clone(),
+            current: to_the_end(operations.clone()),
+            again: Some(operations),
+            has_waited: false,
+            began_us: BTreeMap::new(),
+        })
+    }
+}
+
+/// Makes a generator last until its operations have ended.
+fn to_the_end(operations: Box<dyn Generator>) -> Box<dyn Generator> {
+    phases([operations, seq([])])
+}
+
+#[derive(Clone)]
+struct UntilRecovered {
+    recovery: SharedRecovery,
+    current: Box<dyn Generator>,
+    /// The final operations, until they have started over.
+    again: Option<Box<dyn Generator>>,
+    has_waited: bool,
+    /// When the last operation of each thread began.
+    began_us: BTreeMap<usize, u64>,
+}
+
+impl Generator for UntilRecovered {
+    fn op(&mut self, context: &mut Context) -> Next {
+        let recovery = self.recovery.lock();
+        while recovery.hung.is_empty() {
+            match self.current.op(context) {
+                Next::Done => {}
+                next => return next,
+            }
+
+            let round = recovery.next_round(context.time_us);
+            self.has_waited |= round.is_some();
+            let starts_over = self.has_waited && !recovery.has_unique_call;
+            let Some(more) = round.or_else(|| self.again.take().filter(|_| starts_over)) else {
+                break;
+            };
+            self.current = to_the_end(more);
+        }
+        Next::Done
+    }
+
+    fn update(&mut self, context: &mut Context, event: &Update<'_>) {
+        self.current.update(context, event);
+
+        let (mut recovery, thread, call) = (
+            self.recovery.lock(),
+            event.invocation.thread,
+            &event.invocation.call,
+        );
+        if event.kind != Kind::Invoke {
+            recovery.give_up_if_late(self.began_us.remove(&thread).unwrap_or_default());
+            return;
+        }
+
+        self.began_us.insert(thread, context.time_us);
+        if !is_read_only(call) && !call.value.is_nil() {
+            recovery.has_unique_call = true;
+        } else if call.function != CRASH {
+            recovery.request.get_or_insert_with(|| call.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::generator::{Interpreter, once};
+    use tribunal_histories::Value;
+
+    use super::*;
+
+    const SECOND: u64 = 1_000_000;
+
+    /// Makes the final reads of three nodes. Returns the nodes that hang, and the number of answers.
+    fn outcome(respond: fn(usize, u64) -> Response) -> (Vec<usize>, usize) {
+        let read = Call::new("read", Value::Nil, Value::Nil);
+        let recovery = SharedRecovery::new(NodeId::all(3).collect());
+        NodeId::all(3).for_each(|node| recovery.lock().record(node, &read, Kind::Ok, false));
+        recovery.lock().begin(0, 150 * SECOND);
+
+        let mut clients = Interpreter::new(recovery.extend(once(read).each_thread()), 3, 0);
+        let (mut now_us, mut answers) = (0, 0);
+        loop {
+            match clients.next(now_us) {
+                Next::Operation(it) => {
+                    let response = respond(it.thread, now_us / SECOND);
+                    let kind = if response == Response::Answer {
+                        Kind::Ok
+                    } else {
+                        Kind::Fail
+                    };
+                    let node = NodeId::from_index(it.thread);
+                    recovery
+                        .lock()
+                        .record(node, &it.call, kind, response == Response::Timeout);
+                    clients.complete(now_us, it.thread, kind, &Value::Nil);
+                    answers += usize::from(kind == Kind::Ok);
+                }
+                Next::Pending { until_us } => now_us = until_us.unwrap(),
+                Next::Done => break,
+            }
+        }
+        let hung = recovery.lock().hung.iter().map(|it| it.index()).collect();
+        (hung, answers)
+    }
+
+    #[test]
+    fn a_cluster_or_a_silent_node_hangs() {
+        use Response::{Answer, Error, Timeout};
+
+        assert_eq!(outcome(|_, _| Error).0, [0, 1, 2]);
+        assert_eq!(outcome(|node, _| [Answer, Timeout, Answer][node]).0, [1]);
+    }
+
+    #[test]
+    fn slow_recoveries_and_standbys_do_not() {
+        use Response::{Answer, Error, Timeout};
+
+        assert_eq!(outcome(|_, _| Answer), (vec![], 3));
+        assert_eq!(
+            outcome(|_, second| if second < 149 { Error } else { Answer }),
+            (vec![], 6)
+        );
+        assert!(
+            outcome(|node, _| [Answer, Error, Answer][node])
+                .0
+                .is_empty()
+        );
+        assert!(
+            outcome(|node, _| [Answer, Timeout, Timeout][node])
+                .0
+                .is_empty()
+        );
+    }
+}

@@ -1,0 +1,87 @@
+//! Finds the largest value that a system and its client accept.
+//!
+//! A run without faults writes ever larger values, and reads each at every node. Its verdict does not count, because a
+//! system that was written for numbers may do anything with a text.
+
+use tribunal_engine::script::{Script, ScriptedOperation};
+use tribunal_engine::workload::large_values::{SIZES, padded};
+use tribunal_histories::{History, Kind, Value};
+
+/// The time between two operations.
+const GAP_US: u64 = 100_000;
+
+/// The source of the limit on the size of values.
+#[derive(Clone, Debug)]
+pub enum ValueLimit {
+    Known(u64),
+    Probed(ValueProbe),
+}
+
+#[derive(Clone, Debug)]
+pub struct ValueProbe {
+    /// The operation that writes a value.
+    pub(crate) write: &'static str,
+    pub(crate) key: Value,
+    /// The number of clients that read.
+    pub(crate) readers: usize,
+}
+
+impl ValueProbe {
+    pub(super) fn script(&self) -> Script {
+        let mut calls = Vec::new();
+        for (number, size) in (1..).zip(SIZES) {
+            calls.push((0, self.write, padded(number, size)));
+            calls.extend((0..self.readers).map(|thread| (thread, "read", Value::Nil)));
+            // A comparison of numbers could take the value for its prefix.
+            if self.write == "write" {
+                calls.push((0, "cas", Value::list([padded(0, SIZES[0]), Value::Int(0)])));
+            }
+        }
+
+        let operations =
+            (1..)
+                .zip(calls)
+                .map(|(step, (thread, function, value))| ScriptedOperation {
+                    at_us: step * GAP_US,
+                    thread,
+                    function: function.to_owned(),
+                    key: self.key.clone(),
+                    value,
+                    is_last: false,
+                });
+        Script {
+            operations: operations.collect(),
+            ..Script::default()
+        }
+    }
+
+    /// Returns the size up to which all readers have seen each value, and no wrong comparison has succeeded.
+    pub(super) fn largest(&self, history: &History) -> u64 {
+        let results: Vec<_> = history
+            .records()
+            .filter(|event| event.kind == Kind::Ok)
+            .collect();
+        if results.iter().any(|event| &*event.function == "cas") {
+            return 0;
+        }
+
+        let is_seen = |(number, size): &(i64, u64)| {
+            let reads = results.iter().filter(|event| &*event.function == "read");
+            let newest = reads.map(|read| {
+                read.value
+                    .as_items()
+                    .and_then(<[_]>::last)
+                    .unwrap_or(&read.value)
+            });
+            newest
+                .filter(|value| **value == padded(*number, *size))
+                .count()
+                >= self.readers
+        };
+        (1..)
+            .zip(SIZES)
+            .take_while(is_seen)
+            .last()
+            .map_or(0, |it| it.1)
+    }
+}
