@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use toml::Spanned;
+
 use super::yaml::{Value, Yaml};
 use super::{OURS, Project};
 use crate::config::error::{ConfigError, Text, literal};
 use crate::config::group::container::{ContainerSpec, Volume, VolumeSource};
 use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart, signal_named};
 use crate::config::image::HealthCheckConfig;
+use crate::config::tables::UpgradeTable;
 
 type Read<T> = Result<T, ConfigError>;
 
@@ -26,6 +29,20 @@ fn flag(yaml: &Yaml, key: &str) -> Read<Option<bool>> {
 
 fn items<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
     yaml.get(key).map_or(&[], Yaml::items)
+}
+
+/// Fails if the mapping called `name` has another key than the `known` ones.
+fn only_known(yaml: &Yaml, name: &str, known: &[&str]) -> Read<()> {
+    let unknown = yaml
+        .entries(name)?
+        .iter()
+        .find(|it| !known.contains(&&*it.0));
+    unknown.map_or(Ok(()), |(key, value)| {
+        let known = known.join(", ");
+        Err(value.wrong(format!(
+            "unknown key `{key}` in `{name}`; expected one of: {known}"
+        )))
+    })
 }
 
 /// Reads a duration such as `1m30s` or `0.5s`.
@@ -160,14 +177,6 @@ impl Project<'_> {
                 signal.text("stop_signal")?,
             ))?);
         }
-        if let Some(ours) = service.get(OURS) {
-            if let Some((key, value)) = ours.entries(OURS)?.iter().find(|it| it.0 != "faults") {
-                return Err(value.wrong(format!(
-                    "unknown key `{key}`; in a service, `{OURS}` has only `faults`"
-                )));
-            }
-            group.takes_faults = flag(ours, "faults")?;
-        }
 
         group.prefix = format!("{}-", self.name);
         if let Some(own) = text(service, "container_name")? {
@@ -190,7 +199,28 @@ impl Project<'_> {
         let mut container = self.container(name, service)?;
         container.networks = self.networks(service, &mut group)?;
         group.container = Some(container);
+        if let Some(ours) = service.get(OURS) {
+            self.extension(ours, &mut group)?;
+        }
         Ok(group)
+    }
+
+    /// Reads the `x-tribunal` of a service.
+    fn extension(&mut self, ours: &Yaml, group: &mut Group) -> Read<()> {
+        only_known(ours, OURS, &["faults", "upgrade"])?;
+        group.takes_faults = flag(ours, "faults")?;
+        let Some(upgrade) = ours.get("upgrade") else {
+            return Ok(());
+        };
+
+        only_known(upgrade, "upgrade", &["command", "environment", "image"])?;
+        let place = upgrade.place;
+        let table = UpgradeTable {
+            command: words(upgrade, "command")?.map(|words| Spanned::new(place..place, words)),
+            image: text(upgrade, "image")?.map(|image| literal(place, &image)),
+            environment: self.environment(upgrade)?,
+        };
+        group.set_upgrade(&table, place)
     }
 
     fn container(&self, name: &str, service: &Yaml) -> Read<ContainerSpec> {

@@ -118,6 +118,12 @@ impl Tables {
         let stop = table.stop.as_ref().unwrap_or(&self.stop);
         group.stop_signal = stop.signal.as_ref().map(signal_named).transpose()?;
         group.stop_timeout = stop.timeout_ms.map_or(STOP_TIMEOUT, Duration::from_millis);
+
+        if let Some(upgrade) = &table.upgrade {
+            let why = "attached nodes are never restarted, so they cannot be upgraded; remove `upgrade` or `attach`";
+            ensure(!is_attached, upgrade, why)?;
+            group.set_upgrade(upgrade.get_ref(), upgrade.span().start)?;
+        }
         Ok(group)
     }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod container;
 mod from_tables;
+mod upgrade;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -72,6 +73,8 @@ pub(crate) struct Group {
     pub(crate) is_job: bool,
     pub(crate) restart: Restart,
     pub(crate) container: Option<ContainerSpec>,
+    /// The group as it is after an upgrade. Only the fields that describe its programs are kept up to date.
+    pub(crate) upgrade: Option<Box<Self>>,
 }
 
 /// Another group that must be ready before a group starts.
@@ -226,6 +229,7 @@ impl Group {
             is_job: false,
             restart: Restart::Never,
             container: None,
+            upgrade: None,
         }
     }
 

@@ -149,7 +149,8 @@ impl Settings {
         self.groups.sort_by_key(order);
         self.nodes = 0;
         for group in &mut self.groups {
-            group.nodes = self.nodes..self.nodes + group.nodes.len();
+            let nodes = self.nodes..self.nodes + group.nodes.len();
+            group.change_versions(|version| version.nodes = nodes.clone());
             self.nodes = group.nodes.end;
             if self.nodes > NODES_MAX {
                 return Err((
@@ -238,6 +239,11 @@ impl Settings {
         groups
             .find(|it| it.nodes.contains(&node.index()))
             .expect("each node is in a group")
+    }
+
+    /// Returns whether the file describes a second version of a node.
+    pub fn has_upgrade(&self, node: NodeId) -> bool {
+        self.group_of(node).upgrade.is_some()
     }
 
     /// Returns the nodes with a name such as `n2`, `broker` or `broker-2`.

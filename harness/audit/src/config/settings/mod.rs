@@ -236,7 +236,7 @@ impl Settings {
                 .map_err(|why| self.located(wrong(text, why)))
         };
         let first = |group: &Group| group.ids().next().map(ProcessOwner::Node);
-        for group in &self.groups {
+        for group in self.groups.iter().flat_map(Group::versions) {
             group
                 .texts()
                 .try_for_each(|text| fill(first(group), text))?;

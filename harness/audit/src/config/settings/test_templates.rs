@@ -44,17 +44,19 @@ impl Settings {
     pub(super) fn mount_templates(&mut self) -> Result<(), ConfigError> {
         let (folder, groups) = self.template_folder()?.unwrap_or_default();
         for index in groups {
-            let Some(container) = &mut self.groups[index].container else {
-                continue;
-            };
-            for template in View(None).templates(&folder) {
-                container.volumes.push(Volume {
-                    target: Path::new(TEMPLATES).join(template.file_name().unwrap_or_default()),
-                    source: VolumeSource::Host(template),
-                    is_read_only: true,
-                    copies: false,
-                });
-            }
+            self.groups[index].change_versions(|version| {
+                let Some(container) = &mut version.container else {
+                    return;
+                };
+                for template in View(None).templates(&folder) {
+                    container.volumes.push(Volume {
+                        target: Path::new(TEMPLATES).join(template.file_name().unwrap_or_default()),
+                        source: VolumeSource::Host(template),
+                        is_read_only: true,
+                        copies: false,
+                    });
+                }
+            });
         }
         Ok(())
     }

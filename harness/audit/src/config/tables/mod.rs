@@ -109,6 +109,17 @@ pub(crate) struct NodeTable {
     pub(crate) working_dir: Option<String>,
     #[serde(default)]
     pub(crate) volumes: Vec<Text>,
+    pub(crate) upgrade: Option<Spanned<UpgradeTable>>,
+}
+
+/// The settings that differ after an upgrade.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct UpgradeTable {
+    pub(crate) command: Option<CommandLine>,
+    pub(crate) image: Option<Text>,
+    #[serde(default)]
+    pub(crate) environment: BTreeMap<String, Text>,
 }
 
 #[derive(Debug, Deserialize)]

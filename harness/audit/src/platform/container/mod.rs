@@ -45,7 +45,7 @@ const DEVICE_LINKS: [(&str, &str); 4] = [
 pub(crate) const MESSAGES: &str = "sdk.jsonl";
 pub(crate) const CHANNEL_IN_CONTAINER: &str = "/.tribunal";
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Container {
     pub(crate) root: PathBuf,
     pub(crate) directory: PathBuf,
@@ -54,6 +54,8 @@ pub(crate) struct Container {
     uppers: Vec<(PathBuf, Vec<PathBuf>)>,
     /// The folders that are emptied when it starts.
     volatile: Vec<PathBuf>,
+    /// The root of the container that it replaces, on which its volumes are mounted.
+    replaced: Option<PathBuf>,
 }
 
 /// Builds the container of one node.
@@ -64,6 +66,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) folder: &'a Path,
     pub(crate) node: NodeId,
     pub(crate) spec: &'a ContainerSpec,
+    /// The container of the old image, if this is one for an upgrade.
+    pub(crate) old: Option<&'a Container>,
 }
 
 fn created(folder: PathBuf) -> io::Result<PathBuf> {
@@ -92,14 +96,15 @@ impl Builder<'_> {
         let (spec, group) = (self.spec, self.settings.group_of(self.node));
         let (own, memory) = (self.own(), self.memory());
         let mut container = Container {
-            root: created(Path::new(ROOTS).join(self.node.to_string()))?,
+            root: created(Path::new(ROOTS).join(self.versioned(self.node)))?,
             directory: Path::new("/").join(spec.working_dir.as_deref().unwrap_or_default()),
             identity: Identity {
                 host_name: group.host_names(self.node).into_iter().next(),
                 ids: Some(spec.ids.map(|id| [id; 3])),
                 seed: None,
             },
-            uppers: Vec::new(),
+            uppers: self.old.map(|old| old.uppers.clone()).unwrap_or_default(),
+            replaced: self.old.map(|old| old.root.clone()),
             volatile: vec![created(memory.join("shm"))?],
         };
 
@@ -113,10 +118,10 @@ impl Builder<'_> {
                 .map(|it| (it.clone(), bind(&it, false))),
         );
         mounts.push(("/dev/shm".into(), bind(&container.volatile[0], false)));
-        if group.mentions("{here}") {
+        if group.versions().any(|it| it.mentions("{here}")) {
             mounts.push((self.settings.here.clone(), bind(&self.settings.here, true)));
         }
-        if group.mentions("{data}") {
+        if group.versions().any(|it| it.mentions("{data}")) {
             let data = created(own.join(DATA))?;
             mounts.push((data.clone(), bind(&data, false)));
             container.uppers.push((data, Vec::new()));
@@ -135,7 +140,7 @@ impl Builder<'_> {
         }
         let layers = self.layers(
             vec![extra, spec.root.clone()],
-            own.join("root"),
+            own.join(self.versioned("root")),
             &mut container.uppers,
         )?;
         let why =
@@ -169,7 +174,13 @@ impl Builder<'_> {
     }
 
     fn memory(&self) -> PathBuf {
-        Path::new(MEMORY).join(self.node.to_string())
+        Path::new(MEMORY).join(self.versioned(self.node))
+    }
+
+    /// Returns a name that differs between the node's two containers.
+    fn versioned(&self, name: impl std::fmt::Display) -> String {
+        let suffix = if self.old.is_some() { "-upgraded" } else { "" };
+        format!("{name}{suffix}")
     }
 
     /// Writes the files that an engine adds to an image. Returns their folder.
@@ -270,6 +281,18 @@ impl Builder<'_> {
     }
 
     fn volume(&self, volume: &Volume, container: &mut Container) -> io::Result<Mount> {
+        let group = self.settings.group_of(self.node);
+        let mut earlier = group.container.iter().flat_map(|it| &it.volumes);
+        if let Some(old) = self.old
+            && volume.source != VolumeSource::Memory
+            && earlier.any(|it| it.target == volume.target)
+        {
+            return Ok(bind(
+                &resolve(&old.root, &volume.target)?,
+                volume.is_read_only,
+            ));
+        }
+
         let (in_image, own_name) = (
             resolve(&self.spec.root, &volume.target)?,
             flat(&volume.target),
@@ -377,6 +400,9 @@ impl Container {
             let path = entry?.path();
             let _ = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
         }
+        self.replaced
+            .iter()
+            .try_for_each(|root| containers::refresh(root))?;
         containers::refresh(&self.root)
     }
 

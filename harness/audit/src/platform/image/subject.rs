@@ -6,21 +6,19 @@ use tribunal_report::exit::Failure;
 
 use super::find::Finder;
 use super::{cache, load};
+use crate::config::group::Group;
 use crate::config::settings::Settings;
 
 /// Gives each group with an `image` its files and defaults.
 pub(crate) fn load_images(settings: &mut Settings) -> Result<(), Failure> {
-    let mut wanted = Vec::new();
-    for (index, group) in settings.groups.iter().enumerate() {
-        if let Some(container) = &group.container {
-            let reference = settings.fill_path(&container.image);
-            wanted.push((
-                index,
-                reference.map_err(|error| Failure::usage(settings.located(error)))?,
-            ));
-        }
-    }
-    if wanted.is_empty() {
+    let versions = settings.groups.iter().flat_map(Group::versions);
+    let references = versions
+        .flat_map(|it| &it.container)
+        .map(|it| settings.fill_path(&it.image));
+    let references: Vec<_> = references
+        .collect::<Result<_, _>>()
+        .map_err(|error| Failure::usage(settings.located(error)))?;
+    if references.is_empty() {
         let is_asked = !settings.choices.images.is_empty() || !settings.tables.images.is_empty();
         let why = format!(
             "an image was given, but no node of {} has an `image`",
@@ -33,7 +31,6 @@ pub(crate) fn load_images(settings: &mut Settings) -> Result<(), Failure> {
         };
     }
 
-    let references: Vec<_> = wanted.iter().map(|it| it.1.clone()).collect();
     let images = load(&references, &mut finder(settings)?).map_err(|why| {
         let is_built = settings
             .groups
@@ -47,15 +44,21 @@ pub(crate) fn load_images(settings: &mut Settings) -> Result<(), Failure> {
         };
         Failure::unavailable(format!("{why}{advice}"))
     })?;
-    for ((index, reference), image) in wanted.into_iter().zip(images) {
-        if let Err(why) = settings.groups[index].adopt(image) {
-            let why = format!("image `{reference}`: {why}");
-            return Err(Failure::usage(
-                settings.located((settings.groups[index].place, why)),
-            ));
-        }
+
+    let (mut loaded, mut failure) = (references.iter().zip(images), None);
+    for group in settings
+        .groups
+        .iter_mut()
+        .filter(|it| it.container.is_some())
+    {
+        group.change_versions(|version| {
+            let (reference, image) = loaded.next().expect("each version has an image");
+            if let Err(why) = version.adopt(image) {
+                failure.get_or_insert((version.place, format!("image `{reference}`: {why}")));
+            }
+        });
     }
-    Ok(())
+    failure.map_or(Ok(()), |error| Err(Failure::usage(settings.located(error))))
 }
 
 fn finder(settings: &Settings) -> Result<Finder, Failure> {

@@ -45,6 +45,14 @@ pub(crate) struct Stopping {
     pub(crate) restarts: bool,
 }
 
+/// The parts of a node that an upgrade replaces.
+pub(crate) struct Version {
+    pub(crate) start: ProgramStart,
+    pub(crate) container: Option<Container>,
+    pub(crate) check: HealthCheck,
+    pub(crate) health: group::Health,
+}
+
 pub(crate) struct ServerNode {
     pub(crate) id: NodeId,
     pub(crate) start: ProgramStart,
@@ -52,6 +60,8 @@ pub(crate) struct ServerNode {
     pub(crate) health_timeout: Duration,
     health_timing: Option<Timing>,
     pub(crate) container: Option<Container>,
+    /// The new version, until the node is switched to it.
+    pub(crate) upgrade: Option<Version>,
     /// True if it has done its work and exited.
     pub(crate) has_completed: bool,
     /// True if it has ever exited with code 0.
@@ -125,20 +135,15 @@ impl Retries {
 }
 
 impl ServerNode {
-    pub(crate) fn new(
-        id: NodeId,
-        start: ProgramStart,
-        container: Option<Container>,
-        check: HealthCheck,
-        health: &group::Health,
-    ) -> Self {
+    pub(crate) fn new(id: NodeId, version: Version, upgrade: Option<Version>) -> Self {
         Self {
             id,
-            start,
-            health_check: check,
-            health_timeout: health.timeout,
-            health_timing: health.timing,
-            container,
+            start: version.start,
+            health_check: version.check,
+            health_timeout: version.health.timeout,
+            health_timing: version.health.timing,
+            container: version.container,
+            upgrade,
             has_completed: false,
             has_succeeded: false,
             began: Instant::now(),
@@ -150,6 +155,16 @@ impl ServerNode {
             retries: Retries::default(),
             signal_error: OnceCell::new(),
         }
+    }
+
+    /// Makes all later starts use the new version. Returns false if there is none left.
+    pub(crate) fn upgrade(&mut self) -> bool {
+        let Some(new) = self.upgrade.take() else {
+            return false;
+        };
+        (self.start, self.container, self.health_check) = (new.start, new.container, new.check);
+        (self.health_timeout, self.health_timing) = (new.health.timeout, new.health.timing);
+        true
     }
 
     /// Starts the process and its health check. Does nothing if the node is up or has completed.

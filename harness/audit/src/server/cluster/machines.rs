@@ -12,12 +12,12 @@ use tribunal_virtual_time::nodes::{self, DiskFolder, DiskKind};
 use super::Cluster;
 use crate::Time;
 use crate::config::claims::needs_disks;
-use crate::config::group::Probe;
+use crate::config::group::{Group, Probe};
 use crate::config::topology::ProcessOwner;
 use crate::platform::container::{Builder, CHANNEL_IN_CONTAINER, Container, SHARED_VOLUMES};
 use crate::platform::disk::NodeDisk;
 use crate::platform::folder::trash_of;
-use crate::platform::process::node::{HealthCheck, ServerNode, accepts};
+use crate::platform::process::node::{HealthCheck, ServerNode, Version, accepts};
 use crate::platform::process::program::{Inside, ProgramStart};
 use crate::server::assertions::variables;
 
@@ -37,16 +37,61 @@ impl Cluster {
         self.channels
             .open(Some(id))
             .map_err(cannot("file for assertions"))?;
-        let container = self.container(id).map_err(cannot("container"))?;
 
-        let start = self.node_program(id, container.as_ref())?;
-        let (check, health) = (
-            self.health_check(id, &start)?,
-            &self.plan.settings.group_of(id).health,
-        );
-        self.nodes
-            .push(ServerNode::new(id, start, container, check, health));
+        // Both containers are mounted now, so that no power failure can lose the folders of the second.
+        let group = self.plan.settings.group_of(id);
+        let container = self
+            .container(id, group, None)
+            .map_err(cannot("container"))?;
+        let upgrade = group.upgrade.as_deref().map(|new| {
+            let [old_image, new_image] =
+                [group, new].map(|it| it.container.as_ref().map(|it| &it.root));
+            let container = if old_image == new_image {
+                container.clone()
+            } else {
+                self.container(id, new, container.as_ref())
+                    .map_err(cannot("upgraded container"))?
+            };
+            self.version(id, new, container)
+        });
+        let upgrade = upgrade.transpose()?;
+        let version = self.version(id, group, container)?;
+        self.nodes.push(ServerNode::new(id, version, upgrade));
         Ok(())
+    }
+
+    /// Makes every later start of a node use its new version, with the same data folder and volumes. The node should be
+    /// down. Returns false if it has no upgrade, or has had it.
+    #[expect(dead_code, reason = "no fault upgrades nodes yet")]
+    pub(super) fn upgrade(&mut self, node: NodeId) -> bool {
+        self.nodes[node.index()].upgrade()
+    }
+
+    /// Returns the group of a node, in the version that the node has now.
+    #[expect(dead_code, reason = "no fault upgrades nodes yet")]
+    pub(super) fn current_group(&self, node: NodeId) -> &Group {
+        let group = self.plan.settings.group_of(node);
+        let is_upgraded = self.nodes[node.index()].upgrade.is_none();
+        group
+            .upgrade
+            .as_deref()
+            .filter(|_| is_upgraded)
+            .unwrap_or(group)
+    }
+
+    fn version(
+        &self,
+        id: NodeId,
+        group: &Group,
+        container: Option<Container>,
+    ) -> Result<Version, String> {
+        let start = self.node_program(id, group, container.as_ref())?;
+        Ok(Version {
+            check: self.health_check(id, group, &start)?,
+            health: group.health.clone(),
+            start,
+            container,
+        })
     }
 
     /// Prepares the machine of a node. Returns its disks, if any fault needs them.
@@ -97,19 +142,21 @@ impl Cluster {
         disks
     }
 
-    fn container(&self, node: NodeId) -> io::Result<Option<Container>> {
+    fn container(
+        &self,
+        node: NodeId,
+        group: &Group,
+        old: Option<&Container>,
+    ) -> io::Result<Option<Container>> {
         let settings = &self.plan.settings;
-        let builder = settings
-            .group_of(node)
-            .container
-            .as_ref()
-            .map(|spec| Builder {
-                settings,
-                addresses: &self.network.addresses,
-                folder: &self.folder,
-                node,
-                spec,
-            });
+        let builder = group.container.as_ref().map(|spec| Builder {
+            settings,
+            addresses: &self.network.addresses,
+            folder: &self.folder,
+            node,
+            spec,
+            old,
+        });
         builder
             .map(|builder| builder.build(&self.channels.of(Some(node))))
             .transpose()
@@ -118,12 +165,10 @@ impl Cluster {
     fn node_program(
         &self,
         id: NodeId,
+        group: &Group,
         container: Option<&Container>,
     ) -> Result<ProgramStart, String> {
-        let (group, owner) = (
-            self.plan.settings.group_of(id),
-            Some(ProcessOwner::Node(id)),
-        );
+        let owner = Some(ProcessOwner::Node(id));
         let mut start = self.program(
             owner,
             group.command_of(id),
@@ -167,8 +212,13 @@ impl Cluster {
     }
 
     /// Returns the health check of a node that is started like this.
-    fn health_check(&self, id: NodeId, node: &ProgramStart) -> Result<HealthCheck, String> {
-        let (group, addresses) = (self.plan.settings.group_of(id), &self.network.addresses);
+    fn health_check(
+        &self,
+        id: NodeId,
+        group: &Group,
+        node: &ProgramStart,
+    ) -> Result<HealthCheck, String> {
+        let addresses = &self.network.addresses;
         let port = match &group.health.probe {
             Probe::Port(port) => addresses.listen[id.index()][*port],
             Probe::FixedPort(port) => *port,
