@@ -379,3 +379,26 @@ fn waiting_threads_are_listed_with_their_functions() {
     );
     assert_eq!(poller.timeout_us.map(|it| it / 1_000_000), Some(4));
 }
+
+#[needs(ptrace, cc)]
+#[test]
+fn threads_that_wait_without_blocking_let_others_run_and_replay() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "waiting.c", &[]);
+    for way in
+        "widths toggle mutex spinlock register memory limit in-vain yield rdtsc send".split(' ')
+    {
+        let world = World::new(&binary)
+            .args([way])
+            .patience(Duration::from_secs(5));
+        let outcome = world.run().unwrap();
+        assert_eq!(
+            outcome.ending,
+            Ending::Exited { code: 0, signal: 0 },
+            "{way}"
+        );
+        assert!(outcome.calls < 30_000, "{way}: {}", outcome.calls);
+        assert_eq!(outcome.stdout == b"2000000000\n", way == "in-vain");
+        assert_eq!(outcome, world.run().unwrap(), "{way}");
+    }
+}

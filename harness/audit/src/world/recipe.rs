@@ -28,7 +28,7 @@ use tribunal_engine::script::Script;
 const FILE: &str = "world.json";
 
 /// The version of the simulation. It is raised when a change makes the same programs run differently.
-const VERSION: u32 = 3;
+const VERSION: u32 = 4;
 
 /// The file beside the recipe with a checksum of each system call.
 const CHECKSUMS: &str = "checksums.bin";

@@ -110,6 +110,13 @@ impl Supervisor {
                 break message;
             }
         };
+        if let Some(thread) = self
+            .threads
+            .get_mut(&call.thread)
+            .filter(|_| done > 0 && !peeks)
+        {
+            thread.busy_weight = 0;
+        }
         if flags & libc::MSG_TRUNC != 0 {
             done += message.cut_off;
         }

@@ -79,6 +79,10 @@ impl Supervisor {
             Reply::Wait(wait) => self.wait(call, registers, wait),
             Reply::Result(result) => {
                 self.finish(&call, &mut registers, result);
+                let thread = self.threads.get_mut(&call.thread);
+                if thread.is_some_and(|thread| std::mem::take(&mut thread.has_spun)) {
+                    return Turn::Yielded;
+                }
                 self.go(call.thread, Until::NextStop);
             }
             Reply::Yield => {
@@ -171,6 +175,7 @@ impl Supervisor {
         }
 
         call.again = Some(wait.until);
+        thread.busy_weight = 0;
         thread.stopped = Stopped::AtCall(call, registers);
         if is_interrupted {
             thread.is_interrupted = true;
@@ -346,16 +351,21 @@ impl Supervisor {
         }
     }
 
+    /// Prepares the clock page for a turn of a process.
+    pub(super) fn set_clock_for(&self, process: i32) {
+        let reading = if self.is_watcher(process) { 0 } else { READING };
+        self.clock
+            .set(self.kernel.now, self.beginning(process), reading);
+        self.clock.allow_free_readings(self.is_go(process));
+    }
+
     /// Lets a thread continue, and waits until it next stops.
     fn go(&mut self, id: i32, until: Until) {
         let Some(thread) = self.threads.get_mut(&id) else {
             return;
         };
         let (signal, process) = (std::mem::take(&mut thread.signal), thread.process);
-        let reading = if self.is_watcher(process) { 0 } else { READING };
-        self.clock
-            .set(self.kernel.now, self.beginning(process), reading);
-        self.clock.allow_free_readings(self.is_go(process));
+        self.set_clock_for(process);
         self.make_offer(process);
 
         // If the thread was killed in the meantime, its next stop says so.

@@ -16,6 +16,7 @@ mod exec;
 mod journal;
 mod launch;
 mod link;
+mod loops;
 mod monitor;
 pub(crate) mod mounts;
 mod nodes;
@@ -100,6 +101,8 @@ pub(crate) struct Supervisor {
     ending: Option<Ending>,
     limit: Time,
     patience_s: u64,
+    /// The most processor time that a turn has taken, in the unit of the [`watchdog`].
+    longest_computation: u64,
     /// Threads that had already stopped when the watchdog stopped them. They will stop once more, without a reason.
     spurious_stops: BTreeSet<i32>,
     waits: waits::Waits,
@@ -155,6 +158,7 @@ impl Supervisor {
             ending: None,
             limit: u64::try_from(world.limit.as_nanos()).unwrap_or(NEVER),
             patience_s: world.patience.as_secs().max(1),
+            longest_computation: 0,
             spurious_stops: BTreeSet::new(),
             waits: waits::Waits::default(),
             nodes: nodes::Nodes::new(world),

@@ -42,15 +42,11 @@ pub(crate) struct Thread {
     /// True if its last call asked for a lock on a file that was taken.
     pub(crate) found_locked: bool,
     /// Set if it waits in a loop without a call.
-    pub(crate) spin: Option<Spin>,
-}
-
-/// A thread that waits in a loop.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Spin {
-    /// The number of steps in the loop.
-    pub(super) steps: usize,
-    pub(super) since: Time,
+    pub(super) spin: Option<super::spin::Spin>,
+    /// True if it has done so since its last call. It yields after that call, because it may return to the loop.
+    pub(super) has_spun: bool,
+    /// The weight of its calls since it last blocked or received data.
+    pub(crate) busy_weight: u64,
 }
 
 /// The [monitor thread](super::monitor) of a Go program.
@@ -164,6 +160,8 @@ impl Thread {
             opening: None,
             found_locked: false,
             spin: None,
+            has_spun: false,
+            busy_weight: 0,
         }
     }
 }

@@ -1,153 +1,134 @@
-//! Threads that wait for others in a loop, without a system call.
+//! Threads that wait for others without blocking.
 //!
 //! For example, PostgreSQL starts a parallel worker and reads a word of shared memory until the worker has changed it.
-//! Only one thread runs at a time here, so the word would never change. To find out, the supervisor lets such a thread
-//! take single steps. If its registers and everything that it writes are the same again after some steps, it would
-//! continue like that forever, and other threads may run.
+//! Only one thread runs at a time here, so the word would never change. Once the [loop](super::loops) is found, the
+//! thread is parked until the memory that the loop uses is different.
 //!
-//! When the supervisor looks at the thread depends on how fast the machine is, and so does the thread's place in its
-//! loop at that moment. So the thread is left at the smallest state of the loop, which is the same in each run.
-
-use std::collections::BTreeMap;
-use std::io;
+//! A loop that makes system calls lets others run, but a virtual second would take a million calls. So a thread that
+//! never blocks is slowed down.
 
 use nix::libc;
-use nix::sys::ptrace;
-use nix::unistd::Pid;
 
-use super::process::Spin;
-use super::system::{self, Status};
+use super::loops::{self, Loop, NoLoop};
 use super::{Awaited, Supervisor, Wait};
-use crate::abi::signal_bit;
-use crate::arch::{LoopState, Registers, decode, vector_registers};
-use crate::kernel::Time;
+use crate::calls::Call;
+use crate::kernel::{SECOND, Time};
 use crate::memory;
 
-/// The most steps of a loop that waits.
-const MOST_STEPS: usize = 10_000;
-
-/// The first pause of a spinning thread. Later pauses grow.
+/// The first pause of a parked thread. Later pauses grow.
 const FIRST_PAUSE: Time = 10_000;
 
-/// The state of a thread that makes no system call.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Found {
-    /// It repeats itself after this many steps.
-    Waits(usize),
-    Works,
-    /// It has stopped for another reason.
-    Stopped(Status),
+/// A loop with a limit runs into it after this long.
+const LIMITED_WAIT: Time = SECOND;
+
+/// A parked thread may hold a lock, so it moves on to its next atomic instruction after this many pauses.
+const PAUSES_PER_MOVE: u32 = 8;
+
+/// The weights of calls that do not block. Work on files is seldom a way to wait, and yielding always is.
+const FILE_CALL: u64 = 1;
+pub(super) const OTHER_CALL: u64 = 16;
+const YIELD: u64 = 1024;
+
+/// Once the calls of a thread since it last blocked weigh this much, each is delayed by the excess, in nanoseconds.
+const FREE_WEIGHT: u64 = 1 << 18;
+const DELAY_MAX: Time = 500_000;
+
+/// A thread that is parked in a loop.
+#[derive(Debug)]
+pub(super) struct Spin {
+    found: Loop,
+    /// The content of the loop's memory.
+    seen: Vec<u8>,
+    since: Time,
+    pauses: u32,
 }
 
-/// Lets a thread take steps until its registers are the same again, and checks whether anything else has changed.
-fn look(id: i32, most: usize) -> io::Result<Found> {
-    // If SIGTRAP is blocked at a step, Linux unblocks it and removes the program's handler.
-    let mask = system::signal_mask(id)?;
-    system::set_signal_mask(id, mask & !signal_bit(libc::SIGTRAP))?;
-    let found = follow_loop(id, most);
-    // This fails if the thread was killed in the meantime.
-    let _ = system::set_signal_mask(id, mask);
-    found
-}
-
-fn follow_loop(id: i32, most: usize) -> io::Result<Found> {
-    let mut registers = Registers::read(id)?;
-    let (start, vectors_then) = (registers.loop_state(), vector_registers(id)?);
-    let (mut smallest, mut overwritten) = (start, BTreeMap::new());
-    for step in 1..=most {
-        // It is unknown what the next instruction does. It may be a system call.
-        let Some(places) = decode::next_writes(id, &registers) else {
-            return Ok(Found::Works);
-        };
-        for (address, length) in places {
-            if let Ok(bytes) = memory::read(id, address, length) {
-                overwritten.entry((address, length)).or_insert(bytes);
-            }
-        }
-        if let Some(status) = take_step(id)? {
-            return Ok(Found::Stopped(status));
-        }
-
-        registers = Registers::read(id)?;
-        let now = registers.loop_state();
-        smallest = smallest.min(now);
-        if now != start {
-            continue;
-        }
-        let is_same = |((address, length), bytes): (&(u64, usize), &Vec<u8>)| {
-            memory::read(id, *address, *length).is_ok_and(|now| now == *bytes)
-        };
-        // Equal registers are not enough: `while (a[0] != b) a[1]++` has the same registers after each round, but
-        // counts in memory.
-        if vector_registers(id)? != vectors_then || !overwritten.iter().all(is_same) {
-            return Ok(Found::Works);
-        }
-        return go_to(id, smallest, step);
-    }
-    Ok(Found::Works)
-}
-
-/// Lets a thread take steps until it reaches a certain state of its loop.
-fn go_to(id: i32, wanted: LoopState, steps: usize) -> io::Result<Found> {
-    while Registers::read(id)?.loop_state() != wanted {
-        if let Some(status) = take_step(id)? {
-            return Ok(Found::Stopped(status));
-        }
-    }
-    Ok(Found::Waits(steps))
-}
-
-/// Lets a thread take one step. Returns why it stopped, if the reason was not the step.
-fn take_step(id: i32) -> io::Result<Option<Status>> {
-    ptrace::step(Pid::from_raw(id), None)?;
-    let status = system::wait_for(id)?;
-    let is_step = status == Status::Signal(libc::SIGTRAP) && !system::is_at_breakpoint(id);
-    Ok((!is_step).then_some(status))
+fn read_memory(id: i32, found: &Loop) -> Vec<u8> {
+    let ranges = found.memory.iter();
+    ranges
+        .flat_map(|it| memory::read(id, it.start, (it.end - it.start) as usize).unwrap_or_default())
+        .collect()
 }
 
 impl Supervisor {
-    /// Finds out what a thread does that has computed for a long time. The thread is running, and is stopped for this.
-    pub(super) fn examine(&mut self, id: i32) -> io::Result<Found> {
-        let Some(thread) = self.threads.get(&id) else {
-            return Ok(Found::Works);
-        };
-        system::send(thread.process, id, libc::SIGSTOP)?;
-        let status = system::wait_for(id)?;
-        if status != Status::Signal(libc::SIGSTOP) {
-            // The thread stopped for its own reason in the meantime, and will still receive the signal.
-            self.spurious_stops.insert(id);
-            return Ok(Found::Stopped(status));
-        }
-        look(id, MOST_STEPS)
-    }
-
-    /// Makes a thread wait that does nothing but wait in its loop.
-    pub(super) fn wait_in_loop(&mut self, id: i32, steps: usize, since: Time) {
-        let until = self.kernel.now + FIRST_PAUSE.max((self.kernel.now - since) / 4);
-        if let Some(thread) = self.threads.get_mut(&id) {
-            thread.spin = Some(Spin { steps, since });
-        }
-        self.begin_wait(
+    /// Parks the running thread, which has been in a loop `since` some time, or from now on.
+    pub(super) fn park(&mut self, id: i32, found: Loop, since: Option<Time>) {
+        self.end_turn();
+        self.digest.add(found.steps as u64);
+        let (seen, since) = (read_memory(id, &found), since.unwrap_or(self.kernel.now));
+        self.pause_loop(
             id,
-            Wait {
-                what: Awaited::Memory,
-                until,
+            Spin {
+                found,
+                seen,
+                since,
+                pauses: 0,
             },
         );
-        self.digest.add(steps as u64);
     }
 
-    /// Lets a thread that waits in a loop go through it once more. Returns whether that was its turn.
+    fn pause_loop(&mut self, id: i32, spin: Spin) {
+        let until = self.kernel.now + FIRST_PAUSE.max((self.kernel.now - spin.since) / 4);
+        if let Some(thread) = self.threads.get_mut(&id) {
+            (thread.spin, thread.has_spun) = (Some(spin), true);
+        }
+        let what = Awaited::Memory;
+        self.begin_wait(id, Wait { what, until });
+    }
+
+    /// Checks whether a parked thread can leave its loop. Returns whether that was its turn.
     pub(super) fn continue_loop(&mut self, id: i32) -> bool {
         let thread = self.threads.get_mut(&id);
-        let Some(spin) = thread.and_then(|thread| thread.spin.take()) else {
+        let Some(mut spin) = thread.and_then(|thread| thread.spin.take()) else {
             return false;
         };
-        match look(id, spin.steps) {
-            Ok(Found::Waits(steps)) => self.wait_in_loop(id, steps, spin.since),
-            Ok(Found::Stopped(status)) => self.stopped(id, status),
-            Ok(Found::Works) | Err(_) => return false,
+        if self.has_signal(id)
+            || spin.found.has_limit && self.kernel.now - spin.since >= LIMITED_WAIT
+        {
+            return false;
         }
-        true
+
+        self.set_clock_for(self.threads[&id].process);
+        spin.pauses += 1;
+        let result = if read_memory(id, &spin.found) != spin.seen {
+            loops::find(id, 5 * spin.found.steps)
+                .map(|found| self.park(id, found, Some(spin.since)))
+        } else if spin.found.may_lock && spin.pauses.is_multiple_of(PAUSES_PER_MOVE) {
+            loops::advance_to_lock(id, &spin.found).map(|()| {
+                spin.seen = read_memory(id, &spin.found);
+                self.pause_loop(id, spin);
+            })
+        } else {
+            self.pause_loop(id, spin);
+            Ok(())
+        };
+
+        self.end_turn();
+        if let Err(NoLoop::Stopped(status)) = result {
+            self.stopped(id, status);
+        }
+        !matches!(result, Err(NoLoop::Works))
+    }
+
+    /// Returns how much a call suggests that its thread waits without blocking.
+    pub(super) fn weight_of(&self, call: &Call) -> u64 {
+        match call.canonical {
+            libc::SYS_sched_yield => YIELD,
+            libc::SYS_wait4 | libc::SYS_waitid | libc::SYS_kill => OTHER_CALL,
+            _ if self.object_of(call, call.descriptor()).is_some() => OTHER_CALL,
+            _ => FILE_CALL,
+        }
+    }
+
+    /// Counts a call of a thread, and delays the thread if it has made too many without blocking.
+    pub(super) fn throttle(&mut self, id: i32, weight: u64) {
+        let watches = self.watches(id);
+        let Some(thread) = self.threads.get_mut(&id).filter(|_| !watches) else {
+            return;
+        };
+        thread.busy_weight += weight;
+        if let Some(excess) = thread.busy_weight.checked_sub(FREE_WEIGHT) {
+            self.hold_thread(id, self.kernel.now + excess.min(DELAY_MAX));
+        }
     }
 }

@@ -85,6 +85,7 @@ impl Supervisor {
             }
             thread.stopped = Stopped::AtCall(call, registers);
         }
+        self.throttle(call.thread, self.weight_of(&call));
     }
 
     /// Gives a thread a signal when it continues.
@@ -129,6 +130,7 @@ impl Supervisor {
         }
         if is_read {
             self.set_registers(id, &registers);
+            self.throttle(id, super::spin::OTHER_CALL);
         }
         is_read
     }

@@ -5,93 +5,169 @@
 //! If it works for too long, the world ends. So real time decides only whether a world is given up, and never what
 //! happens in it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::time::Duration;
 
 use nix::libc;
 
-use super::spin::Found;
+use super::loops::{self, Loop, NoLoop};
 use super::system::{self, Status, Until};
 use super::{Stopped, Supervisor, start};
 use crate::Ending;
+use crate::arch::{LoopState, NO_CALL, Registers};
 
 /// How often the watchdog checks.
-pub(super) const TICK: Duration = Duration::from_millis(100);
+pub(super) const TICK: Duration = Duration::from_millis(5);
 
 /// The number of ticks in a second, in which `/proc` counts processor time.
 const SECOND: u64 = 100;
 
-/// How long a thread computes before it is first examined. Each further examination comes after four times as long,
-/// because one takes up to 100 ms.
-const FIRST_LOOK: u64 = SECOND / 10;
+/// How long a thread computes before its registers are sampled at each check.
+const FIRST_SAMPLE: u64 = SECOND / 50;
 
-/// How many checks in a row may find a thread waiting in the kernel, which happens if a disk or the machine is busy.
-const MOST_IN_KERNEL: u32 = 1200;
+/// The fewest and the most steps for which a thread is followed.
+const STEPS_MIN: usize = 64;
+const STEPS_MAX: usize = 20_000;
+
+/// How long a thread may compute during a test, beyond twice the longest computation so far.
+const PATIENCE_IN_TEST: u64 = 5 * SECOND;
+
+/// How long a thread may wait in the kernel, which happens if a disk or the machine is busy.
+const MOST_IN_KERNEL: Duration = Duration::from_secs(120);
+
+/// The registers with which a thread was found during a turn.
+#[derive(Default)]
+struct Samples {
+    seen: BTreeSet<LoopState>,
+    count: usize,
+}
+
+impl Samples {
+    /// Adds a sample, and returns for how many steps to follow the thread. Steps are slow, so they get ever rarer, and
+    /// are many only if the registers repeat.
+    fn add(&mut self, state: LoopState) -> usize {
+        self.count += 1;
+        let is_repeat = !self.seen.insert(state);
+        let repeats = self.count - self.seen.len();
+        if is_repeat && repeats.is_power_of_two() && repeats.ilog2().is_multiple_of(3) {
+            (2000 * repeats).min(STEPS_MAX)
+        } else if self.count.is_power_of_two() {
+            (8 * self.count).clamp(STEPS_MIN, STEPS_MAX)
+        } else {
+            0
+        }
+    }
+}
 
 impl Supervisor {
     /// Waits until a thread next stops. Returns `None` if the thread waits in a loop, or if it was given up and the
     /// world has ended.
     pub(super) fn watch(&mut self, id: i32) -> io::Result<Option<Status>> {
-        let (mut began, mut next_look, mut waited) = (None, FIRST_LOOK, 0);
+        // Most turns that an alarm interrupts are short.
+        if let Some(status) = self.stop_or_alarm(id)? {
+            return Ok(Some(status));
+        }
+
+        let (mut first, mut last, mut waited) = (None, None, Duration::ZERO);
+        let (patience, mut samples) = (self.patience_for(id), Samples::default());
         loop {
-            match system::wait_or_alarm(id) {
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                // The thread was asked to stop for an examination, but stopped for a call at the same moment. This is
-                // the late stop.
-                Ok(Status::Signal(libc::SIGSTOP)) if self.spurious_stops.remove(&id) => {
-                    self.resume_watched(id)?;
-                    continue;
-                }
-                Ok(status) if self.is_unnoticed(id, status) => {
-                    self.resume_watched(id)?;
-                    continue;
-                }
-                stopped => return stopped.map(Some),
+            if let Some(status) = self.stop_or_alarm(id)? {
+                return Ok(Some(status));
             }
             if self.complete_exec(id)? {
                 return Ok(None);
             }
-
-            let Some((state, time)) = processor_time(id) else {
+            let Some(usage) = Usage::read(id) else {
                 continue;
             };
-            let computed = time - *began.get_or_insert(time);
-            // A thread that sleeps in the kernel, although no call lets it wait there, has opened something outside the
-            // world.
-            waited = if state == "S" { waited + 1 } else { 0 };
-            if computed >= next_look && self.is_in_code(id) {
-                match self.examine(id)? {
-                    Found::Works => self.resume_watched(id)?,
-                    Found::Stopped(status) if self.is_unnoticed(id, status) => {
-                        self.resume_watched(id)?
-                    }
-                    Found::Stopped(status) => return Ok(Some(status)),
-                    Found::Waits(steps) => {
-                        self.wait_in_loop(id, steps, self.kernel.now);
+
+            // A signal can cut a long system call short.
+            let avoids_kernel =
+                last.replace(usage.system) == Some(usage.system) && !usage.is_asleep;
+            let first = *first.get_or_insert(usage);
+            if usage.user - first.user >= FIRST_SAMPLE && avoids_kernel && self.is_in_code(id) {
+                match self.examine(id, &mut samples) {
+                    Ok(found) => {
+                        self.park(id, found, None);
                         return Ok(None);
                     }
+                    Err(NoLoop::Stopped(status)) if !self.is_unnoticed(id, status) => {
+                        return Ok(Some(status));
+                    }
+                    Err(_) => self.resume_watched(id)?,
                 }
-                // An examination takes time too. The longer a thread computes, the more likely it is that it works.
-                next_look *= 4;
             }
 
-            let program = start::program(id);
-            if computed >= self.patience_s * SECOND {
+            let computed = usage.user + usage.system - first.user - first.system;
+            self.longest_computation = self.longest_computation.max(computed);
+            if computed >= patience {
                 self.ending = Some(Ending::Computes {
-                    program,
+                    program: start::program(id),
                     thread: id,
                     seconds: computed / SECOND,
                 });
                 return Ok(None);
             }
+            // A thread that sleeps in the kernel, although no call lets it wait there, has opened something outside the
+            // world.
+            waited = if usage.is_asleep {
+                waited + TICK
+            } else {
+                Duration::ZERO
+            };
             if waited >= MOST_IN_KERNEL && !self.runs_command() {
                 self.ending = Some(Ending::WaitsInKernel {
-                    program,
+                    program: start::program(id),
                     thread: id,
                 });
                 return Ok(None);
             }
+        }
+    }
+
+    /// Waits until a thread stops for a reason that ends its turn. Returns `None` if the alarm comes first.
+    fn stop_or_alarm(&mut self, id: i32) -> io::Result<Option<Status>> {
+        loop {
+            match system::wait_or_alarm(id) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(None),
+                // The thread was asked to stop for an examination, but stopped for a call at the same moment. This is
+                // the late stop.
+                Ok(Status::Signal(libc::SIGSTOP)) if self.spurious_stops.remove(&id) => {}
+                Ok(status) if self.is_unnoticed(id, status) => {}
+                stopped => return stopped.map(Some),
+            }
+            self.resume_watched(id)?;
+        }
+    }
+
+    /// Returns how long a thread may compute without a call. Once a test has begun, the nodes have shown what they need.
+    fn patience_for(&self, id: i32) -> u64 {
+        let patience = self.patience_s.saturating_mul(SECOND);
+        if self.test_time_us().is_none() || self.watches(id) || self.debugger.is_some() {
+            return patience;
+        }
+        patience.min(PATIENCE_IN_TEST + 2 * self.longest_computation)
+    }
+
+    /// Stops a thread that has computed for a long time, and finds out whether it only waits.
+    fn examine(&mut self, id: i32, samples: &mut Samples) -> Result<Loop, NoLoop> {
+        system::send(self.threads[&id].process, id, libc::SIGSTOP)?;
+        let status = system::wait_for(id)?;
+        if status != Status::Signal(libc::SIGSTOP) {
+            // The thread stopped for its own reason in the meantime, and will still receive the signal.
+            self.spurious_stops.insert(id);
+            return Err(NoLoop::Stopped(status));
+        }
+
+        let registers = Registers::read(id)?;
+        if registers.call_number() != NO_CALL {
+            return Err(NoLoop::Works);
+        }
+        match samples.add(registers.loop_state()) {
+            0 => Err(NoLoop::Works),
+            steps => loops::find(id, steps),
         }
     }
 
@@ -123,10 +199,22 @@ impl Supervisor {
     }
 }
 
-/// Returns a thread's state, and the processor time that it has used.
-fn processor_time(thread: i32) -> Option<(String, u64)> {
-    let text = fs::read_to_string(format!("/proc/{thread}/stat")).ok()?;
-    let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
-    let ticks = |at: usize| fields.get(at)?.parse::<u64>().ok();
-    Some((fields.first()?.to_string(), ticks(11)? + ticks(12)?))
+/// The state of a thread, and the processor time of its process.
+#[derive(Clone, Copy)]
+struct Usage {
+    is_asleep: bool,
+    user: u64,
+    system: u64,
+}
+
+impl Usage {
+    fn read(thread: i32) -> Option<Self> {
+        let text = fs::read_to_string(format!("/proc/{thread}/stat")).ok()?;
+        let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
+        Some(Self {
+            is_asleep: *fields.first()? == "S",
+            user: fields.get(11)?.parse().ok()?,
+            system: fields.get(12)?.parse().ok()?,
+        })
+    }
 }

@@ -2,72 +2,19 @@
 
 use std::ops::Range;
 
-use iced_x86::{
-    Code, Decoder, DecoderOptions, FlowControl, Instruction, InstructionInfoFactory, OpAccess,
-    Register,
-};
-use nix::libc::user_regs_struct;
+use iced_x86::{Decoder, DecoderOptions, FlowControl, Instruction};
 
-use super::{ADDRESS_MAX, Registers};
+use super::ADDRESS_MAX;
 use crate::memory;
 
 /// The addresses at which a program may have code.
 const CODE: Range<u64> = 1 << 20..ADDRESS_MAX;
 
 /// Decodes an instruction. It is invalid if the memory cannot be read.
-fn instruction_at(thread: i32, address: u64) -> Instruction {
+pub(super) fn instruction_at(thread: i32, address: u64) -> Instruction {
     const LENGTH_MAX: usize = 15;
     let code = memory::read_some(thread, address, LENGTH_MAX).unwrap_or_default();
     Decoder::with_ip(64, &code, address, DecoderOptions::NONE).decode()
-}
-
-/// Returns the addresses and lengths that a thread's next instruction writes to. Returns `None` if they are unknown, or
-/// if the instruction must not be single-stepped.
-pub(crate) fn next_writes(thread: i32, registers: &Registers) -> Option<Vec<(u64, usize)>> {
-    use Code::{Cpuid, INVALID, Int3, Pushfq, Pushfw, Rdtsc, Rdtscp, Syscall};
-    use OpAccess::{CondWrite, ReadCondWrite, ReadWrite, Write};
-
-    let instruction = instruction_at(thread, registers.program_counter());
-    // An instruction that pushes the flags would reveal the single steps.
-    if let Syscall | Int3 | Cpuid | Rdtsc | Rdtscp | Pushfq | Pushfw | INVALID = instruction.code()
-    {
-        return None;
-    }
-
-    let mut factory = InstructionInfoFactory::new();
-    let writes = |access| matches!(access, CondWrite | ReadCondWrite | ReadWrite | Write);
-    let used = factory.info(&instruction).used_memory().iter();
-    let places = used.filter(|place| writes(place.access())).map(|place| {
-        let address = place.virtual_address(0, |register, _, _| value(&registers.0, register))?;
-        Some((address, place.memory_size().size().max(1)))
-    });
-    places.collect()
-}
-
-fn value(registers: &user_regs_struct, register: Register) -> Option<u64> {
-    let it = registers;
-    Some(match register {
-        Register::RAX => it.rax,
-        Register::RBX => it.rbx,
-        Register::RCX => it.rcx,
-        Register::RDX => it.rdx,
-        Register::RSI => it.rsi,
-        Register::RDI => it.rdi,
-        Register::RBP => it.rbp,
-        Register::RSP => it.rsp,
-        Register::R8 => it.r8,
-        Register::R9 => it.r9,
-        Register::R10 => it.r10,
-        Register::R11 => it.r11,
-        Register::R12 => it.r12,
-        Register::R13 => it.r13,
-        Register::R14 => it.r14,
-        Register::R15 => it.r15,
-        Register::FS => it.fs_base,
-        Register::GS => it.gs_base,
-        Register::CS | Register::DS | Register::ES | Register::SS => 0,
-        _ => return None,
-    })
 }
 
 /// Returns whether the bytes before an address look like a `call`.

@@ -1,5 +1,6 @@
 //! Linux on x86-64.
 
+pub(crate) mod counting;
 pub(crate) mod debug_registers;
 pub(crate) mod decode;
 pub(crate) mod injected;
@@ -8,6 +9,7 @@ mod layouts;
 pub(crate) mod legacy;
 pub(crate) mod register_file;
 mod registers;
+pub(crate) mod step;
 
 use seccompiler::TargetArch;
 

@@ -94,6 +94,32 @@ impl Registers {
         (self.0.rip, self.0.orig_rax) = (address, NO_CALL);
     }
 
+    /// Returns the general registers, in the order of their numbers in instructions.
+    pub(super) fn general(&mut self) -> [&mut u64; 16] {
+        let user_regs_struct {
+            rax,
+            rcx,
+            rdx,
+            rbx,
+            rsp,
+            rbp,
+            rsi,
+            rdi,
+            r8,
+            r9,
+            r10,
+            r11,
+            r12,
+            r13,
+            r14,
+            r15,
+            ..
+        } = &mut self.0;
+        [
+            rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15,
+        ]
+    }
+
     pub(crate) fn loop_state(&self) -> LoopState {
         // Carry, parity, adjust, zero, sign, direction and overflow. The trap flag belongs to our single steps.
         let (it, flags) = (&self.0, self.0.eflags & 0xcd5);

@@ -242,7 +242,7 @@ impl Supervisor {
     }
 
     /// Returns the microseconds since the test began, if it has.
-    fn test_time_us(&self) -> Option<u64> {
+    pub(super) fn test_time_us(&self) -> Option<u64> {
         let (began, _) = self.nodes.begun?;
         Some((self.kernel.now - began) / MICROSECOND)
     }
