@@ -39,7 +39,7 @@ impl World {
     ///
     /// If the world ends or `stop` returns true before that, or if the world has something that cannot be copied.
     pub fn snapshot(&self, after: Duration, stop: &dyn Fn() -> bool) -> io::Result<Snapshot> {
-        let (holder, time) = Holder::start(self, after, stop)?;
+        let (holder, time) = Holder::start(self, None, after, stop)?;
         Ok(Snapshot {
             world: self.clone(),
             after,
@@ -76,6 +76,33 @@ impl Snapshot {
         self.time
     }
 
+    /// Continues the snapshot as `world` until a later moment, and freezes it there. The result is that of
+    /// [`World::snapshot`], and may outlive this snapshot.
+    ///
+    /// # Errors
+    ///
+    /// As for [`resume`](Self::resume) and [`World::snapshot`]. Linux nests at most 32 PID namespaces, and each snapshot of
+    /// a chain needs one.
+    pub fn advance(
+        &self,
+        world: &World,
+        after: Duration,
+        stop: &dyn Fn() -> bool,
+    ) -> io::Result<Self> {
+        if after < self.after || !world.begins_like(&self.world, self.after) {
+            return Err(io::Error::other(
+                "the world does not pass through the snapshot before that moment",
+            ));
+        }
+        let (holder, time) = Holder::start(world, Some((&self.holder, self.after)), after, stop)?;
+        Ok(Self {
+            world: world.clone(),
+            after,
+            time,
+            holder,
+        })
+    }
+
     /// Continues the snapshot as a world that may have other late files, later branches, limits and results. Several
     /// threads can do that at the same time. Otherwise this is like [`World::run_until`].
     ///
@@ -101,7 +128,12 @@ enum Holder {}
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 impl Holder {
-    fn start(_: &World, _: Duration, _: &dyn Fn() -> bool) -> io::Result<(Self, Duration)> {
+    fn start(
+        _: &World,
+        _: Option<(&Self, Duration)>,
+        _: Duration,
+        _: &dyn Fn() -> bool,
+    ) -> io::Result<(Self, Duration)> {
         Err(io::Error::other(Error::OtherSystem))
     }
 

@@ -269,6 +269,27 @@ fn a_snapshot_continues_like_a_run_from_the_start() {
     assert!(snapshot.resume(&world.seed(5), &|| false).is_err());
 }
 
+#[needs(ptrace, python3)]
+#[test]
+fn a_snapshot_of_a_continuation_outlives_its_origin() {
+    let mut world = World::new("python3").args(["-S", &program("snapshot.py")]);
+    let mut after = Duration::from_millis(400);
+    let mut snapshot = world.snapshot(after, &|| false).unwrap();
+    for seed in 1..4 {
+        world = world.branch(Branch {
+            after,
+            seed: Some(seed),
+            note: seed.to_string(),
+        });
+        after += Duration::from_millis(300);
+        snapshot = snapshot.advance(&world, after, &|| false).unwrap();
+    }
+    let resumed = snapshot.resume(&world, &|| false).unwrap().unwrap();
+    assert_eq!(resumed.ending, Ending::Exited { code: 0, signal: 0 });
+    assert_eq!(resumed, world.run().unwrap());
+    assert!(snapshot.advance(&world, after / 2, &|| false).is_err());
+}
+
 #[needs(ptrace)]
 #[test]
 fn a_folder_is_shown_at_a_path_that_the_machine_lacks() {

@@ -87,16 +87,7 @@ pub(super) fn launch(
             let mut supervisor = start_world(world, trace)?;
             (supervisor.disks, supervisor.debugger) = (disks, debugger);
             supervisor.branches.hold = hold;
-            let descriptors = super::snapshot::own_descriptors();
-            match supervisor.run_to_end(world) {
-                Some(outcome) => Ok(outcome),
-                None => Err(supervisor.serve_snapshot(
-                    world,
-                    reporter,
-                    [&machine, &layers],
-                    descriptors,
-                )),
-            }
+            supervisor.run_or_hold(world, reporter, [&machine, &layers])
         }),
     )
 }

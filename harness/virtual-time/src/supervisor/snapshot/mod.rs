@@ -20,11 +20,14 @@ use std::net::Shutdown;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sched::{CloneFlags, sched_getcpu, setns};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::ForkResult;
+use serde::{Deserialize, Serialize};
 
 use self::files::Files;
 use self::image::ProcessImage;
@@ -42,23 +45,46 @@ use crate::{Error, FOLDER, Outcome, World};
 /// The id of the process or thread that was created last. The next gets the following one.
 const LAST_ID: &str = "/proc/sys/kernel/ns_last_pid";
 
-/// The request for a continuation: its changes, its limit, its patience, and the processor on which it is to run.
-type Request = (Vec<Change>, Duration, Duration, Option<usize>);
+/// The request for a continuation.
+#[derive(Serialize, Deserialize)]
+struct Request {
+    changes: Vec<Change>,
+    limit: Duration,
+    patience: Duration,
+    /// The time at which it becomes a snapshot itself.
+    hold: Option<Duration>,
+    processor: Option<usize>,
+}
 
 /// The caller's connection to the holder of a snapshot.
 #[derive(Debug)]
-pub(crate) struct Holder(Link);
+pub(crate) struct Holder(Arc<Namespace>);
+
+/// Keeps the process of a holder alive. The snapshots of its continuations are in its PID namespace, and would end with it.
+#[derive(Debug)]
+struct Namespace {
+    link: Link,
+    _outer: Option<Arc<Namespace>>,
+}
 
 impl Holder {
-    /// Runs a world up to a snapshot. Also returns the snapshot's virtual time.
+    /// Runs a world up to a snapshot, from its start or `from` an earlier snapshot and its moment. Also returns the new
+    /// snapshot's virtual time.
     pub(crate) fn start(
         world: &World,
+        from: Option<(&Self, Duration)>,
         after: Duration,
         stop: &dyn Fn() -> bool,
     ) -> io::Result<(Self, Duration)> {
-        let mut link = launch(world, Some(after), None).map_err(io::Error::other)?;
+        let mut link = match from {
+            Some((holder, since)) => holder.request(world, since, Some(after))?,
+            None => launch(world, Some(after), None).map_err(io::Error::other)?,
+        };
         let why = match link.report(stop).map_err(io::Error::other)? {
-            Some(Report::Held(time)) => return Ok((Self(link), time)),
+            Some(Report::Held(time)) => {
+                let _outer = from.map(|(holder, _)| Arc::clone(&holder.0));
+                return Ok((Self(Arc::new(Namespace { link, _outer })), time));
+            }
             Some(Report::Failed(why)) => why,
             Some(Report::Ran(outcome)) => outcome.ending.to_string(),
             Some(report) => report.into_error(world).to_string(),
@@ -73,29 +99,46 @@ impl Holder {
         after: Duration,
         stop: &dyn Fn() -> bool,
     ) -> Result<Option<Outcome>, Error> {
-        let (link, ends) = Link::new().map_err(lost)?;
-        system::send_files(&self.0.socket, &ends.each_ref().map(AsFd::as_fd)).map_err(lost)?;
+        self.request(world, after, None)
+            .map_err(lost)?
+            .finish(world, stop)
+    }
+
+    fn request(&self, world: &World, after: Duration, hold: Option<Duration>) -> io::Result<Link> {
+        let (link, ends) = Link::new()?;
+        system::send_files(&self.0.link.socket, &ends.each_ref().map(AsFd::as_fd))?;
         drop(ends);
 
         let mut changes = world.changes();
         changes.retain(|change| change.after >= after);
-        let request: Request = (changes, world.limit, world.patience, sched_getcpu().ok());
-        let line = serde_json::to_string(&request).unwrap_or_default() + "\n";
-        (&link.socket).write_all(line.as_bytes()).map_err(lost)?;
-        link.finish(world, stop)
+        let request = Request {
+            changes,
+            limit: world.limit,
+            patience: world.patience,
+            hold,
+            processor: sched_getcpu().ok(),
+        };
+        (&link.socket).write_all((serde_json::to_string(&request)? + "\n").as_bytes())?;
+        Ok(link)
     }
 }
 
 impl Drop for Holder {
+    /// Lets the holder free its image.
+    fn drop(&mut self) {
+        let _ = self.0.link.socket.shutdown(Shutdown::Write);
+    }
+}
+
+impl Drop for Namespace {
     /// Lets the holder collect its children, so that their processor time counts as the caller's.
     fn drop(&mut self) {
-        let _ = self.0.socket.shutdown(Shutdown::Write);
-        let _ = self.0.socket.read_to_end(&mut Vec::new());
+        let _ = self.link.socket.read_to_end(&mut Vec::new());
     }
 }
 
 /// Returns the number of descriptors that the supervisor has open.
-pub(super) fn own_descriptors() -> usize {
+fn own_descriptors() -> usize {
     fs::read_dir("/proc/self/fd").map_or(0, Iterator::count)
 }
 
@@ -125,11 +168,24 @@ fn file_id(path: &Path) -> Option<FileId> {
 }
 
 impl Supervisor {
-    /// Saves the world, and then starts a continuation for each request. Returns only if the world cannot be saved.
+    /// Runs the world to its end, or becomes the holder of its snapshot.
     ///
     /// `machine` is a mount namespace without the world's mounts, and `layers` has the changes below `/tmp`.
+    pub(super) fn run_or_hold(
+        &mut self,
+        world: &World,
+        reporter: &Reporter,
+        [machine, layers]: [&File; 2],
+    ) -> Result<Outcome, Report> {
+        let descriptors = own_descriptors();
+        self.run_to_end(world)
+            .ok_or_else(|| self.serve_snapshot(world, reporter, [machine, layers], descriptors))
+    }
+
+    /// Saves the world, and then starts a continuation for each request. Returns only if the world cannot be saved.
+    ///
     /// `descriptors` is the number of those that the supervisor had at the start.
-    pub(super) fn serve_snapshot(
+    fn serve_snapshot(
         &mut self,
         world: &World,
         reporter: &Reporter,
@@ -158,25 +214,33 @@ impl Supervisor {
             let mut line = String::new();
             let read = BufReader::new(&reporter.socket).read_line(&mut line);
             let entered = read.and_then(|_| Ok(setns(machine, CloneFlags::CLONE_NEWNS)?));
-            let (changes, limit, patience, processor) =
-                match entered.and_then(|()| Ok(serde_json::from_str::<Request>(&line)?)) {
-                    Ok(request) => request,
-                    Err(error) => reporter.end(&Report::failed(error)),
-                };
-            (self.branches.pending, self.branches.hold) = (changes, None);
+            let Request {
+                changes,
+                limit,
+                patience,
+                hold,
+                processor,
+            } = match entered.and_then(|()| Ok(serde_json::from_str::<Request>(&line)?)) {
+                Ok(request) => request,
+                Err(error) => reporter.end(&Report::failed(error)),
+            };
+            (self.branches.pending, self.branches.hold) = (changes, hold);
             self.limit = u64::try_from(limit.as_nanos()).unwrap_or(NEVER);
             self.patience_s = patience.as_secs().max(1);
-            let image = &image;
+            // Only a continuation that becomes a holder lives long enough for freeing the image to pay.
+            let image = Rc::new(image);
+            let _kept = hold.is_none().then(|| Rc::clone(&image));
             let work = move |reporter: &mut Reporter| {
-                let restored = self.restore(world, image);
-                restored.map_err(|error| {
+                let layers = self.restore(world, &image).map_err(|error| {
                     Report::Failed(format!("cannot restore the snapshot: {error}"))
                 })?;
+                drop(image);
                 reporter.send_folder();
-                self.run_to_end(world).ok_or(Report::Held(Duration::ZERO))
+                self.run_or_hold(world, reporter, [machine, &layers])
             };
             help(reporter, lifeline, processor, Box::new(work));
         }
+        drop(image);
         while waitpid(None, None).is_ok() {}
         system::exit()
     }
@@ -244,7 +308,8 @@ impl Supervisor {
         })
     }
 
-    fn restore(&mut self, world: &World, image: &Image) -> io::Result<()> {
+    /// Rebuilds a world, and returns the folder with its changes below `/tmp`.
+    fn restore(&mut self, world: &World, image: &Image) -> io::Result<File> {
         let layers = mounts::mount_all(world)?;
         self.clock = ClockPage::new()?;
         for (tree, root) in image.trees.iter().zip(roots(&layers)) {
@@ -266,6 +331,7 @@ impl Supervisor {
             process.restore(&opened)?;
         }
         self.find_shared_words();
-        fs::write(LAST_ID, &image.last_id)
+        fs::write(LAST_ID, &image.last_id)?;
+        Ok(layers)
     }
 }
