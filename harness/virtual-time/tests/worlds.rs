@@ -423,3 +423,13 @@ fn threads_that_wait_without_blocking_let_others_run_and_replay() {
         assert_eq!(outcome, world.run().unwrap(), "{way}");
     }
 }
+
+#[needs(ptrace, cc)]
+#[test]
+fn mutexes_stops_and_handlers_behave_as_in_linux() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "conformance.c", &[]);
+    let file = folder.path().join("file");
+    assert!(Command::new(&binary).arg(&file).status().unwrap().success());
+    run_twice(&[binary.to_str().unwrap(), file.to_str().unwrap()]);
+}

@@ -61,3 +61,26 @@ pub(crate) struct Sysinfo {
     pub(crate) memory_unit: u32,
     pub(crate) _padding: u32,
 }
+
+/// The kernel's `struct sigaction`.
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Sigaction {
+    pub(crate) handler: usize,
+    pub(crate) flags: u64,
+    pub(crate) _restorer: u64,
+    pub(crate) _mask: SigSet,
+}
+
+/// The start of `siginfo_t`, for a change of a child's state.
+#[derive(Clone, Copy, Debug, Default, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct ChildSiginfo {
+    pub(crate) signal: i32,
+    pub(crate) _error: i32,
+    pub(crate) code: i32,
+    pub(crate) _padding: u32,
+    pub(crate) process: i32,
+    pub(crate) user: u32,
+    pub(crate) status: i32,
+}

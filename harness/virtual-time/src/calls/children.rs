@@ -8,9 +8,12 @@ use nix::libc;
 use nix::unistd::{Pid, getpgid};
 
 use super::{Call, CallResult, Reply};
-use crate::abi::Rusage;
+use crate::abi::{ChildSiginfo, Rusage};
 use crate::memory::Ptr;
-use crate::supervisor::{After, Awaited, Supervisor, Wait};
+use crate::supervisor::{After, Awaited, Supervisor, USER, Wait};
+
+/// The status for which `WIFCONTINUED` holds.
+const CONTINUED: i32 = 0xffff;
 
 /// Which children a call waits for.
 enum Which {
@@ -19,11 +22,21 @@ enum Which {
     Group(i32),
 }
 
+impl Which {
+    fn selects(&self, child: i32) -> bool {
+        match *self {
+            Self::Any => true,
+            Self::One(one) => child == one,
+            Self::Group(group) => group_of(child) == group,
+        }
+    }
+}
+
 pub(super) fn wait4(
     supervisor: &mut Supervisor,
     call: &Call,
     id: i32,
-    status: Ptr,
+    status: Ptr<i32>,
     options: i32,
     usage: Ptr<Rusage>,
 ) -> CallResult {
@@ -33,6 +46,16 @@ pub(super) fn wait4(
         child if child > 0 => Which::One(child),
         group => Which::Group(-group),
     };
+    if let Some((child, is_paused)) = supervisor.take_news(call, &which, options) {
+        status.write_optional(if is_paused {
+            libc::W_STOPCODE(libc::SIGSTOP)
+        } else {
+            CONTINUED
+        })?;
+        usage.write_optional(Rusage::default())?;
+        return Ok(Reply::Result(child.into()));
+    }
+
     let arguments = [id as u64, status.address, options as u64];
     wait(supervisor, call, &which, options, usage, &arguments)
 }
@@ -42,7 +65,7 @@ pub(super) fn waitid(
     call: &Call,
     kind: u32,
     id: i32,
-    status: Ptr,
+    status: Ptr<ChildSiginfo>,
     options: i32,
     usage: Ptr<Rusage>,
 ) -> CallResult {
@@ -53,6 +76,24 @@ pub(super) fn waitid(
         (libc::P_ALL, _) => Which::Any,
         _ => return Err(Errno::EINVAL),
     };
+    if let Some((process, is_paused)) = supervisor.take_news(call, &which, options) {
+        let (code, cause) = if is_paused {
+            (libc::CLD_STOPPED, libc::SIGSTOP)
+        } else {
+            (libc::CLD_CONTINUED, libc::SIGCONT)
+        };
+        status.write_optional(ChildSiginfo {
+            signal: libc::SIGCHLD,
+            code,
+            process,
+            user: USER,
+            status: cause,
+            ..ChildSiginfo::default()
+        })?;
+        usage.write_optional(Rusage::default())?;
+        return Ok(Reply::Result(0));
+    }
+
     let arguments = [kind.into(), id as u64, status.address, options as u64];
     wait(supervisor, call, &which, options, usage, &arguments)
 }
@@ -70,11 +111,7 @@ fn wait(
     usage: Ptr<Rusage>,
     arguments: &[u64],
 ) -> CallResult {
-    let is_selected = |child: i32| match which {
-        Which::Any => true,
-        Which::One(one) => child == *one,
-        Which::Group(group) => group_of(child) == *group,
-    };
+    let is_selected = |child| which.selects(child);
     let must_wait = options & libc::WNOHANG == 0
         && supervisor.processes.iter().any(|(child, process)| {
             process.parent == call.process && !process.has_ended && is_selected(*child)
@@ -93,6 +130,25 @@ fn wait(
 }
 
 impl Supervisor {
+    /// Returns a child that was stopped or continued, if the options ask for that, and whether it is stopped. The kernel
+    /// knows nothing of either.
+    fn take_news(&mut self, call: &Call, which: &Which, options: i32) -> Option<(i32, bool)> {
+        let (id, child) = self.processes.iter_mut().find(|(id, it)| {
+            let option = if it.is_paused {
+                libc::WSTOPPED
+            } else {
+                libc::WCONTINUED
+            };
+            options & option != 0
+                && it.has_news
+                && !it.has_ended
+                && it.parent == call.process
+                && which.selects(**id)
+        })?;
+        child.has_news = options & libc::WNOWAIT != 0;
+        Some((*id, child.is_paused))
+    }
+
     /// Returns whether a process has a child that has ended and was not waited for.
     fn has_ended_child(&mut self, parent: i32, is_selected: &dyn Fn(i32) -> bool) -> bool {
         // A child that was waited for is no longer in /proc.

@@ -16,6 +16,19 @@ const ANY: u32 = u32::MAX;
 /// A robust mutex whose owner has died, and for which threads wait.
 const ABANDONED: u32 = 0xc000_0000;
 
+/// The parts of a mutex with priority inheritance.
+const HAS_WAITERS: u32 = 1 << 31;
+const OWNER: u32 = !ABANDONED;
+
+impl Call {
+    /// Returns whether the call waits for a mutex with priority inheritance.
+    pub(crate) fn locks_mutex(&self) -> bool {
+        let operation = self.arguments[1] as i32 & libc::FUTEX_CMD_MASK;
+        self.canonical == libc::SYS_futex
+            && matches!(operation, libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2)
+    }
+}
+
 /// Finds the word at an address of a thread, if it is in a shared mapping.
 fn shared_word(thread: i32, address: u64) -> Option<Word> {
     let maps = fs::read_to_string(format!("/proc/{thread}/maps")).ok()?;
@@ -55,7 +68,8 @@ pub(super) fn futex(
     let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
     let word = |Ptr { address, .. }: Ptr<u32>| {
         // A call that is looked at again has found its word before.
-        let shared = (is_shared && call.again.is_none()).then(|| shared_word(call.thread, address));
+        let may_queue = call.again.is_none() || call.locks_mutex();
+        let shared = (is_shared && may_queue).then(|| shared_word(call.thread, address));
         shared.flatten().unwrap_or(Word::Private {
             process: call.process,
             address,
@@ -69,17 +83,22 @@ pub(super) fn futex(
         bits,
     };
     let all = waiter(first, ANY);
+    let command = operation & libc::FUTEX_CMD_MASK;
+    let is_date = operation & libc::FUTEX_CLOCK_REALTIME != 0 || command == libc::FUTEX_LOCK_PI;
+    let clock = if is_date {
+        libc::CLOCK_REALTIME
+    } else {
+        libc::CLOCK_MONOTONIC
+    };
 
-    let woken = match operation & libc::FUTEX_CMD_MASK {
+    let woken = match command {
+        libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2 | libc::FUTEX_TRYLOCK_PI => {
+            return lock(supervisor, call, all, futex, timeout, clock);
+        }
+        libc::FUTEX_UNLOCK_PI => return unlock(supervisor, all, futex),
         libc::FUTEX_WAIT => return wait(supervisor, call, all, futex, value, timeout, None),
         // This timeout is a point in time, of the date or of another clock. The timeout of `FUTEX_WAIT` is a duration.
         libc::FUTEX_WAIT_BITSET => {
-            let is_date = operation & libc::FUTEX_CLOCK_REALTIME != 0;
-            let clock = if is_date {
-                libc::CLOCK_REALTIME
-            } else {
-                libc::CLOCK_MONOTONIC
-            };
             let waiter = waiter(first, operand);
             return wait(supervisor, call, waiter, futex, value, timeout, Some(clock));
         }
@@ -146,6 +165,52 @@ fn wait(
     supervisor.wait_until(call, Awaited::Futex, |supervisor| {
         supervisor.deadline(call, timeout.read_optional()?, clock)
     })
+}
+
+/// Takes a mutex with priority inheritance, whose word is the id of its owner. Threads have no priorities here.
+fn lock(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    waiter: Waiter,
+    futex: Ptr<u32>,
+    timeout: Ptr<Timespec>,
+    clock: i32,
+) -> CallResult {
+    supervisor.futexes.forget(call.thread);
+    let (word, own) = (futex.read()?, call.thread as u32);
+    let owner = word & OWNER;
+    if owner == own && call.again.is_none() {
+        return Err(Errno::EDEADLK);
+    }
+    if owner == own || owner == 0 {
+        futex.write(word | own)?;
+        return Ok(Reply::Result(0));
+    }
+    if !call.locks_mutex() {
+        return Err(Errno::EAGAIN);
+    }
+    if call
+        .again
+        .is_some_and(|until| supervisor.kernel.now >= until)
+    {
+        return Err(Errno::ETIMEDOUT);
+    }
+
+    let until = supervisor.deadline(call, timeout.read_optional()?, Some(clock))?;
+    futex.write(word | HAS_WAITERS)?;
+    supervisor.futexes.wait(waiter);
+    supervisor.wait_until(call, Awaited::Futex, |_| Ok(until))
+}
+
+/// Hands a mutex with priority inheritance to the thread that has waited longest.
+fn unlock(supervisor: &mut Supervisor, by: Waiter, futex: Ptr<u32>) -> CallResult {
+    if futex.read()? & OWNER != by.thread as u32 {
+        return Err(Errno::EPERM);
+    }
+    let next = supervisor.futexes.waiters().find(|it| it.word == by.word);
+    futex.write(next.map_or(0, |it| it.thread as u32 | HAS_WAITERS))?;
+    supervisor.wake(&by, 1);
+    Ok(Reply::Result(0))
 }
 
 /// Changes a word by an encoded operation. Returns whether the old value meets the encoded condition.

@@ -5,11 +5,11 @@ use std::os::fd::RawFd;
 use nix::libc;
 
 use super::time::Timeout;
-use super::{Call, CallResult, Reply, alarms, files, poll, signals};
+use super::{Call, CallResult, Reply, alarms, poll, signals};
 use crate::abi::{PollFd, Timeval};
 use crate::kernel::{NEVER, SECOND};
 use crate::memory::Ptr;
-use crate::supervisor::{After, Supervisor};
+use crate::supervisor::Supervisor;
 
 pub(super) fn time(supervisor: &mut Supervisor, call: &Call, result: Ptr<u64>) -> CallResult {
     let seconds = supervisor.date(call) / SECOND;
@@ -71,22 +71,4 @@ pub(super) fn futimesat(
 ) -> CallResult {
     let split = |it: Timeval| (it.seconds, it.microseconds.wrapping_mul(1000));
     supervisor.set_times(call, folder, path, times, split)
-}
-
-/// Takes the arguments of `openat`, but differs from it in two ways on which recorded runs depend: emptying a file does
-/// not advance its modification time, and the output of a container is not opened for appending.
-pub(super) fn creat(
-    supervisor: &mut Supervisor,
-    call: &Call,
-    folder: RawFd,
-    path: Ptr,
-    flags: i32,
-) -> CallResult {
-    match files::openat(supervisor, call, folder, path, flags & !libc::O_TRUNC, 0)? {
-        Reply::Instead {
-            then: After::Nothing,
-            ..
-        } => Ok(Reply::Kernel),
-        reply => Ok(reply),
-    }
 }

@@ -9,7 +9,7 @@ use nix::unistd::{Pid, getpgid};
 
 use super::time::Timeout;
 use super::{Call, CallResult, Reply};
-use crate::abi::{SigSet, Timespec};
+use crate::abi::{SigSet, Sigaction, Timespec};
 use crate::kernel::{Kind, NEVER, ObjectId};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Awaited, Supervisor, Wait};
@@ -58,6 +58,9 @@ pub(super) fn kill(
         let arguments = [call.process as u64, signal as u64];
         return Ok(Reply::instead(call.canonical, &arguments, After::Nothing));
     }
+    if supervisor.process_mut(call).is_paused {
+        return Ok(Reply::Yield);
+    }
     Ok(Reply::Result(0))
 }
 
@@ -89,12 +92,38 @@ pub(super) fn prctl(
     Ok(Reply::Kernel)
 }
 
-pub(super) fn tkill(_: &mut Supervisor, _: &Call, thread: i32) -> CallResult {
+/// Remembers the handler of SIGSEGV, which a forbidden instruction can remove. Threads do not stop for other signals.
+pub(super) fn rt_sigaction(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    _signal: i32,
+    action: Ptr<Sigaction>,
+) -> CallResult {
+    if let Some(action) = action.read_optional()? {
+        supervisor.process_mut(call).fault_handler =
+            (action.handler > libc::SIG_IGN).then_some(action);
+    }
+    Ok(Reply::Kernel)
+}
+
+pub(super) fn tkill(supervisor: &mut Supervisor, _: &Call, thread: i32, signal: i32) -> CallResult {
+    if signal == libc::SIGSTOP
+        && let Some(target) = supervisor.threads.get(&thread)
+    {
+        supervisor.force(target.process, signal);
+        return Ok(Reply::Yield);
+    }
     Ok(Reply::KernelThen(After::SignalledThread(thread)))
 }
 
-pub(super) fn tgkill(_: &mut Supervisor, _: &Call, _process: i32, thread: i32) -> CallResult {
-    Ok(Reply::KernelThen(After::SignalledThread(thread)))
+pub(super) fn tgkill(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    _process: i32,
+    thread: i32,
+    signal: i32,
+) -> CallResult {
+    tkill(supervisor, call, thread, signal)
 }
 
 /// Lets the kernel make a call that waits for signals, but only once there is a signal that ends it.

@@ -156,8 +156,10 @@ pub(super) fn gettimeofday(
     supervisor: &mut Supervisor,
     call: &Call,
     result: Ptr<Timeval>,
+    zone: Ptr<[i32; 2]>,
 ) -> CallResult {
-    result.write(Timeval::new(supervisor.date(call)))?;
+    zone.write_optional([0; 2])?;
+    result.write_optional(Timeval::new(supervisor.date(call)))?;
     Ok(Reply::Result(0))
 }
 

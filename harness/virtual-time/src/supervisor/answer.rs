@@ -19,6 +19,7 @@ use crate::kernel::CALL;
 /// as the program's handler demands. After [`RESTARTS_WITHOUT_HANDLER`], it never restarts a call for which a handler
 /// ran.
 const RESTARTS: i64 = -512;
+const ALWAYS_RESTARTS: i64 = -513;
 const RESTARTS_WITHOUT_HANDLER: i64 = -514;
 
 impl Supervisor {
@@ -381,7 +382,9 @@ fn interrupted(call: &Call) -> i64 {
     let has_deadline = call
         .again
         .is_some_and(|until| until != crate::kernel::NEVER);
-    if has_deadline && !call.locks_file() || call.never_restarts() {
+    if call.locks_mutex() {
+        ALWAYS_RESTARTS
+    } else if has_deadline && !call.locks_file() || call.never_restarts() {
         RESTARTS_WITHOUT_HANDLER
     } else {
         RESTARTS

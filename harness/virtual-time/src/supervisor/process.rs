@@ -181,6 +181,10 @@ pub(crate) struct Process {
     pub(crate) descriptors: BTreeMap<i32, Descriptor>,
     /// True after SIGSTOP, until SIGCONT.
     pub(crate) is_paused: bool,
+    /// True if its parent has not yet learned from `wait` that `is_paused` has changed.
+    pub(crate) has_news: bool,
+    /// Its action for SIGSEGV, if that is a handler.
+    pub(crate) fault_handler: Option<crate::abi::Sigaction>,
     /// True if a signal was sent to it that it may not have taken yet.
     pub(crate) has_signals: bool,
     pub(crate) alarms: BTreeMap<i32, Alarm>,

@@ -4,14 +4,18 @@
 //! never run. So the thread that takes the signal continues, and its call ends like a call that a signal interrupts in
 //! the kernel.
 
-use std::fs;
+use std::{fs, io};
 
 use nix::libc;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use syscalls::Sysno;
+use zerocopy::IntoBytes;
 
+use super::snapshot::batch::{Batch, finish_call};
 use super::{Awaited, Supervisor, system};
-use crate::abi::signal_bit;
+use crate::abi::{Sigaction, signal_bit};
+use crate::arch::Registers;
 use crate::kernel::Alarm;
 
 impl Supervisor {
@@ -23,15 +27,39 @@ impl Supervisor {
                 self.end_process(process, 0, libc::SIGKILL);
             }
             // The kernel sees every process as stopped while another one runs.
-            libc::SIGSTOP => self.processes.entry(process).or_default().is_paused = true,
+            libc::SIGSTOP => self.set_paused(process, true),
             _ => {
-                self.processes.entry(process).or_default().is_paused = false;
+                self.set_paused(process, false);
                 let sets = SignalSets::read(process);
                 if (sets.handled | sets.blocked) & signal_bit(libc::SIGCONT) != 0 {
                     let _ = kill(Pid::from_raw(process), Signal::SIGCONT);
                     self.interrupt_process(process);
                 }
             }
+        }
+    }
+
+    fn set_paused(&mut self, process: i32, is_paused: bool) {
+        let known = self.processes.entry(process).or_default();
+        known.has_news |= known.is_paused != is_paused;
+        known.is_paused = is_paused;
+        let parent = known.parent;
+        self.end_waits(&|thread, what| thread.process == parent && *what == Awaited::Child);
+    }
+
+    /// Reinstalls a thread's handler of SIGSEGV after a forbidden instruction. If the signal was blocked then, Linux has
+    /// unblocked it and removed the handler.
+    pub(super) fn repair_fault_handler(&self, id: i32) {
+        let process = self
+            .threads
+            .get(&id)
+            .and_then(|it| self.processes.get(&it.process));
+        let bit = signal_bit(libc::SIGSEGV);
+        if let Some(action) = process.and_then(|it| it.fault_handler)
+            && SignalSets::read(id).handled & bit == 0
+        {
+            // This fails if the program has no clock page, and then nothing can be done.
+            let _ = reinstall(id, action);
         }
     }
 
@@ -149,6 +177,21 @@ impl Supervisor {
             None => self.interrupt_process(process),
         }
     }
+}
+
+/// Makes a thread set its action for SIGSEGV, and blocks that signal.
+fn reinstall(id: i32, action: Sigaction) -> io::Result<()> {
+    let (registers, mask) = (Registers::read(id)?, system::signal_mask(id)?);
+    system::set_signal_mask(id, u64::MAX)?;
+
+    let mut batch = Batch::default();
+    let action = batch.data(action.as_bytes());
+    batch.call(Sysno::rt_sigaction, &[libc::SIGSEGV as u64, action, 0, 8]);
+    if batch.run(id).is_ok() {
+        registers.write(id)?;
+        finish_call(id)?;
+    }
+    system::set_signal_mask(id, mask | signal_bit(libc::SIGSEGV))
 }
 
 /// The signals that the kernel keeps for a thread, one bit each.

@@ -28,6 +28,18 @@ const HELD_AT: [i64; 4] = [
     libc::SYS_preadv,
 ];
 
+/// Calls that have a handler, but at which threads do not stop if an argument meets a condition.
+const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 2] = [
+    // `isatty` has the same answer for a stand-in as for its object. Some programs ask for each line that they read.
+    (libc::SYS_ioctl, 1, SeccompCmpOp::Eq, libc::TCGETS),
+    (
+        libc::SYS_rt_sigaction,
+        0,
+        SeccompCmpOp::Ne,
+        libc::SIGSEGV as u64,
+    ),
+];
+
 /// Starts the first program. It stops before its first instruction.
 pub(super) fn start(command: &mut Command, world: &World) -> io::Result<i32> {
     let can_hold = world.first_watches && sees_call_sites(world.seed);
@@ -54,7 +66,7 @@ pub(super) fn start_stopping_at(command: &mut Command, calls: &[i64]) -> io::Res
 /// Returns two filters: some calls succeed without being made, and threads stop at all other calls except those that
 /// the kernel makes. They always stop at the calls in `stops`.
 fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
-    let filter = |is_selected: fn(&Row) -> bool, more: Option<_>, meant, others| {
+    let filter = |is_selected: fn(&Row) -> bool, more: Vec<_>, meant, others| {
         let rows = table::rows().filter(|(_, row)| is_selected(row));
         let rules = rows.map(|(call, _)| (i64::from(call.id()), Vec::new()));
         let rules = rules.filter(|(number, _)| !stops.contains(number));
@@ -62,24 +74,25 @@ fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
         filter.and_then(TryInto::try_into).map_err(io::Error::other)
     };
 
-    // `isatty` has the same answer for a stand-in as for its object. Some programs ask for each line that they read.
-    let request = SeccompCondition::new(1, SeccompCmpArgLen::Dword, SeccompCmpOp::Eq, libc::TCGETS);
-    let is_terminal = request.and_then(|request| SeccompRule::new(vec![request]));
+    let exempt = EXEMPT
+        .into_iter()
+        .map(|(call, argument, comparison, value)| {
+            let condition =
+                SeccompCondition::new(argument, SeccompCmpArgLen::Dword, comparison, value)?;
+            SeccompRule::new(vec![condition]).map(|rule| (call, vec![rule]))
+        });
     // Error 0 means success. The kernel skips the call, and the thread does not even stop.
     let succeeds = SeccompAction::Errno(0);
     Ok([
         filter(
             |row| matches!(row, Row::Succeeds),
-            None,
+            Vec::new(),
             succeeds,
             SeccompAction::Allow,
         )?,
         filter(
             |row| matches!(row, Row::Kernel | Row::Succeeds),
-            Some((
-                libc::SYS_ioctl,
-                vec![is_terminal.map_err(io::Error::other)?],
-            )),
+            exempt.collect::<Result<_, _>>().map_err(io::Error::other)?,
             SeccompAction::Allow,
             SeccompAction::Trace(0),
         )?,

@@ -98,6 +98,13 @@ impl Supervisor {
         }
         if let Some(thread) = self.threads.get_mut(&id) {
             thread.signal = signal;
+            if signal == libc::SIGSEGV
+                && let Some(process) = self.processes.get_mut(&thread.process)
+            {
+                process
+                    .fault_handler
+                    .take_if(|it| it.flags as i32 & libc::SA_RESETHAND != 0);
+            }
             // After a handler, the program itself decides what it does next.
             thread
                 .resumes
@@ -113,6 +120,7 @@ impl Supervisor {
         let is_executed = self.processor.identify(id, &mut registers);
         if is_executed {
             self.set_registers(id, &registers);
+            self.repair_fault_handler(id);
         }
         is_executed
     }
@@ -130,6 +138,7 @@ impl Supervisor {
         }
         if is_read {
             self.set_registers(id, &registers);
+            self.repair_fault_handler(id);
             self.throttle(id, super::spin::OTHER_CALL);
         }
         is_read
@@ -184,6 +193,7 @@ impl Supervisor {
             root,
             stack,
             identity,
+            fault_handler: self.processes.get(&process).and_then(|it| it.fault_handler),
             ..Process::default()
         };
         self.processes.insert(child, born);
@@ -202,7 +212,7 @@ impl Supervisor {
         self.files.extend(start::mapped_files(id));
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
         let known = self.processes.entry(process).or_default();
-        (known.shortcuts, known.monitor) = Default::default();
+        (known.shortcuts, known.monitor, known.fault_handler) = Default::default();
         known.stack = stack;
         let closed = known
             .descriptors

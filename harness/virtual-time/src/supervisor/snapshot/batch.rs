@@ -24,20 +24,20 @@ const DATA: u64 = SCRATCH.start + 8 * (ROW * (ROWS_MAX + 1)) as u64;
 const END: u64 = 1000;
 
 #[derive(Default)]
-pub(super) struct Batch {
+pub(crate) struct Batch {
     rows: Vec<u64>,
     data: Vec<u8>,
 }
 
 impl Batch {
     /// Runs a single call, and returns its result.
-    pub(super) fn one(thread: i32, call: Sysno, arguments: &[u64]) -> io::Result<u64> {
+    pub(crate) fn one(thread: i32, call: Sysno, arguments: &[u64]) -> io::Result<u64> {
         let mut batch = Self::default();
         batch.call(call, arguments);
         Ok(batch.run(thread)?[0])
     }
 
-    pub(super) fn call(&mut self, call: Sysno, arguments: &[u64]) {
+    pub(crate) fn call(&mut self, call: Sysno, arguments: &[u64]) {
         let end = self.rows.len() + ROW;
         self.rows.push(call.id() as u64);
         self.rows.extend(arguments);
@@ -45,20 +45,20 @@ impl Batch {
     }
 
     /// Returns the address at which the thread will have these bytes.
-    pub(super) fn data(&mut self, bytes: &[u8]) -> u64 {
+    pub(crate) fn data(&mut self, bytes: &[u8]) -> u64 {
         let at = self.data.len();
         self.data.extend(bytes);
         self.data.resize(self.data.len().next_multiple_of(8), 0);
         DATA + at as u64
     }
 
-    pub(super) fn words(&mut self, words: &[u64]) -> u64 {
+    pub(crate) fn words(&mut self, words: &[u64]) -> u64 {
         self.data(words.as_bytes())
     }
 
     /// Runs the calls, and returns their results. Fails if one of them does. The thread must block all signals. After
     /// `execve` or `exit`, there are no results.
-    pub(super) fn run(&self, thread: i32) -> io::Result<Vec<u64>> {
+    pub(crate) fn run(&self, thread: i32) -> io::Result<Vec<u64>> {
         memory::write(thread, DATA, &self.data)?;
         let mut results = Vec::new();
         for rows in self.rows.chunks(ROW * ROWS_MAX) {
@@ -118,7 +118,7 @@ fn run_table(thread: i32) -> io::Result<bool> {
 }
 
 /// Lets a thread that has stopped in a call go to the end of it.
-pub(super) fn finish_call(thread: i32) -> io::Result<()> {
+pub(crate) fn finish_call(thread: i32) -> io::Result<()> {
     system::resume(thread, Until::EndOfCall, 0)?;
     system::wait_for(thread).map(drop)
 }

@@ -7,7 +7,7 @@
 //! For each continuation, the holder forks a helper and a supervisor in new namespaces, as for a new world. That
 //! supervisor starts each program again under its old id, and makes it execute the [calls](batch) that rebuild it.
 
-mod batch;
+pub(super) mod batch;
 mod files;
 mod image;
 mod linux;
@@ -64,7 +64,7 @@ pub(crate) struct Holder(Arc<Namespace>);
 #[derive(Debug)]
 struct Namespace {
     link: Link,
-    _outer: Option<Arc<Namespace>>,
+    _outer: Option<Arc<Self>>,
 }
 
 impl Holder {
