@@ -75,7 +75,7 @@ pub use confine::confine;
 pub use folder::FOLDER;
 pub use outcome::{Difference, Ending, Error, Outcome};
 pub use snapshot::Snapshot;
-pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, World};
+pub use world::{Branch, FIRST_DIFFERENCE, REFUSED_CALLS, ServeDisk, VISIBLE_RDRAND, World};
 
 /// Returns a digest of a file's content. Before a run is repeated, it shows whether the files that the run depends on
 /// have changed.

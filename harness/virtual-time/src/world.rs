@@ -15,6 +15,9 @@ use crate::nodes::OpenDisk;
 /// exists only if there were any.
 pub const REFUSED_CALLS: &str = "refused-calls.txt";
 
+/// The end of a line in [`REFUSED_CALLS`] that names a program from which `rdrand` could not be hidden.
+pub const VISIBLE_RDRAND: &str = ": rdrand: not hidden";
+
 /// The file among a world's results that has its [`Difference`](crate::Difference) as JSON, if there is one.
 pub const FIRST_DIFFERENCE: &str = "first-difference.json";
 

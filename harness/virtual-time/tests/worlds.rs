@@ -9,7 +9,7 @@ use std::time::Duration;
 use tribunal_test_needs::needs;
 use tribunal_virtual_time::threads::{Resource, ThreadState, WaitsFor};
 use tribunal_virtual_time::{
-    Branch, Difference, Ending, Error, FIRST_DIFFERENCE, REFUSED_CALLS, World,
+    Branch, Difference, Ending, Error, FIRST_DIFFERENCE, REFUSED_CALLS, VISIBLE_RDRAND, World,
 };
 
 /// Runs a program in virtual time.
@@ -432,4 +432,25 @@ fn mutexes_stops_and_handlers_behave_as_in_linux() {
     let file = folder.path().join("file");
     assert!(Command::new(&binary).arg(&file).status().unwrap().success());
     run_twice(&[binary.to_str().unwrap(), file.to_str().unwrap()]);
+}
+
+#[needs(ptrace, cc)]
+#[test]
+fn rdrand_is_hidden_or_reported() {
+    const HIDDEN: &str = "0 90a20f90\n";
+    let folder = tempfile::tempdir().unwrap();
+    let build = |flags| {
+        compiled(folder.path(), "rdrand.c", flags)
+            .display()
+            .to_string()
+    };
+    let preload = format!("LD_PRELOAD={}", build(&["-shared", "-fPIC"]));
+    for command in [build(&[]), build(&["-static"]), preload] {
+        assert_eq!(text(&run(1, &["env", &command, "true"]).stdout), HIDDEN);
+    }
+
+    let world = World::new(build(&["-fno-asynchronous-unwind-tables"]));
+    let outcome = world.results(folder.path()).run().unwrap();
+    let refused = std::fs::read_to_string(folder.path().join(REFUSED_CALLS));
+    assert!(text(&outcome.stdout) == HIDDEN || refused.unwrap().contains(VISIBLE_RDRAND));
 }

@@ -17,7 +17,7 @@ use tribunal_engine::evidence::Omission;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_engine::sweep::Finish;
 use tribunal_engine::totals::Totals;
-use tribunal_virtual_time::{REFUSED_CALLS, journal};
+use tribunal_virtual_time::{REFUSED_CALLS, VISIBLE_RDRAND, journal};
 
 use super::outcomes::{self, JudgedRun};
 use super::value_probe::ValueLimit;
@@ -108,9 +108,16 @@ impl InnerRun {
         // The judge removes empty files.
         let journal = fs::read(left.join(timeline::JOURNAL));
         let mut run = plan.judge(self.seed, taken(left)?, &|| false);
-        let refused = fs::read_to_string(left.with_file_name(REFUSED_CALLS));
-        if refused.is_ok_and(|calls| calls.contains("io_uring_setup")) {
+        let refused = fs::read_to_string(left.with_file_name(REFUSED_CALLS)).unwrap_or_default();
+        if refused.contains("io_uring_setup") {
             run.evidence.omit(Omission::IoUringRefused);
+        }
+        for program in refused
+            .lines()
+            .filter_map(|line| line.strip_suffix(VISIBLE_RDRAND))
+        {
+            let program = program.to_owned();
+            run.evidence.omit(Omission::RdrandVisible { program });
         }
 
         fs::create_dir_all(left)?;

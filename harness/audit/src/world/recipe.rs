@@ -313,12 +313,6 @@ impl Recipe {
                 self.processor
             ));
         }
-        if !is_identical && !processor("flags").contains("cpuid_fault") {
-            changes.push(
-                "perhaps random numbers (this processor cannot hide `rdrand` from programs)"
-                    .to_owned(),
-            );
-        }
         changes.extend(variables);
         changes.extend(
             files

@@ -47,6 +47,8 @@ pub enum Omission {
     Loopback,
     /// Virtual time refused `io_uring`, so a program used another way of I/O.
     IoUringRefused,
+    /// Virtual time could not hide the random numbers of the processor from a program.
+    RdrandVisible { program: String },
     /// An option does not apply to this test.
     OptionUnused { option: String, why: String },
 
@@ -114,6 +116,7 @@ impl Omission {
             | Self::RealTime { .. }
             | Self::Loopback
             | Self::IoUringRefused
+            | Self::RdrandVisible { .. }
             | Self::OptionUnused { .. }
             | Self::OperationsLeft { .. }
             | Self::OperationsUnread { .. }

@@ -48,6 +48,9 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::RealTime { why } => format!("the audit fell back to real time, which varies the timing less: {why}"),
         Omission::Loopback => "without network namespaces, faults affect only TCP: see `tribunal doctor`".to_owned(),
         Omission::IoUringRefused => "a program asked for io_uring and ran without it: use --real-time to test that code".to_owned(),
+        Omission::RdrandVisible { program } => {
+            format!("{program} can use `rdrand`, so runs may not replay: build it with unwind tables, or use a processor with `cpuid_fault`")
+        }
         Omission::OptionUnused { option, why } => format!("`{option}` had no effect: {why}"),
 
         Omission::OperationsLeft { begun, listed } => format!(

@@ -301,6 +301,20 @@ pub(super) fn change(_: &mut Supervisor, _: &Call) -> CallResult {
     Ok(Reply::Kernel)
 }
 
+pub(super) fn mmap(
+    _: &mut Supervisor,
+    _: &Call,
+    _address: u64,
+    _length: u64,
+    protection: i32,
+    flags: i32,
+) -> CallResult {
+    if protection & libc::PROT_EXEC != 0 && flags & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == 0 {
+        return Ok(Reply::KernelThen(After::CodeMapped));
+    }
+    Ok(Reply::Kernel)
+}
+
 pub(super) fn sync(_: &mut Supervisor, _: &Call) -> CallResult {
     Ok(Reply::Result(0))
 }

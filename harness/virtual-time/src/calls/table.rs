@@ -166,7 +166,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::sigaltstack, Kernel),
     // Memory.
     (Sysno::brk, Kernel),
-    (Sysno::mmap, answer!(files::change)),
+    (Sysno::mmap, answer!(files::mmap)),
     (Sysno::munmap, Kernel),
     (Sysno::mremap, Kernel),
     (Sysno::mprotect, Kernel),

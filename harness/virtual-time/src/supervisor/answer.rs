@@ -260,6 +260,7 @@ impl Supervisor {
                     registers.set_result(result);
                 }
             }
+            After::CodeMapped if result > 0 => self.patch_library(&call, result as u64),
             // A name that remains is overwritten by the next text.
             After::TextOpened => drop(std::fs::remove_file(super::TEXT_FILE)),
             _ if result >= 0 => self.follow(&call, &after, result as i32),
@@ -316,6 +317,7 @@ impl Supervisor {
             | After::Retry
             | After::Sync(_)
             | After::TextOpened
+            | After::CodeMapped
             | After::Received(_)
             | After::Nothing => {}
         }

@@ -9,6 +9,7 @@ mod backtrace;
 mod branch;
 mod checksums;
 mod clock_page;
+mod code;
 pub(crate) mod containers;
 mod debugger;
 mod disks;
@@ -79,6 +80,7 @@ pub(crate) struct Supervisor {
     /// A line for each kind of call that was refused.
     pub(crate) refused: BTreeSet<String>,
     processor: Processor,
+    code_files: Option<code::CodeFiles>,
     /// The files that programs have opened or run.
     pub(crate) files: BTreeSet<PathBuf>,
     /// The files of the machine that were replaced by others.
@@ -142,6 +144,7 @@ impl Supervisor {
             inotify: BTreeMap::new(),
             refused: BTreeSet::new(),
             processor: Processor::default(),
+            code_files: code::CodeFiles::new(),
             files: BTreeSet::new(),
             replaced: Vec::new(),
             branches,

@@ -94,6 +94,8 @@ pub(crate) enum After {
     Created {
         is_new: bool,
     },
+    /// Code was mapped, and may have to be [changed](super::code).
+    CodeMapped,
     /// The process has another root folder.
     RootChanged,
     /// Descriptors have arrived with a message.

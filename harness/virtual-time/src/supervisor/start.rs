@@ -133,8 +133,7 @@ pub(super) fn prepare_program(id: i32, random: &[u8]) -> io::Result<u64> {
 }
 
 /// Returns the files that are mapped into a new program: the program itself, and the loader of its libraries.
-pub(super) fn mapped_files(id: i32) -> Vec<PathBuf> {
-    let maps = fs::read_to_string(format!("/proc/{id}/maps")).unwrap_or_default();
+pub(super) fn mapped_files(maps: &str) -> Vec<PathBuf> {
     let paths = maps
         .lines()
         .filter_map(|line| line.find('/').map(|at| PathBuf::from(&line[at..])));

@@ -209,7 +209,9 @@ impl Supervisor {
         let Ok(stack) = start::prepare_program(id, &random) else {
             return;
         };
-        self.files.extend(start::mapped_files(id));
+        let maps = std::fs::read_to_string(format!("/proc/{id}/maps")).unwrap_or_default();
+        self.files.extend(start::mapped_files(&maps));
+        self.patch_program(id, &maps);
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
         let known = self.processes.entry(process).or_default();
         (known.shortcuts, known.monitor, known.fault_handler) = Default::default();

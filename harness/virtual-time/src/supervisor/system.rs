@@ -10,7 +10,9 @@
 )]
 
 use std::ffi::{CStr, CString};
+use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
+use std::num::NonZeroUsize;
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -21,6 +23,7 @@ use std::time::Duration;
 use nix::NixPath;
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
 use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
 use nix::sys::socket::{
@@ -394,6 +397,29 @@ pub(crate) fn add_watch(inotify: &impl AsRawFd, path: &Path, mask: u32) -> Resul
 pub(crate) fn remove_watch(inotify: &impl AsRawFd, watch: i32) -> Result<(), Errno> {
     // SAFETY: the call takes only numbers.
     Errno::result(unsafe { libc::inotify_rm_watch(inotify.as_raw_fd(), watch) }).map(drop)
+}
+
+/// Calls a function with the content of a file, of which only the parts that it looks at are read.
+pub(super) fn with_mapped<T>(file: &File, look: impl FnOnce(&[u8]) -> T) -> io::Result<T> {
+    let length = NonZeroUsize::new(file.metadata()?.len() as usize).ok_or(Errno::EINVAL)?;
+    // SAFETY: the mapping is new, and the slice does not outlive it. No program of the world runs meanwhile, and code
+    // that is loaded must not be changed from outside.
+    unsafe {
+        let start = mmap(
+            None,
+            length,
+            ProtFlags::PROT_READ,
+            MapFlags::MAP_PRIVATE,
+            file,
+            0,
+        )?;
+        let result = look(std::slice::from_raw_parts(
+            start.as_ptr().cast(),
+            length.get(),
+        ));
+        munmap(start, length.get())?;
+        Ok(result)
+    }
 }
 
 /// Ends a forked process, without the destructors and buffers that it has from its parent.

@@ -17,7 +17,9 @@ use super::Registers;
 use crate::kernel::{Time, UPTIME};
 use crate::memory;
 
-const CPUID: &[u8] = &[0x0f, 0xa2];
+pub(super) const CPUID: &[u8] = &[0x0f, 0xa2];
+/// `int 0xa2`, which raises SIGSEGV. It replaces `cpuid` where the processor cannot forbid that.
+pub(crate) const CPUID_TRAP: &[u8] = &[0xcd, 0xa2];
 const RDTSC: &[u8] = &[0x0f, 0x31];
 const RDTSCP: &[u8] = &[0x0f, 0x01, 0xf9];
 
@@ -55,7 +57,8 @@ pub(crate) struct Processor(BTreeMap<(u32, u32), [u32; 4]>);
 impl Processor {
     /// If a thread has stopped at `cpuid`, executes it.
     pub(crate) fn identify(&mut self, thread: i32, Registers(registers): &mut Registers) -> bool {
-        if memory::read(thread, registers.rip, CPUID.len()).as_deref() != Ok(CPUID) {
+        let code = memory::read(thread, registers.rip, CPUID.len());
+        if !matches!(code.as_deref(), Ok(CPUID | CPUID_TRAP)) {
             return false;
         }
         let (leaf, subleaf) = (registers.rax as u32, registers.rcx as u32);
@@ -113,6 +116,15 @@ pub(crate) fn forbid_time_stamps() -> io::Result<()> {
 /// The `arch_prctl` that allows `cpuid`, or makes it raise SIGSEGV.
 const ARCH_SET_CPUID: u64 = 0x1012;
 const ARCH_GET_CPUID: u64 = 0x1011;
+
+/// Returns whether the processor can forbid `cpuid`.
+pub(crate) fn can_forbid_cpuid() -> bool {
+    // SAFETY: the request only returns a number.
+    with_cpuid(
+        false,
+        || unsafe { libc::syscall(libc::SYS_arch_prctl, ARCH_GET_CPUID, 0) } == 0,
+    )
+}
 
 /// Runs a function with `cpuid` allowed or forbidden in this thread. Does nothing more if the processor cannot forbid it.
 pub(crate) fn with_cpuid<T>(is_allowed: bool, work: impl FnOnce() -> T) -> T {

@@ -1,6 +1,7 @@
 //! Linux on x86-64.
 
 pub(crate) mod counting;
+pub(crate) mod cpuid_sites;
 pub(crate) mod debug_registers;
 pub(crate) mod decode;
 pub(crate) mod injected;
