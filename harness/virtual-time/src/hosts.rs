@@ -17,6 +17,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -117,8 +118,16 @@ pub(crate) enum Order {
 }
 
 pub(crate) fn order(order: &Order) -> io::Result<()> {
-    // Outside a world, there is no such file, and none must be created.
-    let mut file = fs::File::options().write(true).open(FILE)?;
+    // Opening and closing the file would take three times as long as an order.
+    static OPENED: OnceLock<fs::File> = OnceLock::new();
+    let mut file = match OPENED.get() {
+        Some(file) => file,
+        None => {
+            // Outside a world, there is no such file, and none must be created.
+            let file = fs::File::options().write(true).open(FILE)?;
+            OPENED.get_or_init(|| file)
+        }
+    };
     file.write_all(&serde_json::to_vec(order)?)
 }
 

@@ -263,18 +263,21 @@ impl Supervisor {
             return Some(current);
         }
 
-        let mut ready: Vec<i32> = self.waits.awake().filter(|id| self.can_run(*id)).collect();
-        if turn == Turn::Yielded && ready.len() > 1 {
-            ready.retain(|id| *id != current);
-        }
         // Which of two threads comes first does not depend on the other threads. The order changes after a while, so
         // every thread gets its turn.
         let order = self.kernel.now / ORDER_LASTS;
         let rank = |id: &i32| {
             let calls = self.threads.get(id).map_or(0, |thread| thread.calls);
-            self.schedule.of(*id as u64, calls ^ order << 32)
+            let has_yielded = turn == Turn::Yielded && *id == current;
+            (
+                has_yielded,
+                self.schedule.of(*id as u64, calls ^ order << 32),
+            )
         };
-        ready.into_iter().min_by_key(rank)
+        self.waits
+            .awake()
+            .filter(|id| self.can_run(*id))
+            .min_by_key(rank)
     }
 
     /// Describes in which call each thread waits.

@@ -18,6 +18,8 @@ pub(crate) struct Thread {
     pub(super) waiting: super::waits::Waiting,
     /// True if a signal ends the call in which it waits.
     pub(crate) is_interrupted: bool,
+    /// False if no signal was sent to it or its process since it last had none.
+    pub(super) may_have_signal: bool,
     /// The signal that it gets when it continues.
     pub(crate) signal: i32,
     /// The number of its calls, on which the scheduler's decisions depend.
@@ -150,6 +152,7 @@ impl Thread {
             stopped: Stopped::InCode,
             waiting: Default::default(),
             is_interrupted: false,
+            may_have_signal: true,
             signal: 0,
             calls: 0,
             called_at: 0,
@@ -187,8 +190,6 @@ pub(crate) struct Process {
     pub(crate) has_news: bool,
     /// Its action for SIGSEGV, if that is a handler.
     pub(crate) fault_handler: Option<crate::abi::Sigaction>,
-    /// True if a signal was sent to it that it may not have taken yet.
-    pub(crate) has_signals: bool,
     pub(crate) alarms: BTreeMap<i32, Alarm>,
     /// Its contexts for asynchronous I/O.
     pub(crate) contexts: BTreeMap<u64, aio::Context>,

@@ -4,7 +4,8 @@
 //! never run. So the thread that takes the signal continues, and its call ends like a call that a signal interrupts in
 //! the kernel.
 
-use std::{fs, io};
+use std::fs::File;
+use std::io::{self, Read};
 
 use nix::libc;
 use nix::sys::signal::{Signal, kill};
@@ -13,6 +14,7 @@ use syscalls::Sysno;
 use zerocopy::IntoBytes;
 
 use super::snapshot::batch::{Batch, finish_call};
+use super::snapshot::queued_signals;
 use super::{Awaited, Supervisor, system};
 use crate::abi::{Sigaction, signal_bit};
 use crate::arch::Registers;
@@ -80,7 +82,9 @@ impl Supervisor {
         let threads =
             threads.filter(|(_, thread)| thread.process == process && thread.wait().is_some());
         let threads: Vec<i32> = threads.map(|(id, _)| *id).collect();
-        self.processes.entry(process).or_default().has_signals = true;
+        for thread in self.threads.values_mut() {
+            thread.may_have_signal |= thread.process == process;
+        }
 
         // Calls that wait for signals check for themselves whether this is one of theirs.
         let waits_for_it = |id: &&i32| {
@@ -105,7 +109,7 @@ impl Supervisor {
         };
         let process = thread.process;
 
-        self.processes.entry(process).or_default().has_signals = true;
+        thread.may_have_signal = true;
         match thread.wait().map(|wait| &wait.what) {
             // `vfork` is not interrupted: the parent waits until its child no longer uses the memory.
             None | Some(Awaited::VforkChild(_) | Awaited::Held) => {}
@@ -125,46 +129,35 @@ impl Supervisor {
 
     /// Returns whether there is a signal that a thread would take.
     pub(crate) fn has_signal(&mut self, id: i32) -> bool {
-        let Some(process) = self.threads.get(&id).map(|thread| thread.process) else {
+        // Asking the kernel is slow, and usually no signal was sent.
+        let Some(thread) = self.threads.get_mut(&id).filter(|it| it.may_have_signal) else {
             return false;
         };
-        // Asking the kernel is slow, and usually no signal was sent.
-        if !self
-            .processes
-            .get(&process)
-            .is_some_and(|process| process.has_signals)
-        {
-            return false;
-        }
-
-        let mut threads = self
-            .threads
-            .iter()
-            .filter(|(_, thread)| thread.process == process);
-        let is_left = threads.any(|(thread, _)| self.pending_signals(*thread) != 0);
-        self.processes.entry(process).or_default().has_signals = is_left;
-        is_left && self.takes_signal(id)
+        thread.may_have_signal = pending(id) != 0;
+        thread.may_have_signal && self.takes_signal(id)
     }
 
-    pub(crate) fn takes_signal(&self, thread: i32) -> bool {
-        let sets = SignalSets::read(thread);
-        let thread = self.threads.get(&thread);
-        let mask = thread.and_then(|thread| thread.temporary_mask);
-        let mut blocked = mask.map_or(sets.blocked, |(mask, _)| mask);
+    pub(crate) fn takes_signal(&self, id: i32) -> bool {
+        let thread = self.threads.get(&id);
+        let mut blocked = match thread.and_then(|thread| thread.temporary_mask) {
+            Some((mask, _)) => mask,
+            None => system::signal_mask(id).unwrap_or(0),
+        };
         // The kernel keeps even ignored signals for a traced process. They must not cut a write short.
         if thread.is_some_and(|thread| thread.progress > 0) {
+            let sets = SignalSets::read(id);
             let harmless = signal_bit(libc::SIGCHLD)
                 | signal_bit(libc::SIGURG)
                 | signal_bit(libc::SIGWINCH)
                 | signal_bit(libc::SIGCONT);
             blocked |= sets.ignored | harmless & !sets.handled;
         }
-        sets.pending & !blocked != 0
+        pending(id) & !blocked != 0
     }
 
     /// Returns the signals that the kernel keeps for a thread or its process, one bit each.
     pub(crate) fn pending_signals(&self, thread: i32) -> u64 {
-        SignalSets::read(thread).pending
+        pending(thread)
     }
 
     /// Sends the signal of an alarm.
@@ -177,6 +170,16 @@ impl Supervisor {
             None => self.interrupt_process(process),
         }
     }
+}
+
+fn pending(thread: i32) -> u64 {
+    let [Ok(own), Ok(shared)] = [false, true].map(|shared| queued_signals(thread, shared)) else {
+        // This is much slower, but also works for a first thread that has ended.
+        return SignalSets::read(thread).pending;
+    };
+    own.iter()
+        .chain(&shared)
+        .fold(0, |set, signal| set | signal_bit(signal[0].into()))
 }
 
 /// Makes a thread set its action for SIGSEGV, and blocks that signal.
@@ -211,13 +214,16 @@ impl SignalSets {
     }
 
     pub(super) fn read(thread: i32) -> Self {
-        let text = fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();
+        let mut text = String::with_capacity(4096);
+        // A thread that is gone has no signals.
+        let _ = File::open(format!("/proc/{thread}/status"))
+            .and_then(|mut it| it.read_to_string(&mut text));
         let mut sets = Self::default();
-        for line in text.lines() {
-            let Some((name, set)) = line.split_once(":\t") else {
+        for line in text.lines().filter(|line| line.starts_with('S')) {
+            let Some((name, set)) = line.split_once(':') else {
                 continue;
             };
-            let set = || u64::from_str_radix(set, 16).unwrap_or(0);
+            let set = || u64::from_str_radix(set.trim(), 16).unwrap_or(0);
             match name {
                 // Only the watchdog sends SIGSTOP through the kernel.
                 "SigPnd" | "ShdPnd" => sets.pending |= set() & !signal_bit(libc::SIGSTOP),

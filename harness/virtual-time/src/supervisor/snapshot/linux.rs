@@ -52,7 +52,7 @@ pub(super) fn set_extended_registers(thread: i32, bytes: &[u8]) -> io::Result<()
 }
 
 /// Returns the signals that are queued for a thread or, if they are `shared`, for its process.
-pub(super) fn queued_signals(thread: i32, shared: bool) -> io::Result<Vec<SignalInformation>> {
+pub(crate) fn queued_signals(thread: i32, shared: bool) -> io::Result<Vec<SignalInformation>> {
     let mut signals = Vec::new();
     loop {
         let mut signal = [0_u8; 128];

@@ -31,6 +31,7 @@ use serde::{Deserialize, Serialize};
 
 use self::files::Files;
 use self::image::ProcessImage;
+pub(super) use self::linux::queued_signals;
 pub(super) use self::mappings::Line as MapsLine;
 use self::tree::Tree;
 use super::clock_page::ClockPage;
