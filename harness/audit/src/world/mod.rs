@@ -244,7 +244,7 @@ impl<E: Subject> InVirtualTime<E> {
         recipe.script = extras
             .script
             .map(|(script, attempt)| of_attempt(script, attempt, &mut recipe.branches));
-        recipe.patience = extras.patience;
+        recipe.patience = extras.patience.or(Some(trial::PATIENCE));
 
         // Programs must not see a difference before the first branch, not even in their paths. So a world knows only the
         // root of its seed, and its folder is renamed afterwards.

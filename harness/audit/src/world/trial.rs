@@ -3,7 +3,11 @@
 //! For example, a server may make a system call that worlds do not support, or need multicast, which they lack. Its
 //! first run then has no result, or no client of `n2` succeeds in it. In that case, real time may work. Otherwise, the
 //! first run counts like any other, even if a checker cannot judge what clients saw.
+//!
+//! A run that stalls may be bad luck. Real time is tried only if the next seeds stall too.
 
+use std::fs;
+use std::path::Path;
 use std::sync::PoisonError;
 use std::time::Duration;
 
@@ -14,12 +18,17 @@ use tribunal_engine::judge::LIVENESS;
 use tribunal_engine::subject::{Observed, Subject};
 use tribunal_histories::NodeId;
 use tribunal_report::progress::now;
-use tribunal_virtual_time::REFUSED_CALLS;
+use tribunal_virtual_time::{Ending, REFUSED_CALLS};
 
-use super::{Extras, InVirtualTime};
+use super::recipe::Recipe;
+use super::{Extras, InVirtualTime, outcomes};
 
-/// How long a thread may compute without a system call before real time is tried.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a thread may compute without a system call before its run is given up.
+pub(super) const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The number of other seeds that are tried after a stall, and the patience with them.
+const PROBES: u64 = 3;
+const PROBE_PATIENCE: Duration = Duration::from_secs(2);
 
 /// The first run in virtual time.
 pub struct FirstRun {
@@ -29,25 +38,35 @@ pub struct FirstRun {
 }
 
 impl<E: Subject> InVirtualTime<E> {
-    fn first_run(
-        &self,
-        seed: u64,
-        patience: Option<Duration>,
-        stop: &dyn Fn() -> bool,
-    ) -> FirstRun {
+    fn first_run(&self, seed: u64, stop: &dyn Fn() -> bool) -> FirstRun {
         let began = now();
-        let observed = self.run_with(
-            seed,
-            Extras {
-                patience,
-                ..Extras::default()
-            },
-            stop,
-        );
+        let observed = self.run_with(seed, Extras::default(), stop);
         FirstRun {
             observed,
             took: began.elapsed(),
         }
+    }
+
+    /// If the run of a seed has stalled, returns one of the next seeds that does not. It does not count.
+    fn replace_stalled(&self, seed: u64, stop: &dyn Fn() -> bool) -> Option<Observed> {
+        if !has_stalled(&self.folder, seed) {
+            return None;
+        }
+
+        let folder = self.attempts_folder(seed);
+        let other = (1..=PROBES).find_map(|step| {
+            let seed = seed.wrapping_add(step);
+            let extras = Extras {
+                patience: Some(PROBE_PATIENCE),
+                ..Extras::default()
+            };
+            let run = self.live(seed, extras, &folder, stop);
+            (!has_stalled(&folder, seed))
+                .then(|| run.unwrap_or_else(|why| outcomes::none(seed, why).run))
+        });
+        // A folder that remains does no harm.
+        let _ = fs::remove_dir_all(folder);
+        other
     }
 
     /// Makes the run of a seed, for a subject that clients say nothing about, or that cannot run in real time.
@@ -56,11 +75,11 @@ impl<E: Subject> InVirtualTime<E> {
     ///
     /// If the run never began. The error says why.
     pub fn try_start(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
-        let run = self.first_run(seed, None, stop);
-        match &run.observed.outcomes.verdict.judgement {
-            Judgement::Unknown { why, .. }
-                if !stop() && run.observed.outcomes.simulated_us == 0 =>
-            {
+        let run = self.first_run(seed, stop);
+        let other = self.replace_stalled(seed, stop);
+        let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
+        match &outcomes.verdict.judgement {
+            Judgement::Unknown { why, .. } if !stop() && outcomes.simulated_us == 0 => {
                 Err(why.clone())
             }
             _ => Ok(run),
@@ -73,8 +92,9 @@ impl<E: Subject> InVirtualTime<E> {
     ///
     /// If virtual time does not work for the subject. The error says why.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
-        let run = self.first_run(seed, Some(PATIENCE), stop);
-        let outcomes = &run.observed.outcomes;
+        let run = self.first_run(seed, stop);
+        let other = self.replace_stalled(seed, stop);
+        let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
@@ -100,6 +120,13 @@ impl<E: Subject> InVirtualTime<E> {
     pub fn keep(&self, run: FirstRun) {
         *self.tried.lock().unwrap_or_else(PoisonError::into_inner) = Some(run.observed);
     }
+}
+
+fn has_stalled(parent: &Path, seed: u64) -> bool {
+    let recipe = Recipe::read(&parent.join(seed.to_string())).ok();
+    recipe
+        .and_then(|it| it.outcome)
+        .is_some_and(|it| matches!(it.ending, Ending::Computes { .. }))
 }
 
 /// Returns whether the run went on until clients were answered after all faults.
