@@ -13,5 +13,4 @@ if [ -e replaced ]; then
         set -- "$@" --initial-cluster "$members"
     fi
 fi
-export GOMAXPROCS=1
 exec etcd --data-dir etcd --logger zap --log-level warn --heartbeat-interval 50 --election-timeout 500 "$@"

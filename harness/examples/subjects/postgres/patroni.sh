@@ -33,7 +33,7 @@ postgresql:
   pg_hba: [host all all 0.0.0.0/0 trust, host replication all 0.0.0.0/0 trust]
   parameters: {unix_socket_directories: ""}
 YAML
-GOMAXPROCS=1 etcd --name "$name" --data-dir etcd --log-level error --heartbeat-interval 100 --election-timeout 1000 \
+etcd --name "$name" --data-dir etcd --log-level error --heartbeat-interval 100 --election-timeout 1000 \
     --listen-client-urls "http://$host:7003" --advertise-client-urls "http://$host:7003" \
     --listen-peer-urls "http://$host:7004" --initial-advertise-peer-urls "http://$host:7004" \
     --initial-cluster "$members" &
