@@ -39,6 +39,7 @@ mod protocol_events;
 mod replay;
 mod report;
 mod run_folders;
+mod search;
 mod serve;
 mod settings;
 mod shrinking;

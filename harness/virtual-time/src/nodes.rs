@@ -162,6 +162,8 @@ pub struct Timing {
     /// The mean duration of a write to a node's folder.
     pub write_us: u64,
     pub sync_us: u64,
+    /// The duration of a call that creates, renames or removes a file, if the node has started and seldom makes it.
+    pub rare_work_us: u64,
     /// After one in this many calls, a thread gets breakpoints at which it is pre-empted. 0 means never.
     pub preemption_every: u64,
     /// The longest pre-emption.

@@ -39,11 +39,17 @@ pub(crate) const CORRUPTION: &str = "corruption";
 /// The faults that only audits have. They exist once a file claims to survive them, or the user names them.
 pub(crate) const DISK_ERRORS: [&str; 2] = [CORRUPTION, SYNC_ERROR];
 
+/// Makes a disk error known. No cluster survives the corruption of all copies.
+pub(crate) fn register_disk_error(name: &str) -> &'static Family {
+    let targets: &[&str] = if name == SYNC_ERROR { &["one", "all"] } else { &["one"] };
+    add_disk_family(name, targets)
+}
+
 /// Makes the disk errors among the names in `--faults` known, unless the file has faults of its own with their names.
 pub fn register_named(names: &str) {
     for name in names.split(',').map(str::trim) {
         if DISK_ERRORS.contains(&name) && name.parse::<Selection>().is_err() {
-            add_disk_family(name);
+            register_disk_error(name);
         }
     }
 }

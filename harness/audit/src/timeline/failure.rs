@@ -26,7 +26,10 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
     let events = &timeline.events;
     let (mut culprits, mut failure) = (Vec::new(), None);
 
-    if let Anomaly::Property { nodes, .. } | Anomaly::Stuck { nodes } = &anomaly {
+    if let Anomaly::Stuck { nodes } = &anomaly {
+        failure = first_unanswered(events, run, nodes);
+        culprits.extend(failure);
+    } else if let Anomaly::Property { nodes, .. } = &anomaly {
         let is_blamed = |event: &Event| nodes.iter().any(|node| event.lane == Some(node.index()));
         let sentences = &decisive(&run.verdict).sentences;
         culprits = if property(&run.violated).is_some() {
@@ -72,6 +75,15 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
         timeline.events[index].is_culprit = true;
     }
     timeline.failure = failure;
+}
+
+/// Returns the first request to some nodes after the last one that succeeded there.
+fn first_unanswered(events: &[Event], run: &Outcomes, nodes: &[NodeId]) -> Option<usize> {
+    let has_succeeded = |invoked| run.history.pair(invoked).is_some_and(|end| run.history.record(end).kind == tribunal_histories::Kind::Ok);
+    let is_blamed = |lane| nodes.iter().any(|node| node.index() == lane);
+    let requests = events.iter().enumerate().filter(|(_, event)| event.kind == Kind::Request && event.to.is_none_or(is_blamed));
+    let unanswered = requests.rev().take_while(|(_, event)| !event.position.is_some_and(has_succeeded));
+    unanswered.last().map(|(index, _)| index)
 }
 
 /// Adds the failure of an assertion as a log line, at the end of the run that it has ended.

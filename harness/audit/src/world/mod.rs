@@ -86,6 +86,13 @@ pub struct InVirtualTime<E> {
     folders: Arc<Mutex<BTreeMap<u64, Arc<Mutex<()>>>>>,
 }
 
+impl<E> Drop for InVirtualTime<E> {
+    /// Waits for the holders of snapshots, so that their processor time counts as this program's.
+    fn drop(&mut self) {
+        snapshots::release();
+    }
+}
+
 /// How a run differs from the plain run of its seed.
 #[derive(Default)]
 struct Extras<'a> {

@@ -39,7 +39,12 @@ type Round = Vec<(u64, Fault)>;
 pub(super) fn split(script: &mut Script, shared_us: u64, branches: &mut Vec<Branch>) {
     // The run must last until then anyway.
     let last = script.operations.iter().rfind(|it| !it.is_last);
-    let at_us = shared_us.min(last.map_or(0, |it| it.at_us)) / SPLIT_US * SPLIT_US;
+    let shared_us = shared_us.min(last.map_or(0, |it| it.at_us));
+    let at_us = match script.warm_up {
+        // A warm-up is most of the work, and its snapshot serves all attempts that keep it.
+        Some(end) if (ARRIVES_US + 1..=shared_us).contains(&end.at_us) => end.at_us,
+        _ => shared_us / SPLIT_US * SPLIT_US,
+    };
     if at_us == 0 {
         return;
     }
@@ -307,10 +312,14 @@ pub(crate) fn keep_script(
     warm_up: Option<WarmUpEnd>,
 ) {
     if time == Time::Virtual {
-        let script = Script {
+        let mut script = Script {
             warm_up,
             ..script_of(log, driven, concurrency)
         };
+        for hold in &mut script.holds {
+            hold.within_us.0 = hold.within_us.0.max(warm_up.map_or(0, |it| it.at_us).min(hold.at_us));
+        }
+
         let text = serde_json::to_vec(&script).unwrap_or_default();
         // Without the file, the run cannot be reduced, but nothing else is wrong.
         let _ = fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(DONE), text));

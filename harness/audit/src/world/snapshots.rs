@@ -10,13 +10,13 @@ use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tribunal_report::progress::note;
-use tribunal_virtual_time::{Error, Outcome, Snapshot, World};
+use tribunal_virtual_time::{Branch, Error, Outcome, Snapshot, World};
 
 /// The number of beginnings that are remembered for each processor. Each may have a copy of all nodes' memory.
 const KEPT_PER_PROCESSOR: usize = 2;
 
-/// The same for a search with warm runs, on any number of processors.
-const WARM_UPS_KEPT: usize = 2;
+/// The snapshots that a search with warm runs keeps besides a new one, on any number of processors.
+const SEARCH_SNAPSHOTS_MAX: usize = 2;
 
 /// A beginning that a run has had.
 struct Beginning {
@@ -24,6 +24,13 @@ struct Beginning {
     after: Duration,
     snapshot: OnceLock<io::Result<Snapshot>>,
     has_failed: AtomicBool,
+}
+
+impl Beginning {
+    fn usable(&self) -> Option<&Snapshot> {
+        let snapshot = self.snapshot.get()?.as_ref().ok();
+        snapshot.filter(|_| !self.has_failed.load(Ordering::Relaxed))
+    }
 }
 
 /// Returns the known beginnings. The one that was used last comes first.
@@ -41,17 +48,23 @@ pub(super) fn run(
     resume(world, after, false, stop).map_or_else(|| world.run_until(stop), Ok)
 }
 
-/// Runs a world whose warm-up, which ends this long `after` the beginning, many other runs share.
+/// Runs a world whose warm-up many other runs share. That ends at its first branch.
 pub(super) fn run_warm(
     world: &World,
-    after: Duration,
+    branches: &[Branch],
     stop: &dyn Fn() -> bool,
 ) -> Result<Option<Outcome>, Error> {
     static WARNING: Once = Once::new();
 
     // A search never returns to an earlier batch.
-    beginnings().truncate(WARM_UPS_KEPT);
-    if let Some(outcome) = resume(world, after, true, stop) {
+    let mut snapshots = 0;
+    beginnings().retain(|it| {
+        snapshots += usize::from(it.snapshot.get().is_some());
+        snapshots <= SEARCH_SNAPSHOTS_MAX
+    });
+
+    let later = branches[1..].last().and_then(|it| resume(world, it.after, false, stop));
+    if let Some(outcome) = later.or_else(|| resume(world, branches[0].after, true, stop)) {
         return Ok(outcome);
     }
 
@@ -100,7 +113,11 @@ fn resume(
             has_failed: false.into(),
         }),
     };
-    known.insert(0, Arc::clone(&beginning));
+
+    // An earlier snapshot of the same run counts as used, and spares the new one its beginning.
+    let is_earlier = |it: &Arc<Beginning>| it.after < after && it.usable().is_some() && world.begins_like(&it.world, it.after);
+    let earlier = known.iter().position(is_earlier).map(|place| known.remove(place));
+    known.splice(..0, earlier.iter().chain([&beginning]).cloned());
     known.truncate(KEPT_PER_PROCESSOR * processors());
     drop(known);
 
@@ -108,7 +125,10 @@ fn resume(
         && !beginning.has_failed.load(Ordering::Relaxed)
         && let Ok(snapshot) = beginning
             .snapshot
-            .get_or_init(|| world.snapshot(after, stop))
+            .get_or_init(|| match earlier.as_ref().and_then(|it| it.usable()) {
+                Some(snapshot) => snapshot.advance(world, after, stop),
+                None => world.snapshot(after, stop),
+            })
     {
         match snapshot.resume(world, stop) {
             Ok(outcome) => return Some(outcome),

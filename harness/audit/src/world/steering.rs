@@ -125,8 +125,6 @@ impl Steering {
         let Some(warm) = &mut self.warm else {
             return Ok(self.warm_up.map(|it| it.at_us));
         };
-        // Without an answer, the profile says that no rare work was seen.
-        let mut file_changes = || nodes::file_changes().unwrap_or_default();
         let Some(profile) = warm.warm_up(nemesis, context, &mut file_changes) else {
             return Ok(None);
         };
@@ -145,12 +143,17 @@ impl Steering {
         }
 
         if let Some(warm) = &mut self.warm {
-            warm.follow_faults(nemesis, context);
+            warm.follow_faults(nemesis, context, &mut file_changes);
             // A later branch would miss the last crash, or the end.
             self.feedback.branches_until = warm.end_us().saturating_sub(2 * MOMENT_US);
         }
         Ok(())
     }
+}
+
+/// Without an answer from the supervisor, the profile says that no rare work was seen.
+fn file_changes() -> Vec<u64> {
+    nodes::file_changes().unwrap_or_default()
 }
 
 /// Returns the seed of the next branch, if the world has taken it.

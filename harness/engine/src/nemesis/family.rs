@@ -65,6 +65,18 @@ impl Family {
             || self.strikes.iter().any(|kind| away.contains(kind))
     }
 
+    /// Returns whether its faults may hit all nodes at once. Replicas hold the same data, so their disks fill up together.
+    pub(super) fn can_hit_all(&self) -> bool {
+        self.needs.contains(&Capability::Kill)
+            || self.needs.contains(&Capability::Space)
+            || self.variants.iter().any(|variant| variant.name == "all")
+    }
+
+    /// Returns whether it makes writes or syncs fail.
+    pub(super) fn is_disk_error(&self) -> bool {
+        self.needs == [Capability::Space] || self.needs == [Capability::Disk, Capability::Own]
+    }
+
     /// Returns whether the user's programs carry out its faults.
     pub(super) fn is_user_defined(&self) -> bool {
         self.needs == [Capability::Own]

@@ -35,12 +35,12 @@ pub fn add_family(name: &str, targets: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-/// Adds a family whose fault the runtime injects into the disk of one node.
+/// Adds a family whose fault the runtime injects into the disks of these targets.
 #[doc(hidden)]
-pub fn add_disk_family(name: &str) -> &'static Family {
+pub fn add_disk_family(name: &str, targets: &[&str]) -> &'static Family {
     let family = &*Box::leak(Box::new(Family {
         needs: &[Capability::Disk, Capability::Own],
-        ..family(name, &["one"]).expect("this target exists")
+        ..family(name, targets).expect("these targets exist")
     }));
     FAMILIES.add([family]);
     family

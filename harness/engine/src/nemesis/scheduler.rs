@@ -115,9 +115,9 @@ impl Nemesis {
         self.overlapping = Some(OverlappingLanes::new(allowed, [seed; 2], now_us));
     }
 
-    pub(crate) fn prolong_overlap(&mut self, end_us: u64) {
+    pub(crate) fn end_overlap_at(&mut self, end_us: u64) {
         if let Some(lanes) = &mut self.overlapping {
-            lanes.prolong(end_us);
+            lanes.end_at(end_us);
         }
     }
 

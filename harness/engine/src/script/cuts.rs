@@ -56,11 +56,14 @@ impl Shrinker<'_> {
     /// Makes all cuts, until none helps any more.
     pub(super) fn cut(&mut self, best: &mut Failing, affinity: Affinity) {
         self.cut_end(best);
+        if let Some(warm_up) = self.trials.script.warm_up {
+            self.cut_after_warm_up(best, warm_up.at_us, affinity);
+        }
         self.guess(best);
         self.until_minimal(best, |this, best| {
             this.cut_last_faults(best);
             this.cut_kinds(best);
-            this.cut_beginning(best, affinity);
+            this.cut_beginning(best, affinity, &ENDINGS);
             this.cut_end(best);
             this.cut_faults(best);
             this.cut_end(best);
@@ -69,11 +72,36 @@ impl Shrinker<'_> {
         });
     }
 
+    /// Tries to do without the warm-up. Until that succeeds, cuts only what follows it, because such attempts begin
+    /// with a snapshot.
+    fn cut_after_warm_up(&mut self, best: &mut Failing, end_us: u64, affinity: Affinity) {
+        let without_warm_up = |this: &mut Self, best: &mut Failing| {
+            let later = fault_times(&best.parts).into_iter().filter(|at_us| *at_us > end_us);
+            this.cut_beginning(best, affinity, &[(later.count().max(1), ENDINGS[0].1)])
+        };
+        if without_warm_up(self, best) {
+            return;
+        }
+
+        self.kept_until_us = end_us;
+        self.cut_last_faults(best);
+        self.cut_kinds(best);
+        self.kept_until_us = 0;
+        if self.cut_beginning(best, affinity, &ENDINGS[..3]) {
+            return;
+        }
+
+        self.kept_until_us = end_us;
+        self.cut_faults(best);
+        self.kept_until_us = 0;
+        without_warm_up(self, best);
+    }
+
     /// Tries to keep only the operations of the counterexample and these parts. Returns whether that is smaller and fails.
     fn retain(&mut self, best: &mut Failing, is_kept: &dyn Fn(&Part) -> bool) -> bool {
         let culprits = self.culprits(best).indexes;
         let parts = best.parts.iter().enumerate();
-        let kept = parts.filter(|(index, part)| is_kept(part) || culprits.contains(index));
+        let kept = parts.filter(|(index, part)| is_kept(part) || part.at_us() < self.kept_until_us || culprits.contains(index));
         let kept: Vec<_> = kept.map(|(_, part)| part.clone()).collect();
         kept.len() < best.parts.len()
             && !self.is_stopped()
@@ -114,12 +142,12 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Keeps only the last faults, and moves them to the start of the run.
-    fn cut_beginning(&mut self, best: &mut Failing, affinity: Affinity) {
+    /// Keeps only the last faults, and moves them to the start of the run. Returns whether that fails.
+    fn cut_beginning(&mut self, best: &mut Failing, affinity: Affinity, endings: &[(usize, u64)]) -> bool {
         self.settle(best);
         let (times, culprits) = (fault_times(&best.parts), self.culprits(best).indexes);
         let mut candidates = Vec::new();
-        for (count, lead_us) in ENDINGS {
+        for &(count, lead_us) in endings {
             let Some(first) = times.len().checked_sub(count).filter(|first| *first > 0) else {
                 continue;
             };
@@ -148,7 +176,7 @@ impl Shrinker<'_> {
                 candidates.push(renamed);
             }
         }
-        self.attempt_first(best, &candidates);
+        self.attempt_first(best, &candidates).is_some()
     }
 
     /// Removes each kind of fault.
@@ -166,6 +194,8 @@ impl Shrinker<'_> {
         let operations = best.parts.iter().filter_map(Part::operation).count();
         self.fixed = best.parts.drain(..operations).collect();
         best.parts.sort_by_key(Part::at_us);
+        let early = best.parts.partition_point(|part| part.at_us() < self.kept_until_us);
+        self.fixed.extend(best.parts.drain(..early));
         if !best.parts.is_empty() {
             self.without_runs(best);
         }

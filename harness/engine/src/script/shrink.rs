@@ -53,6 +53,8 @@ pub(super) struct Shrinker<'a> {
     pub(super) trials: &'a Trials<'a>,
     /// The parts that every candidate has, in addition to its own.
     pub(super) fixed: Vec<Part>,
+    /// The parts before this time stay for now.
+    pub(super) kept_until_us: u64,
     /// True if the failure is about operations, so that a script without any need not be tried.
     needs_operations: bool,
     stop: &'a dyn Fn() -> bool,
@@ -103,6 +105,7 @@ pub fn shrink(
     let mut shrinker = Shrinker {
         trials: &trials,
         fixed: Vec::new(),
+kept_until_us: 0,
         needs_operations: !involved(&original.history, &original.verdict).is_empty(),
         stop,
         progress,

@@ -172,8 +172,9 @@ impl Load {
         };
 
         if context.draw.chance(self.updates_ppm) {
+            // Concurrent compare-and-sets mostly fail.
             let update = self.draw(context, |role, it| {
-                is_allowed(role, it) && !is_read(&it.call)
+                is_allowed(role, it) && !is_read(&it.call) && it.call.function != "cas"
             });
             // Otherwise the workload has no update to offer, and waiting would not change that.
             if update.is_some() || in_flight > 0 {

@@ -34,7 +34,7 @@ use crate::nemesis::{AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext, lo
 use crate::workload::large_values::SIZES;
 
 /// The length of the phase with faults, in time scales, and its lower limit.
-const LENGTH: u64 = 8;
+const LENGTH: u64 = 9;
 const LENGTH_MIN_US: u64 = 3_000_000;
 
 /// A shorter failover means that clients have not depended on the missing node.
@@ -73,6 +73,11 @@ pub struct WarmRun {
     readers: BTreeSet<usize>,
     /// The restart of all nodes that ends the run, with its time.
     last_crash: Option<(u64, DiskLoss)>,
+    /// The lagging follower returns at this time, or earlier if it `awaits_work` and another node begins rare work.
+    lag_ends_us: u64,
+    awaits_work: bool,
+    /// The changes of files when the faults began.
+    file_changes: Option<Vec<u64>>,
     length_us: u64,
     latest_end_us: u64,
 }
@@ -105,7 +110,7 @@ impl WarmRun {
             warm_up: WarmUp::new(options.clone()),
             readers: BTreeSet::new(),
             last_crash: None,
-            length_us: 0,
+lag_ends_us: 0, awaits_work: false, file_changes: None, length_us: 0,
             latest_end_us: 0,
             options,
         }
@@ -153,11 +158,14 @@ impl WarmRun {
         faults.recovery_us = profile.recovery_us.unwrap_or_default();
 
         let has_large_values = self.draw_load(&mut faults, profile, &mut rng);
-        if let Some(end) = self.warm_up.end_of_lag.take() {
-            let longest_us = scale_us.min(faults.longest_us / 4);
-            let delay_us = log_uniform(&mut rng, longest_us / 16, longest_us);
-            nemesis.add_round(vec![(now_us + delay_us, end)]);
-        }
+        let (longest_us, awaits_work) = (faults.longest_us / 4, profile.rare_work_every.is_some() && rng.chance(400_000));
+        let delay_us = if awaits_work {
+            self.length_us / 3
+        } else {
+            log_uniform(&mut rng, scale_us / 64, scale_us / 2)
+        };
+        self.lag_ends_us = now_us + delay_us.min(longest_us);
+        self.awaits_work = awaits_work;
 
         // Damage on a disk stays hidden while any node has the data in memory.
         if has_large_values || rng.chance(333_000) {
@@ -171,10 +179,10 @@ impl WarmRun {
     fn draw_load(&mut self, faults: &mut AllowedFaults, profile: Profile, rng: &mut Draw) -> bool {
         let mut load = self.load.lock();
         let usual_us = faults.operation_us;
-        let is_heavy = rng.chance(333_000);
+        let is_heavy = rng.chance(200_000);
         if is_heavy {
             // Enough for rare work to happen several times.
-            let updates = profile.rare_work_every.map(|every| 6 * every);
+            let updates = profile.rare_work_every.map(|every| 4 * every);
             let gap_us = updates.map_or(usual_us / 3, |it| self.length_us / it);
             faults.operation_us = gap_us.clamp(usual_us / SPEED_UP_MAX, usual_us);
         }
@@ -183,7 +191,7 @@ impl WarmRun {
 
         // The writers of a node that has lost its quorum all wait, and would never ask it for stale data.
         let clients = &self.options.clients;
-        if rng.chance(666_000) {
+        if rng.chance(750_000) {
             let earlier = |thread: usize| {
                 clients[..thread]
                     .iter()
@@ -206,21 +214,34 @@ impl WarmRun {
         !load.large_values.is_empty()
     }
 
-    /// Continues the faults under another seed, and prolongs the run if little of it is left.
+    /// Continues the faults under another seed, for half the length of a run.
     pub fn branch(&mut self, seed: u64, now_us: u64, nemesis: &mut Nemesis) {
         let mut load = self.load.lock();
-        load.end_us = (now_us + self.length_us / 2).clamp(load.end_us, self.latest_end_us);
+        load.end_us = (now_us + self.length_us / 2).min(self.latest_end_us);
         if let Some((at_us, _)) = &mut self.last_crash {
             *at_us = load.end_us;
         }
 
-        nemesis.prolong_overlap(load.end_us);
+        nemesis.end_overlap_at(load.end_us);
         nemesis.branch(seed, now_us);
     }
 
-    /// Adapts the clients to the current faults. It must be called at least every 50 ms.
-    pub fn follow_faults(&mut self, nemesis: &mut Nemesis, context: &NemesisContext) {
+    /// Brings the lagging follower back when it is time.
+    fn end_lag(&mut self, nemesis: &mut Nemesis, now_us: u64, file_changes: &mut dyn FnMut() -> Vec<u64>) {
+        let mut has_work_begun = || {
+            let counts = file_changes();
+            *self.file_changes.get_or_insert_with(|| counts.clone()) != counts
+        };
+        let is_due = |_: &mut Fault| now_us >= self.lag_ends_us || self.awaits_work && has_work_begun();
+        if let Some(end) = self.warm_up.end_of_lag.take_if(is_due) {
+            nemesis.add_round(vec![(now_us + 1, end)]);
+        }
+    }
+
+    /// Continues the phase with faults, and adapts the clients to them. It must be called at least every 50 ms.
+    pub fn follow_faults(&mut self, nemesis: &mut Nemesis, context: &NemesisContext, file_changes: &mut dyn FnMut() -> Vec<u64>) {
         let now_us = context.time_us;
+        self.end_lag(nemesis, now_us, file_changes);
         if let Some((_, loss)) = self.last_crash.take_if(|it| it.0 <= now_us + 60_000) {
             let nodes = NodeId::all(context.nodes).collect();
             nemesis.add_round(vec![(now_us + 1_000, Fault::Kill { nodes, loss })]);

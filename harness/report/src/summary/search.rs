@@ -1,7 +1,7 @@
 //! The facts about a search: its runs, what it has learned, and whether it was still reaching new behaviour.
 
 use tribunal_engine::guide::{Profile, Searched};
-use tribunal_engine::quantity::{counted, grouped, size};
+use tribunal_engine::quantity::{counted, grouped};
 
 use crate::report::{Fact, Report};
 
@@ -36,7 +36,7 @@ fn learned(profile: &Profile) -> String {
     };
     let values = match profile.value_bytes_max {
         0 => "no large values".to_owned(),
-        bytes => format!("values up to {}", size(bytes)),
+        bytes => format!("values up to {}", counted(bytes, "byte")),
     };
 
     [

@@ -347,6 +347,14 @@ impl Settings {
             .unwrap_or_default()
     }
 
+    /// Returns the keys that the file sets, of those that have no effect in real time.
+    pub fn keys_of_virtual_time(&self) -> Vec<&'static str> {
+        let faults = &self.tables.faults;
+        let recovery = faults.recovery_ms.map(|_| "faults.recovery_ms");
+        let values = faults.value_bytes_max.map(|_| "faults.value_bytes_max");
+        recovery.into_iter().chain(values).collect()
+    }
+
     /// Returns the time for which a run in virtual time waits until the cluster answers again.
     pub fn recovery_limit(&self) -> Duration {
         Duration::from_micros(self.tables.faults.recovery_us())

@@ -25,7 +25,7 @@ pub(crate) struct FaultsTable {
     pub(crate) last_ms: Option<Spanned<[u64; 2]>>,
     pub(crate) settle_ms: Option<u64>,
     /// The time after the last fault from which a cluster that answers nothing hangs.
-    recovery_ms: Option<NonZeroU32>,
+    pub(crate) recovery_ms: Option<NonZeroU32>,
     /// The families of faults from which it need not recover by itself.
     pub(crate) needs_operator: Vec<Text>,
     pub(crate) jump_max_ms: Option<NonZeroU32>,

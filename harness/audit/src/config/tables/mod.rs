@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use toml::Spanned;
-use tribunal_engine::nemesis::{FAMILIES, Family, Pace, add_disk_family};
+use tribunal_engine::nemesis::{FAMILIES, Family, Pace};
 use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::NodeId;
 
@@ -25,7 +25,7 @@ use self::output::OutputTable;
 use self::schedule::ScheduleTable;
 use self::test_template::{NO_CLIENTS, TemplateTable};
 use self::workload::WorkloadTable;
-use super::claims::{CLAIMED, DISK_ERRORS};
+use super::claims::{CLAIMED, DISK_ERRORS, register_disk_error};
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::network_kind::NetworkKind;
 use super::placeholders::is_taken;
@@ -362,7 +362,7 @@ impl Tables {
         let claims: Vec<_> = claims.chain(DISK_ERRORS.map(|name| (name, None))).collect();
         let claimed = self.faults.survives.iter().map(|name| {
             let family = named("optional fault", name, &claims)?;
-            Ok(family.unwrap_or_else(|| add_disk_family(name.get_ref())))
+            Ok(family.unwrap_or_else(|| register_disk_error(name.get_ref())))
         });
         claimed.collect()
     }

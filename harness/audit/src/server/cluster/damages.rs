@@ -27,6 +27,8 @@ pub(crate) struct Damages {
     pub(crate) had_errors: bool,
     /// The nodes whose disks were wiped, and that are not healthy again yet.
     pub(crate) recovering: BTreeSet<NodeId>,
+    /// The nodes that start as their new version the next time.
+    pub(crate) upgrading: BTreeSet<NodeId>,
     /// The clocks that are wrong.
     pub(crate) clocks: BTreeMap<NodeId, ClockState>,
     /// For each kind of fault, how many had no effect on any process.

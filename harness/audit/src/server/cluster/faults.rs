@@ -40,6 +40,10 @@ impl Kill for Cluster {
     }
 
     fn restart(&mut self, node: NodeId) {
+        if !self.nodes[node.index()].is_up() && self.damages.upgrading.remove(&node) {
+            self.upgrade(node);
+        }
+
         let now = self.event_time();
         let node = &mut self.nodes[node.index()];
         if node.is_up() || node.has_completed {

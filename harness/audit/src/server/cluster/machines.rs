@@ -62,13 +62,11 @@ impl Cluster {
 
     /// Makes every later start of a node use its new version, with the same data folder and volumes. The node should be
     /// down. Returns false if it has no upgrade, or has had it.
-    #[expect(dead_code, reason = "no fault upgrades nodes yet")]
     pub(super) fn upgrade(&mut self, node: NodeId) -> bool {
         self.nodes[node.index()].upgrade()
     }
 
     /// Returns the group of a node, in the version that the node has now.
-    #[expect(dead_code, reason = "no fault upgrades nodes yet")]
     pub(super) fn current_group(&self, node: NodeId) -> &Group {
         let group = self.plan.settings.group_of(node);
         let is_upgraded = self.nodes[node.index()].upgrade.is_none();

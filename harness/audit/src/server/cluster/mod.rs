@@ -525,12 +525,10 @@ impl Cluster {
         self.leader = None;
         self.own_faults = OwnFaults::default();
         self.commands.kill_all();
-        for node in &mut self.nodes {
-            let group = self.plan.settings.group_of(node.id);
-            node.stop(
-                group.stop_signal.unwrap_or(Signal::TERM),
-                group.stop_timeout,
-            );
+        for node in NodeId::all(self.nodes.len()) {
+            let group = self.current_group(node);
+            let (signal, timeout) = (group.stop_signal, group.stop_timeout);
+            self.nodes[node.index()].stop(signal.unwrap_or(Signal::TERM), timeout);
         }
         self.damages.disks.clear();
         self.channels.close();

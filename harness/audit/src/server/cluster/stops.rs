@@ -15,11 +15,13 @@ impl Cluster {
         // If the node has just exited unexpectedly, that is a finding.
         self.poll_nodes();
 
-        let group = self.plan.settings.group_of(node);
-        self.nodes[node.index()].begin_stop(group.stop_signal, group.stop_timeout);
+        let group = self.current_group(node);
+        let (signal, timeout) = (group.stop_signal, group.stop_timeout);
+        self.nodes[node.index()].begin_stop(signal, timeout);
         self.disturb_starts();
-        if fault == UPGRADE {
-            //UPGRADE
+
+        if fault == UPGRADE && (self.nodes[node.index()].upgrade.is_none() || !self.damages.upgrading.insert(node)) {
+            *self.damages.idle.entry(UPGRADE).or_default() += 1;
         }
     }
 

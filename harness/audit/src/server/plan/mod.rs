@@ -99,7 +99,7 @@ pub(super) fn register_restarts(settings: &Settings) {
         add_stop_family();
     }
 
-    let upgraded: Vec<_> = nodes().filter(|_node| false).collect();
+    let upgraded: Vec<_> = nodes().filter(|node| settings.has_upgrade(*node)).collect();
     if is_free(UPGRADE) && !upgraded.is_empty() {
         add_upgrade_family(upgraded);
     }

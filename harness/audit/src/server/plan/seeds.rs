@@ -113,11 +113,16 @@ impl Plan {
             ),
         };
 
+        // Real snapshots are large, so that much happens while one is written.
+        let is_slow = sync_us > 0 && self.varies(seed) && draw.chance(400_000);
+        let rare_work_us = u64::from(is_slow) * log_uniform(&mut draw, 32_000, 256_000);
+
         let mut draw = Draw::keyed(seed, Domain::Order, u64::MAX, 0);
         let preempts = self.varies(seed) && self.search.uses(Technique::Aim);
         Timing {
             write_us,
             sync_us,
+rare_work_us,
             preemption_every: if preempts {
                 *draw.pick(&[0, 16, 64, 256])
             } else {

@@ -48,7 +48,7 @@ impl Plan {
     }
 
     /// Returns the operation that writes a value, if the workload can have large ones.
-    pub fn large_write(&self) -> Option<&'static str> {
+    fn large_write(&self) -> Option<&'static str> {
         WRITES
             .iter()
             .find(|it| it.0 == self.workload.name)

@@ -9,7 +9,7 @@ use super::call_faults::{CallFault, FAULTS, HOLD_THREAD, ISOLATE};
 use super::call_lanes::{CallLane, Strategy};
 use crate::nemesis::context::NemesisContext;
 use crate::nemesis::family::{Family, Plan, RoundContext, Variant};
-use crate::nemesis::fault::{Capability, DiskLoss, Fault};
+use crate::nemesis::fault::{DiskLoss, Fault};
 use crate::nemesis::pace::{SHORTEST_US, log_uniform};
 use crate::nemesis::scheduled::{ScheduledRound, Target, exactly};
 
@@ -162,8 +162,7 @@ impl AllowedFaults {
         };
         let is_whole = !family.name.contains(':') && variants.len() == family.variants.len();
         let is_aimed = is_whole && family.can_be_aimed() && !family.is_user_defined();
-        let can_hit_all = family.needs.contains(&Capability::Kill);
-        if !is_aimed || nodes.is_empty() || nodes.len() > 1 && !can_hit_all {
+        if !is_aimed || nodes.is_empty() || nodes.len() > 1 && !family.can_hit_all() {
             return rng.pick(variants).plan(&mut round);
         }
 

@@ -11,14 +11,14 @@ use tribunal_protocols::draw::Draw;
 use super::allowed::{AllowedFamily, AllowedFaults};
 use super::victim::other_node;
 use crate::nemesis::context::NemesisContext;
-use crate::nemesis::family::{Plan, delayed};
+use crate::nemesis::family::{Family, Plan, delayed};
 use crate::nemesis::pace::{SHORTEST_US, log_uniform};
 
 /// The successful operations between two bursts.
 const PROGRESS: u64 = 10;
 
 /// The families that make a cluster fail over. They keep their share, however many others there are.
-const OUTAGES: [&str; 4] = ["partition", "partition", "pause", "kill"];
+const OUTAGES: [&str; 5] = ["partition", "partition", "pause", "pause", "kill"];
 
 #[derive(Clone, Debug)]
 pub(super) struct Bursts {
@@ -60,12 +60,14 @@ impl Bursts {
             return Vec::new();
         }
 
-        let (index, victims) = (self.draw_family(rng), self.draw_victims(context, rng));
+        let index = self.draw_family(rng);
         let family = &self.families[index];
+        let victims = self.draw_victims(family.0, context, rng);
         // A partition replaces the last one just before that would heal.
         let begin_us =
             self.due_us.max(context.time_us + SHORTEST_US) - u64::from(family.0.is_cut());
-        let duration_us = if victims.len() > 1 || rng.chance(200_000) {
+        let duration_us = if victims.len() > 1 {
+ log_uniform(rng, scale_us / 8, scale_us) } else if rng.chance(200_000) {
             log_uniform(rng, SHORTEST_US, scale_us)
         } else {
             rng.between(scale_us + scale_us / 4, 2 * scale_us)
@@ -75,7 +77,7 @@ impl Bursts {
 
         let mut end_us = begin_us + duration_us;
         if family.0.name == "pause"
-            && let Some(cut) = self.position("partition").filter(|_| rng.chance(500_000))
+            && let Some(cut) = self.position("partition").filter(|_| rng.chance(666_000))
         {
             // A machine that was frozen may run again before its network does.
             let longer_us = allowed.limited(duration_us + scale_us / 8, begin_us);
@@ -116,13 +118,15 @@ impl Bursts {
     }
 
     /// Mostly picks the leader. Within a burst, that is the successor of the last victim.
-    fn draw_victims(&self, context: &NemesisContext, rng: &mut Draw) -> Vec<NodeId> {
+    fn draw_victims(&self, family: &Family, context: &NemesisContext, rng: &mut Draw) -> Vec<NodeId> {
         let last = self.previous.map(|it| it.1);
         let any = NodeId::from_index(rng.index(context.nodes));
         let other = last.map_or(any, |last| other_node(last, context.nodes, rng));
         let leader = context.leaders.iter().copied().find(|it| Some(*it) != last);
 
-        match rng.weighted(&[6, 2, 1]) {
+        // The other nodes repair what one has failed to write.
+        let all = u32::from(family.can_hit_all()) * if family.is_disk_error() { 8 } else { 1 };
+        match rng.weighted(&[6, 2, all]) {
             0 => vec![leader.unwrap_or(other)],
             1 => vec![any],
             _ => {

@@ -121,7 +121,7 @@ impl OverlappingLanes {
             });
         }
         if self.focus == Focus::Bursts {
-            self.bursts = Some(Bursts::new(families, now_us + rng.below(scale_us)));
+            self.bursts = Some(Bursts::new(families, now_us + rng.between(scale_us / 2, 2 * scale_us)));
             return;
         }
 
@@ -177,7 +177,7 @@ impl OverlappingLanes {
         true
     }
 
-    pub(crate) fn prolong(&mut self, end_us: u64) {
+    pub(crate) fn end_at(&mut self, end_us: u64) {
         self.allowed.end_us = end_us;
     }
 

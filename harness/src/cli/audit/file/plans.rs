@@ -449,6 +449,10 @@ impl Args {
         if !self.pcap && settings.other_machines().is_none() {
             omissions.extend(clock.fallback());
         }
+        if clock.is_real() {
+            let keys = settings.keys_of_virtual_time().into_iter();
+            omissions.extend(keys.map(|key| unused(key, "it needs virtual time")));
+        }
         if clock.is_real() && self.corpus.is_some() {
             omissions.push(unused("--corpus", "it needs virtual time"));
         }

@@ -146,6 +146,14 @@ impl Nodes {
         Ok(())
     }
 
+    /// Counts a call that changes a name or empties a file, and returns its duration.
+    fn change_file(&mut self, index: usize, point: &Point, now: Time) -> Time {
+        let state = &mut self.nodes[index];
+        state.file_changes += 1;
+        let is_slow = state.activity.sender.is_some() && self.traps.is_rare(state.node.host, point, now);
+        u64::from(is_slow) * self.timing.rare_work_us * MICROSECOND
+    }
+
     fn index_of(&self, host: Host) -> Option<usize> {
         self.nodes.iter().position(|state| state.node.host == host)
     }
@@ -173,6 +181,7 @@ impl Supervisor {
                 self.nodes.traps.disarm();
                 self.nodes.pending_hits.clear();
                 self.nodes.timing.preemption_every = 0;
+ self.nodes.timing.rare_work_us = 0;
             }
             NodeOrder::Signal(host, signal) => {
                 if let Some(index) = self.nodes.index_of(host)
@@ -333,10 +342,11 @@ impl Supervisor {
         let point = match placed.filter(|(_, place)| place.node == index) {
             Some((access, place)) => {
                 delay = delay.saturating_add(self.nodes.duration_of(access, place));
-                let changes_files =
-                    matches!(access.action, Action::Names { .. } | Action::Resize(0));
-                self.nodes.nodes[index].file_changes += u64::from(changes_files);
-                self.nodes.point_of(access, place)
+                let point = self.nodes.point_of(access, place);
+                if let (Action::Names { .. } | Action::Resize(0), Some(point)) = (&access.action, &point) {
+                    delay = delay.saturating_add(self.nodes.change_file(index, point, self.kernel.now));
+                }
+                point
             }
             None => self.other_point(call, index),
         };
