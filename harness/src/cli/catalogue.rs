@@ -293,6 +293,20 @@ fn workloads(system: System, messages: fn(&workload::Entry) -> Vec<&'static str>
     workload::Entry::all(system).map(entry).collect()
 }
 
+/// The faults that only servers have.
+const SERVER_FAULTS: &[(&str, &str)] = &[
+    (
+        "stop",
+        "Stops nodes with the signal of [stop], and starts them again. Finds shutdowns that lose data, or report a \
+         write as failed that then takes effect. Only for servers.",
+    ),
+    (
+        "upgrade",
+        "Stops one node at a time, and starts it as the version in its `upgrade` table. Finds changes of formats and \
+         messages that break a mixed cluster. Only for servers.",
+    ),
+];
+
 fn faults() -> Vec<Entry> {
     let families = FAMILIES.iter().map(|family| {
         let variants = family.variants.iter();
@@ -301,7 +315,7 @@ fn faults() -> Vec<Entry> {
             .with("needs to", family.needs)
             .with("variants", variants)
     });
-    let selections = SELECTIONS.iter().map(Entry::of_pair);
+    let selections = SERVER_FAULTS.iter().chain(SELECTIONS).map(Entry::of_pair);
     families.chain(selections).collect()
 }
 

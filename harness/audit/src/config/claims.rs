@@ -41,7 +41,11 @@ pub(crate) const DISK_ERRORS: [&str; 2] = [CORRUPTION, SYNC_ERROR];
 
 /// Makes a disk error known. No cluster survives the corruption of all copies.
 pub(crate) fn register_disk_error(name: &str) -> &'static Family {
-    let targets: &[&str] = if name == SYNC_ERROR { &["one", "all"] } else { &["one"] };
+    let targets: &[&str] = if name == SYNC_ERROR {
+        &["one", "all"]
+    } else {
+        &["one"]
+    };
     add_disk_family(name, targets)
 }
 

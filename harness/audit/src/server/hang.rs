@@ -139,7 +139,12 @@ fn place(thread: &ThreadState, functions_max: usize) -> String {
     };
 
     let functions = thread.functions.iter().take(functions_max);
-    let mut stack: Vec<_> = thread.call.iter().chain(functions).map(String::as_str).collect();
+    let mut stack: Vec<_> = thread
+        .call
+        .iter()
+        .chain(functions)
+        .map(String::as_str)
+        .collect();
     stack.dedup();
     if stack.is_empty() {
         what

@@ -79,10 +79,19 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
 
 /// Returns the first request to some nodes after the last one that succeeded there.
 fn first_unanswered(events: &[Event], run: &Outcomes, nodes: &[NodeId]) -> Option<usize> {
-    let has_succeeded = |invoked| run.history.pair(invoked).is_some_and(|end| run.history.record(end).kind == tribunal_histories::Kind::Ok);
+    let has_succeeded = |invoked| {
+        run.history
+            .pair(invoked)
+            .is_some_and(|end| run.history.record(end).kind == tribunal_histories::Kind::Ok)
+    };
     let is_blamed = |lane| nodes.iter().any(|node| node.index() == lane);
-    let requests = events.iter().enumerate().filter(|(_, event)| event.kind == Kind::Request && event.to.is_none_or(is_blamed));
-    let unanswered = requests.rev().take_while(|(_, event)| !event.position.is_some_and(has_succeeded));
+    let requests = events
+        .iter()
+        .enumerate()
+        .filter(|(_, event)| event.kind == Kind::Request && event.to.is_none_or(is_blamed));
+    let unanswered = requests
+        .rev()
+        .take_while(|(_, event)| !event.position.is_some_and(has_succeeded));
     unanswered.last().map(|(index, _)| index)
 }
 

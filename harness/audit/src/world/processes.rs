@@ -74,9 +74,7 @@ pub(super) fn run_world(
         // A replay shows that the run does not depend on a snapshot.
         _ if recipe.is_replay => world.run_until(stop),
         (Some(script), _) => snapshots::run_scripted(&world, second_part_after(script), stop),
-        (None, Some(_)) if recipe.is_warm() => {
-            snapshots::run_warm(&world, &recipe.branches, stop)
-        }
+        (None, Some(_)) if recipe.is_warm() => snapshots::run_warm(&world, &recipe.branches, stop),
         (None, Some(branch)) => snapshots::run(&world, branch.after, stop),
         (None, None) => world.run_until(stop),
     };

@@ -317,7 +317,10 @@ pub(crate) fn keep_script(
             ..script_of(log, driven, concurrency)
         };
         for hold in &mut script.holds {
-            hold.within_us.0 = hold.within_us.0.max(warm_up.map_or(0, |it| it.at_us).min(hold.at_us));
+            hold.within_us.0 = hold
+                .within_us
+                .0
+                .max(warm_up.map_or(0, |it| it.at_us).min(hold.at_us));
         }
 
         let text = serde_json::to_vec(&script).unwrap_or_default();

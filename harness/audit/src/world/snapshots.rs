@@ -63,7 +63,9 @@ pub(super) fn run_warm(
         snapshots <= SEARCH_SNAPSHOTS_MAX
     });
 
-    let later = branches[1..].last().and_then(|it| resume(world, it.after, false, stop));
+    let later = branches[1..]
+        .last()
+        .and_then(|it| resume(world, it.after, false, stop));
     if let Some(outcome) = later.or_else(|| resume(world, branches[0].after, true, stop)) {
         return Ok(outcome);
     }
@@ -115,20 +117,26 @@ fn resume(
     };
 
     // An earlier snapshot of the same run counts as used, and spares the new one its beginning.
-    let is_earlier = |it: &Arc<Beginning>| it.after < after && it.usable().is_some() && world.begins_like(&it.world, it.after);
-    let earlier = known.iter().position(is_earlier).map(|place| known.remove(place));
+    let is_earlier = |it: &Arc<Beginning>| {
+        it.after < after && it.usable().is_some() && world.begins_like(&it.world, it.after)
+    };
+    let earlier = known
+        .iter()
+        .position(is_earlier)
+        .map(|place| known.remove(place));
     known.splice(..0, earlier.iter().chain([&beginning]).cloned());
     known.truncate(KEPT_PER_PROCESSOR * processors());
     drop(known);
 
     if (is_sure || place.is_some())
         && !beginning.has_failed.load(Ordering::Relaxed)
-        && let Ok(snapshot) = beginning
-            .snapshot
-            .get_or_init(|| match earlier.as_ref().and_then(|it| it.usable()) {
-                Some(snapshot) => snapshot.advance(world, after, stop),
-                None => world.snapshot(after, stop),
-            })
+        && let Ok(snapshot) =
+            beginning
+                .snapshot
+                .get_or_init(|| match earlier.as_ref().and_then(|it| it.usable()) {
+                    Some(snapshot) => snapshot.advance(world, after, stop),
+                    None => world.snapshot(after, stop),
+                })
     {
         match snapshot.resume(world, stop) {
             Ok(outcome) => return Some(outcome),

@@ -76,7 +76,9 @@ impl Guide {
 
     /// Returns a guide that chooses these seeds in turn, and branches between them. `can_warm` has an entry for each plan.
     pub(crate) fn branching(corpus: Corpus, seeds: Range<u64>, can_warm: Vec<bool>) -> Self {
-        Self::with_strategy(Strategy::Branch(Box::new(Brancher::new(corpus, seeds, can_warm))))
+        Self::with_strategy(Strategy::Branch(Box::new(Brancher::new(
+            corpus, seeds, can_warm,
+        ))))
     }
 
     fn with_strategy(strategy: Strategy) -> Self {

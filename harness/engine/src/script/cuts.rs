@@ -76,7 +76,9 @@ impl Shrinker<'_> {
     /// with a snapshot.
     fn cut_after_warm_up(&mut self, best: &mut Failing, end_us: u64, affinity: Affinity) {
         let without_warm_up = |this: &mut Self, best: &mut Failing| {
-            let later = fault_times(&best.parts).into_iter().filter(|at_us| *at_us > end_us);
+            let later = fault_times(&best.parts)
+                .into_iter()
+                .filter(|at_us| *at_us > end_us);
             this.cut_beginning(best, affinity, &[(later.count().max(1), ENDINGS[0].1)])
         };
         if without_warm_up(self, best) {
@@ -101,7 +103,9 @@ impl Shrinker<'_> {
     fn retain(&mut self, best: &mut Failing, is_kept: &dyn Fn(&Part) -> bool) -> bool {
         let culprits = self.culprits(best).indexes;
         let parts = best.parts.iter().enumerate();
-        let kept = parts.filter(|(index, part)| is_kept(part) || part.at_us() < self.kept_until_us || culprits.contains(index));
+        let kept = parts.filter(|(index, part)| {
+            is_kept(part) || part.at_us() < self.kept_until_us || culprits.contains(index)
+        });
         let kept: Vec<_> = kept.map(|(_, part)| part.clone()).collect();
         kept.len() < best.parts.len()
             && !self.is_stopped()
@@ -143,7 +147,12 @@ impl Shrinker<'_> {
     }
 
     /// Keeps only the last faults, and moves them to the start of the run. Returns whether that fails.
-    fn cut_beginning(&mut self, best: &mut Failing, affinity: Affinity, endings: &[(usize, u64)]) -> bool {
+    fn cut_beginning(
+        &mut self,
+        best: &mut Failing,
+        affinity: Affinity,
+        endings: &[(usize, u64)],
+    ) -> bool {
         self.settle(best);
         let (times, culprits) = (fault_times(&best.parts), self.culprits(best).indexes);
         let mut candidates = Vec::new();
@@ -194,7 +203,9 @@ impl Shrinker<'_> {
         let operations = best.parts.iter().filter_map(Part::operation).count();
         self.fixed = best.parts.drain(..operations).collect();
         best.parts.sort_by_key(Part::at_us);
-        let early = best.parts.partition_point(|part| part.at_us() < self.kept_until_us);
+        let early = best
+            .parts
+            .partition_point(|part| part.at_us() < self.kept_until_us);
         self.fixed.extend(best.parts.drain(..early));
         if !best.parts.is_empty() {
             self.without_runs(best);

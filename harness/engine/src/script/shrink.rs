@@ -105,7 +105,7 @@ pub fn shrink(
     let mut shrinker = Shrinker {
         trials: &trials,
         fixed: Vec::new(),
-kept_until_us: 0,
+        kept_until_us: 0,
         needs_operations: !involved(&original.history, &original.verdict).is_empty(),
         stop,
         progress,

@@ -110,7 +110,10 @@ impl WarmRun {
             warm_up: WarmUp::new(options.clone()),
             readers: BTreeSet::new(),
             last_crash: None,
-lag_ends_us: 0, awaits_work: false, file_changes: None, length_us: 0,
+            lag_ends_us: 0,
+            awaits_work: false,
+            file_changes: None,
+            length_us: 0,
             latest_end_us: 0,
             options,
         }
@@ -158,7 +161,10 @@ lag_ends_us: 0, awaits_work: false, file_changes: None, length_us: 0,
         faults.recovery_us = profile.recovery_us.unwrap_or_default();
 
         let has_large_values = self.draw_load(&mut faults, profile, &mut rng);
-        let (longest_us, awaits_work) = (faults.longest_us / 4, profile.rare_work_every.is_some() && rng.chance(400_000));
+        let (longest_us, awaits_work) = (
+            faults.longest_us / 4,
+            profile.rare_work_every.is_some() && rng.chance(400_000),
+        );
         let delay_us = if awaits_work {
             self.length_us / 3
         } else {
@@ -227,19 +233,30 @@ lag_ends_us: 0, awaits_work: false, file_changes: None, length_us: 0,
     }
 
     /// Brings the lagging follower back when it is time.
-    fn end_lag(&mut self, nemesis: &mut Nemesis, now_us: u64, file_changes: &mut dyn FnMut() -> Vec<u64>) {
+    fn end_lag(
+        &mut self,
+        nemesis: &mut Nemesis,
+        now_us: u64,
+        file_changes: &mut dyn FnMut() -> Vec<u64>,
+    ) {
         let mut has_work_begun = || {
             let counts = file_changes();
             *self.file_changes.get_or_insert_with(|| counts.clone()) != counts
         };
-        let is_due = |_: &mut Fault| now_us >= self.lag_ends_us || self.awaits_work && has_work_begun();
+        let is_due =
+            |_: &mut Fault| now_us >= self.lag_ends_us || self.awaits_work && has_work_begun();
         if let Some(end) = self.warm_up.end_of_lag.take_if(is_due) {
             nemesis.add_round(vec![(now_us + 1, end)]);
         }
     }
 
     /// Continues the phase with faults, and adapts the clients to them. It must be called at least every 50 ms.
-    pub fn follow_faults(&mut self, nemesis: &mut Nemesis, context: &NemesisContext, file_changes: &mut dyn FnMut() -> Vec<u64>) {
+    pub fn follow_faults(
+        &mut self,
+        nemesis: &mut Nemesis,
+        context: &NemesisContext,
+        file_changes: &mut dyn FnMut() -> Vec<u64>,
+    ) {
         let now_us = context.time_us;
         self.end_lag(nemesis, now_us, file_changes);
         if let Some((_, loss)) = self.last_crash.take_if(|it| it.0 <= now_us + 60_000) {

@@ -20,7 +20,9 @@ impl Cluster {
         self.nodes[node.index()].begin_stop(signal, timeout);
         self.disturb_starts();
 
-        if fault == UPGRADE && (self.nodes[node.index()].upgrade.is_none() || !self.damages.upgrading.insert(node)) {
+        if fault == UPGRADE
+            && (self.nodes[node.index()].upgrade.is_none() || !self.damages.upgrading.insert(node))
+        {
             *self.damages.idle.entry(UPGRADE).or_default() += 1;
         }
     }

@@ -122,7 +122,7 @@ impl Plan {
         Timing {
             write_us,
             sync_us,
-rare_work_us,
+            rare_work_us,
             preemption_every: if preempts {
                 *draw.pick(&[0, 16, 64, 256])
             } else {

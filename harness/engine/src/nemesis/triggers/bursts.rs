@@ -67,7 +67,8 @@ impl Bursts {
         let begin_us =
             self.due_us.max(context.time_us + SHORTEST_US) - u64::from(family.0.is_cut());
         let duration_us = if victims.len() > 1 {
- log_uniform(rng, scale_us / 8, scale_us) } else if rng.chance(200_000) {
+            log_uniform(rng, scale_us / 8, scale_us)
+        } else if rng.chance(200_000) {
             log_uniform(rng, SHORTEST_US, scale_us)
         } else {
             rng.between(scale_us + scale_us / 4, 2 * scale_us)
@@ -118,7 +119,12 @@ impl Bursts {
     }
 
     /// Mostly picks the leader. Within a burst, that is the successor of the last victim.
-    fn draw_victims(&self, family: &Family, context: &NemesisContext, rng: &mut Draw) -> Vec<NodeId> {
+    fn draw_victims(
+        &self,
+        family: &Family,
+        context: &NemesisContext,
+        rng: &mut Draw,
+    ) -> Vec<NodeId> {
         let last = self.previous.map(|it| it.1);
         let any = NodeId::from_index(rng.index(context.nodes));
         let other = last.map_or(any, |last| other_node(last, context.nodes, rng));

@@ -121,7 +121,10 @@ impl OverlappingLanes {
             });
         }
         if self.focus == Focus::Bursts {
-            self.bursts = Some(Bursts::new(families, now_us + rng.between(scale_us / 2, 2 * scale_us)));
+            self.bursts = Some(Bursts::new(
+                families,
+                now_us + rng.between(scale_us / 2, 2 * scale_us),
+            ));
             return;
         }
 

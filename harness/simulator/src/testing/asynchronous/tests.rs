@@ -1,10 +1,13 @@
 //! Asynchronous code runs under faults, and whoever wrote it is told what is wrong.
 
+use std::ops::ControlFlow;
 use std::io::Result;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
+use tribunal_engine::sweep;
+use tribunal_engine::guide::Lineage;
 use tribunal_checkers::Spec;
 use tribunal_engine::subject::Subject;
 
@@ -132,6 +135,21 @@ fn a_service_that_keeps_its_word_is_valid() {
     assert!(covered.faults["kill"] > 20, "{covered}");
     let operations = covered.operations;
     assert!(operations.ok > 4 * operations.info, "{covered}");
+}
+
+#[test]
+fn a_search_branches_runs_and_a_branch_repeats_by_its_seed() {
+    let plan = Plan { is_search: true, ..simulate::<RIGHT>().plan };
+    let mut branches = Vec::new();
+    let options = sweep::Options::of(0..30, Duration::from_secs(600));
+    sweep::sweep(&[&plan], &options, &false.into(), &mut |ended, _| {
+        branches.extend(ended.outcomes.iter().filter(|it| it.seed >= 30).cloned());
+        ControlFlow::Continue(())
+    });
+
+    let run = |seed| simulate::<RIGHT>().plan.run(seed, false, &|| false);
+    assert!(branches.iter().all(|it| run(it.seed).digest == it.digest));
+    assert!(branches.iter().any(|it| run(Lineage::of(it.seed).root).digest != it.digest));
 }
 
 #[test]

@@ -150,7 +150,8 @@ impl Nodes {
     fn change_file(&mut self, index: usize, point: &Point, now: Time) -> Time {
         let state = &mut self.nodes[index];
         state.file_changes += 1;
-        let is_slow = state.activity.sender.is_some() && self.traps.is_rare(state.node.host, point, now);
+        let is_slow =
+            state.activity.sender.is_some() && self.traps.is_rare(state.node.host, point, now);
         u64::from(is_slow) * self.timing.rare_work_us * MICROSECOND
     }
 
@@ -181,7 +182,7 @@ impl Supervisor {
                 self.nodes.traps.disarm();
                 self.nodes.pending_hits.clear();
                 self.nodes.timing.preemption_every = 0;
- self.nodes.timing.rare_work_us = 0;
+                self.nodes.timing.rare_work_us = 0;
             }
             NodeOrder::Signal(host, signal) => {
                 if let Some(index) = self.nodes.index_of(host)
@@ -343,8 +344,11 @@ impl Supervisor {
             Some((access, place)) => {
                 delay = delay.saturating_add(self.nodes.duration_of(access, place));
                 let point = self.nodes.point_of(access, place);
-                if let (Action::Names { .. } | Action::Resize(0), Some(point)) = (&access.action, &point) {
-                    delay = delay.saturating_add(self.nodes.change_file(index, point, self.kernel.now));
+                if let (Action::Names { .. } | Action::Resize(0), Some(point)) =
+                    (&access.action, &point)
+                {
+                    delay =
+                        delay.saturating_add(self.nodes.change_file(index, point, self.kernel.now));
                 }
                 point
             }
