@@ -36,19 +36,19 @@ must_find no-checksum --faults corruption
 
 audit --seeds 0..3 --faults corruption,sync-error --rate 300 || fail "the correct server fails with disk errors"
 
-# The first search learns enough for the second to branch.
-audit --seeds 0..8 --corpus corpus.json || fail "the correct server is not valid"
+# With the corpus of a long search, half of the runs are branches.
+audit --seeds 0..3 --corpus corpus.json || fail "the correct server is not valid"
 # jq would round the 64-bit numbers in the corpus.
 sed -i 's/"runs":[0-9]*/"runs":1000/' corpus.json
 runs() {
     cp corpus.json "$1.json"
-    audit --seeds 9..13 --corpus "$1.json" --jobs "$1" || fail "the correct server is not valid"
+    audit --seeds 9..20 --corpus "$1.json" --jobs "$1" || fail "the correct server is not valid"
     events >"$1.runs"
 }
 runs 1
 runs 3
 { cmp 1.runs 3.runs && cmp 1.json 3.json; } || fail "a search differs between one and three threads"
-[ "$(events | wc -l)" -gt 4 ] || fail "a search with a corpus did not branch"
+holds '.search | .branches > 0 and .warm_runs > 0' target/tribunal/latest/verdict.json || fail "a search did not branch"
 echo "$(events | wc -l) runs with branches were the same on one and three threads"
 
 "$tribunal" campaign plan first --shards 2 -- audit "$subject" "${flags[@]}" --rate 300 --seeds 0..2 >log

@@ -1,0 +1,66 @@
+"""A durable key-value store that speaks Redis's protocol. usage: store.py PORT BUG [v2]"""
+
+import os
+import select
+import signal
+import socket
+import sys
+import time
+from pathlib import Path
+
+port, bug, is_new = int(sys.argv[1]), sys.argv[2], "v2" in sys.argv
+log, started = Path("log"), time.time()
+has_restarted = log.exists()
+file = log.open("ab", buffering=0)
+
+lines = log.read_bytes().splitlines()
+if bug == "long-line":
+    lines = [line for line in lines if len(line) < 65_536]
+if bug == "long-log":
+    lines = lines[:1_000]
+if bug == "new-format" and is_new:
+    lines = []
+values = {line.split()[0]: line.split()[1] for line in lines}
+
+
+def stop(*_: object) -> None:
+    if bug == "shutdown":
+        file.truncate(0)
+    os._exit(0)
+
+
+def reply(command: bytes, key: bytes, value: bytes = b"") -> bytes:
+    if bug == "expiry" and abs(time.time() - started) > 600:
+        values.clear()
+    if command == b"GET":
+        return b"$%d\r\n%s\r\n" % (len(values[key]), values[key]) if key in values else b"$-1\r\n"
+
+    if bug == "numbers-only":
+        int(value)
+    file.write(b"%s %s\n" % (key, value))
+    values[key] = value
+    return b"+OK\r\n"
+
+
+signal.signal(signal.SIGTERM, stop)
+if has_restarted and bug == "slow-start":
+    time.sleep(90)
+listener = socket.create_server(("127.0.0.1", port))
+if has_restarted and bug == "hang":
+    os.read(os.pipe()[0], 1)
+
+connections = {}
+while True:
+    for ready in select.select([listener, *connections], [], [])[0]:
+        if ready is listener:
+            connection = listener.accept()[0]
+            connections[connection] = connection.makefile("rb")
+            continue
+        try:
+            head = connections[ready].readline()
+            words = [connections[ready].readline().strip() for _ in range(2 * int(head[1:] or 0))][1::2]
+            if not words or not all(words):
+                raise EOFError
+            ready.sendall(reply(*words))
+        except (OSError, EOFError):
+            del connections[ready]
