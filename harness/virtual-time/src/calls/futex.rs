@@ -275,6 +275,17 @@ impl Supervisor {
         }
     }
 
+    /// Wakes a thread that waits at an address in the private memory of a process.
+    pub(crate) fn wake_one(&mut self, process: i32, address: u64) {
+        let by = Waiter {
+            thread: process,
+            word: Word::Private { process, address },
+            public_address: None,
+            bits: ANY,
+        };
+        self.wake(&by, 1);
+    }
+
     /// Wakes up to `most` threads that wait at an address.
     pub(crate) fn wake(&mut self, by: &Waiter, most: u64) -> usize {
         let woken = self.futexes.wake(by, most as usize);

@@ -369,7 +369,7 @@ impl Supervisor {
         };
         let (signal, process) = (std::mem::take(&mut thread.signal), thread.process);
         self.set_clock_for(process);
-        self.make_offer(process);
+        self.make_offer(id);
 
         // If the thread was killed in the meantime, its next stop says so.
         let _ = self.resume(id, until, signal);

@@ -11,6 +11,7 @@
 //! | `0x10020` | how many readings are left until the thread yields |
 //! | `0x10028` | an [`Offer`]: the idle epoll set; the socket; the number of its bytes; how many answers were taken |
 //! | `0x10048` | how many readings of the monotonic clock are still [free](FREE_READINGS) |
+//! | `0x10050` | 1 if the thread may defer the wake-up of a futex, and then its address |
 //! | `0x10100` | the path of [`TEXT_FILE`] |
 //! | `0x10200` | the bytes of the offer |
 //! | `0x10400` | zeros: [`SPARE`] |
@@ -44,6 +45,7 @@ const IDLE_AT: usize = 5;
 const SOCKET_AT: usize = 6;
 const OFFERED_AT: usize = 7;
 const TAKEN_AT: usize = 8;
+const WAKE_AT: usize = 10;
 const BYTES_AT: usize = 64;
 pub(super) const OFFERED_MAX: usize = 512;
 const NO_DESCRIPTOR: u64 = 1 << 31;
@@ -76,6 +78,8 @@ pub(super) struct Offer {
     pub(super) idle: Option<i32>,
     /// A non-blocking socket, and all the bytes that it has.
     pub(super) socket: Option<(i32, Vec<u8>)>,
+    /// True if one wake-up of a futex may wait until the turn ends.
+    pub(super) defers_wake: bool,
 }
 
 /// The time, which all programs of the world read.
@@ -137,6 +141,7 @@ impl ClockPage {
 
     pub(super) fn offer(&self, offer: &Offer) {
         let set = |at: usize, value| self.words[at].store(value, Ordering::Relaxed);
+        set(WAKE_AT, offer.defers_wake.into());
         if let Some(descriptor) = offer.idle {
             set(IDLE_AT, descriptor as u64);
         }
@@ -157,6 +162,11 @@ impl ClockPage {
         self.words[SOCKET_AT].store(NO_DESCRIPTOR, Ordering::Relaxed);
         let taken = self.words[TAKEN_AT].swap(0, Ordering::Relaxed);
         (taken, self.words[OFFERED_AT].load(Ordering::Relaxed) != 0)
+    }
+
+    /// Returns the address of the futex whose wake-up was deferred, if any.
+    pub(super) fn take_wake(&self) -> Option<u64> {
+        Some(self.words[WAKE_AT].swap(0, Ordering::Relaxed)).filter(|address| *address > 1)
     }
 
     pub(super) fn get(&self) -> Time {

@@ -89,6 +89,8 @@ pub(crate) struct Supervisor {
     checksums: checksums::Checksums,
     /// The socket whose bytes the running thread may take by a shortcut, and their number.
     offered: Option<(ObjectId, usize)>,
+    /// The process to which the last offer was made.
+    running_process: i32,
     /// The thread that ran last, and what it did.
     last_turn: (i32, Turn),
     clock: ClockPage,
@@ -150,6 +152,7 @@ impl Supervisor {
             branches,
             checksums: checksums::Checksums::new(world),
             offered: None,
+            running_process: first,
             last_turn: (first, Turn::Ran),
             clock,
             disks: None,

@@ -2,7 +2,8 @@
 //!
 //! The monitor wakes every 20 µs, to take the processor away from a goroutine that is stuck in a system call or computes
 //! for long. Neither takes virtual time, so it almost never finds one, and would make most calls of a server. So it
-//! sleeps much longer, and is woken when another thread of its process does wait outside Go's own scheduler.
+//! sleeps much longer, and is woken when another thread of its process does wait outside Go's own scheduler, or
+//! stays busy.
 
 use nix::libc;
 
@@ -16,20 +17,21 @@ const FIRST_SLEEP: Time = 20_000;
 
 /// How long it sleeps while a thread is stuck, and otherwise.
 const SHORT_SLEEP: Time = 1_000_000;
-const LONG_SLEEP: Time = 50_000_000;
+const LONG_SLEEP: Time = 500_000_000;
 
 /// The calls of Go's runtime are within this distance of each other, and those of the C library are not.
 const RUNTIME_SIZE: u64 = 1 << 20;
 
 impl Monitor {
-    /// Returns whether a thread waits while Go may think that it runs.
+    /// Returns whether a thread may keep other goroutines from running: it is busy, or waits while Go thinks it runs.
     fn is_needed_by(self, thread: &Thread) -> bool {
         let is_idle = |call: &Call| {
             let idles = [libc::SYS_futex, libc::SYS_epoll_pwait, libc::SYS_nanosleep];
             idles.contains(&(call.number as i64)) && call.at.abs_diff(self.at) < RUNTIME_SIZE
         };
-        thread.wait().is_some()
-            && !matches!(&thread.stopped, Stopped::AtCall(call, _) if is_idle(call))
+        thread.is_busy()
+            || thread.wait().is_some()
+                && !matches!(&thread.stopped, Stopped::AtCall(call, _) if is_idle(call))
     }
 }
 
@@ -57,7 +59,7 @@ impl Supervisor {
         }
     }
 
-    /// Shortens the sleep of the monitor if it is needed by a thread that has begun to wait.
+    /// Shortens the sleep of the monitor if it is needed by a thread.
     pub(super) fn alert_monitor(&mut self, id: i32) {
         let Some(thread) = self.threads.get(&id) else {
             return;

@@ -4,6 +4,8 @@
 //! more to find nothing. The supervisor knows all three answers when it lets the thread continue, so it puts them into
 //! the [clock page](super::clock_page) as an [`Offer`]. The instructions before Go's `syscall` are replaced by a call of
 //! code that takes each answer at most once. These are almost half of etcd's calls.
+//!
+//! A thread that is woken cannot run before the turn ends, so a wake-up is only noted in the page until then.
 
 use nix::libc;
 
@@ -12,6 +14,9 @@ use super::clock_page::{OFFERED_MAX, Offer};
 use crate::arch::injected;
 use crate::calls::Call;
 use crate::kernel::Kind;
+
+/// In one of this many turns, a wake-up is an ordinary call, at which the thread can be held or overtaken.
+const TURNS_PER_PLAIN_WAKE: u64 = 8;
 
 /// The state of the shortcuts in one program.
 #[derive(Debug, Default)]
@@ -40,7 +45,9 @@ impl Supervisor {
     /// Learns from a call which calls will follow.
     pub(super) fn expect_calls_after(&mut self, call: &Call) {
         let is_poll = call.number == libc::SYS_epoll_pwait as u64;
-        if !is_poll && call.number != libc::SYS_read as u64 || self.is_watcher(call.process) {
+        let is_read = call.number == libc::SYS_read as u64;
+        let is_futex = call.number == libc::SYS_futex as u64 && self.is_go(call.process);
+        if !(is_poll || is_read || is_futex) || self.is_watcher(call.process) {
             return;
         }
         let shortcuts = &mut self.process_mut(call).shortcuts;
@@ -51,14 +58,18 @@ impl Supervisor {
         if is_poll {
             shortcuts.polled = Some(call.descriptor());
         }
-        shortcuts.read = (!is_poll).then_some(call.descriptor());
+        if !is_futex {
+            shortcuts.read = is_read.then_some(call.descriptor());
+        }
     }
 
-    /// Offers answers to a thread of a process that is about to continue.
-    pub(super) fn make_offer(&mut self, process: i32) {
+    /// Offers answers to a thread that is about to continue.
+    pub(super) fn make_offer(&mut self, id: i32) {
+        let thread = &self.threads[&id];
+        self.running_process = thread.process;
         let Some(process) = self
             .processes
-            .get(&process)
+            .get(&thread.process)
             .filter(|it| it.shortcuts.is_patched)
         else {
             return;
@@ -68,7 +79,14 @@ impl Supervisor {
             Some((id, self.kernel.find(id)?))
         };
 
-        let mut offer = Offer::default();
+        let is_plain = self
+            .schedule
+            .below(TURNS_PER_PLAIN_WAKE, !(id as u64), thread.calls)
+            == 0;
+        let mut offer = Offer {
+            defers_wake: !is_plain && !thread.has_spun,
+            ..Offer::default()
+        };
         let mut read = process.shortcuts.read;
         if let Some((_, object)) = process.shortcuts.polled.and_then(find)
             && let Kind::Epoll(epoll) = &object.kind
@@ -96,6 +114,9 @@ impl Supervisor {
     pub(super) fn close_offer(&mut self) {
         let (calls, are_bytes_left) = self.clock.withdraw_offer();
         self.calls += calls;
+        if let Some(address) = self.clock.take_wake() {
+            self.wake_one(self.running_process, address);
+        }
         if let Some((id, length)) = self.offered.take().filter(|_| !are_bytes_left) {
             // The thread has these bytes already.
             let _ = self.kernel.receive(id, length, false);

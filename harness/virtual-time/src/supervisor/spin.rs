@@ -10,7 +10,7 @@
 use nix::libc;
 
 use super::loops::{self, Loop, NoLoop};
-use super::{Awaited, Supervisor, Wait};
+use super::{Awaited, Supervisor, Thread, Wait};
 use crate::calls::Call;
 use crate::kernel::{SECOND, Time};
 use crate::memory;
@@ -48,6 +48,13 @@ fn read_memory(id: i32, found: &Loop) -> Vec<u8> {
     ranges
         .flat_map(|it| memory::read(id, it.start, (it.end - it.start) as usize).unwrap_or_default())
         .collect()
+}
+
+impl Thread {
+    /// Returns whether it has made unusually many calls without blocking.
+    pub(super) fn is_busy(&self) -> bool {
+        self.busy_weight >= 4 * YIELD
+    }
 }
 
 impl Supervisor {
@@ -129,6 +136,8 @@ impl Supervisor {
         thread.busy_weight += weight;
         if let Some(excess) = thread.busy_weight.checked_sub(FREE_WEIGHT) {
             self.hold_thread(id, self.kernel.now + excess.min(DELAY_MAX));
+        } else if thread.is_busy() {
+            self.alert_monitor(id);
         }
     }
 }

@@ -12,7 +12,6 @@ use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, start};
 use crate::abi::{CloneArgs, signal_bit};
 use crate::arch::{Registers, instructions};
 use crate::calls::Call;
-use crate::kernel::{Waiter, Word};
 use crate::memory::Ptr;
 
 impl Supervisor {
@@ -259,16 +258,7 @@ impl Supervisor {
             }
         }
         if clears != 0 {
-            let by = Waiter {
-                thread: id,
-                word: Word::Private {
-                    process,
-                    address: clears,
-                },
-                public_address: None,
-                bits: u32::MAX,
-            };
-            self.wake(&by, 1);
+            self.wake_one(process, clears);
         }
         self.wake_robust_waiters();
     }

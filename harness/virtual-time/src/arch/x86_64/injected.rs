@@ -38,6 +38,7 @@ enum Entry {
     GoPoll,
     /// Makes the calls in the table at `r12`: a number, six arguments and room for the result in each row.
     Batch,
+    GoFutex,
 }
 
 impl Entry {
@@ -190,6 +191,18 @@ std::arch::global_asm!(
     "add qword ptr [0x10000], {call}",
     "add qword ptr [rsp], 2",
     "89: ret",
+    // futex(rdi: word, esi: FUTEX_WAKE_PRIVATE, edx: 1). Go does not look at the number of woken threads.
+    "85: mov r9d, [rsp + 48]",
+    "mov eax, 202",
+    "cmp esi, 0x81",
+    "jne 89b",
+    "cmp edx, 1",
+    "jne 89b",
+    "cmp qword ptr [0x10050], 1",
+    "jne 89b",
+    "mov [0x10050], rdi",
+    "mov eax, 1",
+    "jmp 88b",
     // A batch of calls. The supervisor takes the thread away at the last one.
     "70: mov rax, [r12]",
     "mov rdi, [r12 + 8]",
@@ -213,6 +226,7 @@ std::arch::global_asm!(
     ".quad 80b - tribunal_clock_code",
     ".quad 81b - tribunal_clock_code",
     ".quad 70b - tribunal_clock_code",
+    ".quad 85b - tribunal_clock_code",
     ".purgem tribunal_count_reading",
     ".purgem tribunal_pass_time",
     ".popsection",
@@ -226,7 +240,7 @@ unsafe extern "C" {
     #[link_name = "tribunal_clock_code"]
     pub(crate) safe static CODE: [u8; 1024];
     #[link_name = "tribunal_clock_places"]
-    safe static PLACES: [u64; 9];
+    safe static PLACES: [u64; 10];
 }
 
 /// Returns the code that replaces the start of the function with this index in [`FUNCTIONS`].
@@ -243,7 +257,12 @@ pub(crate) fn enter_batch(registers: &mut Registers, table: u64) {
 }
 
 /// The instructions before `syscall` that are replaced, and the code that takes their place.
-const GO_SITES: [(&[u8], Entry); 2] = [
+const GO_SITES: [(&[u8], Entry); 3] = [
+    // `futex`: mov r9d, [rsp + 40]; mov eax, 202
+    (
+        &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 0xca, 0, 0, 0],
+        Entry::GoFutex,
+    ),
     // `Syscall6`: mov rdx, rdi; mov rsi, rcx; mov rdi, rbx
     (
         &[0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf],
@@ -266,10 +285,10 @@ pub(crate) fn patch_go(thread: i32, after_call: u64) -> Option<()> {
     // A program may lack the clock page.
     memory::read(thread, entry.address(), 1).ok()?;
 
-    // nop; mov r11d, ADDRESS; call r11
+    // nop; nop; nop; mov r11d, ADDRESS; call r11
     let address = (entry.address() as u32).to_le_bytes();
     let code = [
-        &[0x0f, 0x1f, 0x00, 0x41, 0xbb][..],
+        &[0x90, 0x90, 0x90, 0x41, 0xbb][..],
         &address,
         &[0x41, 0xff, 0xd3],
     ]
