@@ -13,6 +13,7 @@ use seccompiler::{
     SeccompRule,
 };
 
+use super::snapshot::batch;
 use super::{clock_page, system};
 use crate::World;
 use crate::arch::{Registers, SECCOMP_ARCH};
@@ -95,7 +96,8 @@ fn filters(stops: &[i64]) -> io::Result<[BpfProgram; 2]> {
             exempt.collect::<Result<_, _>>().map_err(io::Error::other)?,
             SeccompAction::Allow,
             SeccompAction::Trace(0),
-        )?,
+        )
+        .map(batch::exempt_from)?,
     ])
 }
 

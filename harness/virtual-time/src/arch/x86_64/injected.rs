@@ -39,6 +39,8 @@ enum Entry {
     /// Makes the calls in the table at `r12`: a number, six arguments and room for the result in each row.
     Batch,
     GoFutex,
+    /// The instruction after the `syscall` of a batch.
+    BatchResult,
 }
 
 impl Entry {
@@ -212,7 +214,7 @@ std::arch::global_asm!(
     "mov r8, [r12 + 40]",
     "mov r9, [r12 + 48]",
     "syscall",
-    "mov [r12 + 56], rax",
+    "71: mov [r12 + 56], rax",
     "add r12, 64",
     "jmp 70b",
     ".org tribunal_clock_code + 1024",
@@ -227,6 +229,7 @@ std::arch::global_asm!(
     ".quad 81b - tribunal_clock_code",
     ".quad 70b - tribunal_clock_code",
     ".quad 85b - tribunal_clock_code",
+    ".quad 71b - tribunal_clock_code",
     ".purgem tribunal_count_reading",
     ".purgem tribunal_pass_time",
     ".popsection",
@@ -240,7 +243,7 @@ unsafe extern "C" {
     #[link_name = "tribunal_clock_code"]
     pub(crate) safe static CODE: [u8; 1024];
     #[link_name = "tribunal_clock_places"]
-    safe static PLACES: [u64; 10];
+    safe static PLACES: [u64; 11];
 }
 
 /// Returns the code that replaces the start of the function with this index in [`FUNCTIONS`].
@@ -248,6 +251,11 @@ pub(crate) fn jump_to(function: usize) -> Vec<u8> {
     // mov eax, ADDRESS; jmp rax
     let address = (ADDRESS + PAGE_SIZE as u64 + PLACES[function]) as u32;
     [&[0xb8][..], &address.to_le_bytes(), &[0xff, 0xe0]].concat()
+}
+
+/// Returns the address that a filter sees for the calls of a batch.
+pub(crate) fn batch_call_site() -> u32 {
+    Entry::BatchResult.address() as u32
 }
 
 /// Makes a thread execute the calls in a table. See [`Entry::Batch`].

@@ -2,10 +2,12 @@
 //! the table without a stop between the calls.
 
 use std::io;
+use std::mem::offset_of;
 
 use nix::libc;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
+use seccompiler::{BpfProgram, sock_filter};
 use syscalls::Sysno;
 use zerocopy::IntoBytes;
 
@@ -121,4 +123,48 @@ fn run_table(thread: i32) -> io::Result<bool> {
 pub(crate) fn finish_call(thread: i32) -> io::Result<()> {
     system::resume(thread, Until::EndOfCall, 0)?;
     system::wait_for(thread).map(drop)
+}
+
+/// Changes a filter so that a thread stops only at the end of a batch. A JVM has hundreds of mappings to restore.
+pub(crate) fn exempt_from(mut filter: BpfProgram) -> BpfProgram {
+    let instruction = |code: u32, k, jt, jf| sock_filter {
+        code: code as u16,
+        jt,
+        jf,
+        k,
+    };
+    let load = |offset: usize| {
+        instruction(
+            libc::BPF_LD | libc::BPF_W | libc::BPF_ABS,
+            offset as u32,
+            0,
+            0,
+        )
+    };
+    let skip = |value, if_equal, otherwise| {
+        instruction(libc::BPF_JMP | libc::BPF_JEQ, value, if_equal, otherwise)
+    };
+    let stop = instruction(libc::BPF_RET, libc::SECCOMP_RET_TRACE, 0, 0);
+
+    // The check comes last, so that Linux can still cache which calls are always allowed.
+    for (it, following) in filter
+        .iter_mut()
+        .rev()
+        .zip(0..)
+        .filter(|(it, _)| **it == stop)
+    {
+        *it = instruction(libc::BPF_JMP | libc::BPF_JA, following, 0, 0);
+    }
+    let address = offset_of!(libc::seccomp_data, instruction_pointer);
+    filter.extend([
+        load(address),
+        skip(injected::batch_call_site(), 0, 5),
+        load(address + 4),
+        skip(0, 0, 3),
+        load(offset_of!(libc::seccomp_data, nr)),
+        skip(END as u32, 1, 0),
+        instruction(libc::BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0),
+        stop,
+    ]);
+    filter
 }

@@ -1,5 +1,6 @@
 //! The memory of a process: its mappings, and the pages that it has written.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
@@ -18,6 +19,7 @@ use crate::memory;
 const PAGE: u64 = PAGE_SIZE as u64;
 /// The end of the addresses that programs use.
 const END: u64 = 0x7fff_ffff_f000;
+const HUGE_PAGE: u64 = 2 << 20;
 /// The most bytes that are read at once.
 const CHUNK: u64 = 4 << 20;
 
@@ -247,6 +249,33 @@ impl Memory {
 
     /// Writes the pages into the mappings.
     pub(super) fn fill(&self, process: i32) -> io::Result<()> {
+        // Most of the time would go into page faults. Huge pages are asked for only meanwhile, because advice for a part
+        // splits a mapping.
+        let (mut before, mut after) = (Batch::default(), Batch::default());
+        for mapping in &self.mappings {
+            let (dense, Range { start, end }) = (mapping.dense_parts(), &mapping.range);
+            for at in &dense {
+                before.call(
+                    Sysno::madvise,
+                    &[*at, HUGE_PAGE, libc::MADV_HUGEPAGE as u64],
+                );
+            }
+            if !dense.is_empty() {
+                after.call(
+                    Sysno::madvise,
+                    &[*start, end - start, libc::MADV_NOHUGEPAGE as u64],
+                );
+            }
+        }
+
+        // Both batches fail if Linux has no huge pages.
+        let _ = before.run(process);
+        self.write_pages(process)?;
+        let _ = after.run(process);
+        Ok(())
+    }
+
+    fn write_pages(&self, process: i32) -> io::Result<()> {
         let forced = File::options()
             .write(true)
             .open(format!("/proc/{process}/mem"))?;
@@ -264,6 +293,23 @@ impl Memory {
 }
 
 impl Mapping {
+    /// Returns the addresses of the huge pages that would be at least half full.
+    fn dense_parts(&self) -> Vec<u64> {
+        if !matches!(self.backing, Backing::Anonymous) {
+            return Vec::new();
+        }
+        let mut used = BTreeMap::new();
+        for (start, bytes) in &self.pages {
+            for at in (*start..start + bytes.len() as u64).step_by(PAGE_SIZE) {
+                *used.entry(at - at % HUGE_PAGE).or_insert(0) += PAGE;
+            }
+        }
+        used.retain(|at, bytes| {
+            2 * *bytes >= HUGE_PAGE && self.range.start <= *at && at + HUGE_PAGE <= self.range.end
+        });
+        used.into_keys().collect()
+    }
+
     /// Saves a mapping, given its first and last line in `smaps`. It needs the `pagemap` only if it has private pages.
     fn save(
         line: Line<'_>,
