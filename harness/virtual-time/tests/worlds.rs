@@ -407,7 +407,7 @@ fn threads_that_wait_without_blocking_let_others_run_and_replay() {
     let folder = tempfile::tempdir().unwrap();
     let binary = compiled(folder.path(), "waiting.c", &[]);
     for way in
-        "widths toggle mutex spinlock register memory limit in-vain yield rdtsc send".split(' ')
+        "widths toggle mutex spinlock register memory limit in-vain yield rdtsc log send".split(' ')
     {
         let world = World::new(&binary)
             .args([way])

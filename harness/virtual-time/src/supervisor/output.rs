@@ -9,6 +9,7 @@ use std::fs;
 use nix::libc;
 
 use super::Supervisor;
+use super::spin::OTHER_CALL;
 use super::system::{self, Status, Until};
 use crate::calls::{Buffers, Call};
 use crate::journal::Kind;
@@ -77,7 +78,7 @@ impl Supervisor {
         }
         self.clock.allow_free_readings(self.is_go(call.process));
 
-        let is_free = earlier < FREE_LINES;
+        let is_free = earlier < FREE_LINES && !self.threads[&id].is_throttled();
         let cause = bytes.as_ref().and_then(|it| self.debug_output(call, it));
         if (bytes.is_none() || !is_free || cause.is_some()) && !self.complete_call(id) {
             return false;
@@ -99,6 +100,9 @@ impl Supervisor {
         self.kernel.now += if self.watches(id) { 0 } else { CALL };
         if let Some(thread) = self.threads.get_mut(&id) {
             thread.calls += 1;
+        }
+        if !is_free {
+            self.throttle(id, OTHER_CALL * u64::from(earlier + 1));
         }
         false
     }

@@ -204,6 +204,8 @@ pub(crate) struct Process {
     /// The stack pointer with which its program began.
     pub(super) stack: u64,
     pub(crate) identity: crate::containers::Identity,
+    /// The steps of the last loop in which one of its threads was parked, and its number of calls then.
+    pub(super) last_loop: Option<(usize, u64)>,
     pub(super) monitor: Option<Monitor>,
     pub(crate) shortcuts: super::shortcuts::Shortcuts,
 }

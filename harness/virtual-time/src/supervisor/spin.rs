@@ -24,6 +24,12 @@ const LIMITED_WAIT: Time = SECOND;
 /// A parked thread may hold a lock, so it moves on to its next atomic instruction after this many pauses.
 const PAUSES_PER_MOVE: u32 = 8;
 
+/// The rounds for which a known loop is followed.
+const ROUNDS: usize = 5;
+
+/// A process is expected to return to a loop for this many calls.
+const RECENT_CALLS: u64 = 100;
+
 /// The weights of calls that do not block. Work on files is seldom a way to wait, and yielding always is.
 const FILE_CALL: u64 = 1;
 pub(super) const OTHER_CALL: u64 = 16;
@@ -51,6 +57,10 @@ fn read_memory(id: i32, found: &Loop) -> Vec<u8> {
 }
 
 impl Thread {
+    pub(super) fn is_throttled(&self) -> bool {
+        self.busy_weight >= FREE_WEIGHT
+    }
+
     /// Returns whether it has made unusually many calls without blocking.
     pub(super) fn is_busy(&self) -> bool {
         self.busy_weight >= 4 * YIELD
@@ -61,6 +71,8 @@ impl Supervisor {
     /// Parks the running thread, which has been in a loop `since` some time, or from now on.
     pub(super) fn park(&mut self, id: i32, found: Loop, since: Option<Time>) {
         self.end_turn();
+        let process = self.processes.entry(self.threads[&id].process).or_default();
+        process.last_loop = Some((found.steps, process.calls));
         self.digest.add(found.steps as u64);
         let (seen, since) = (read_memory(id, &found), since.unwrap_or(self.kernel.now));
         self.pause_loop(
@@ -72,6 +84,14 @@ impl Supervisor {
                 pauses: 0,
             },
         );
+    }
+
+    /// Returns the steps that suffice to find a loop again, if the process of a thread was in one a moment ago. Go
+    /// interrupts a spinning goroutine every 10 ms, and may continue it on another thread.
+    pub(super) fn expected_loop(&self, id: i32) -> Option<usize> {
+        let process = self.processes.get(&self.threads.get(&id)?.process)?;
+        let (steps, calls) = process.last_loop?;
+        (process.calls - calls < RECENT_CALLS).then_some(ROUNDS * steps)
     }
 
     fn pause_loop(&mut self, id: i32, spin: Spin) {
@@ -98,7 +118,7 @@ impl Supervisor {
         self.set_clock_for(self.threads[&id].process);
         spin.pauses += 1;
         let result = if read_memory(id, &spin.found) != spin.seen {
-            loops::find(id, 5 * spin.found.steps)
+            loops::find(id, ROUNDS * spin.found.steps)
                 .map(|found| self.park(id, found, Some(spin.since)))
         } else if spin.found.may_lock && spin.pauses.is_multiple_of(PAUSES_PER_MOVE) {
             loops::advance_to_lock(id, &spin.found).map(|()| {

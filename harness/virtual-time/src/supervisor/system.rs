@@ -264,13 +264,18 @@ pub(super) fn interrupt_every(period: Duration) -> io::Result<()> {
     // SAFETY: the handler does nothing.
     unsafe { sigaction(Signal::SIGALRM, &action) }?;
 
-    let period = libc::timeval {
-        tv_sec: period.as_secs().cast_signed(),
-        tv_usec: i64::from(period.subsec_micros()),
-    };
+    set_alarm(period, period)
+}
+
+/// Sets the time until the next [interruption](interrupt_every), and between the later ones.
+pub(super) fn set_alarm(next: Duration, period: Duration) -> io::Result<()> {
+    let [it_value, it_interval] = [next, period].map(|it| libc::timeval {
+        tv_sec: it.as_secs().cast_signed(),
+        tv_usec: i64::from(it.subsec_micros()),
+    });
     let timer = libc::itimerval {
-        it_interval: period,
-        it_value: period,
+        it_interval,
+        it_value,
     };
     // SAFETY: the timer outlives the call, and the old one is not asked for.
     let result = unsafe { libc::setitimer(libc::ITIMER_REAL, &raw const timer, ptr::null_mut()) };

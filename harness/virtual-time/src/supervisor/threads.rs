@@ -58,6 +58,7 @@ impl Supervisor {
             (Awaited::Child | Awaited::VforkChild(_), _) => WaitsFor::Child,
             (Awaited::Futex, _) => WaitsFor::Futex(call.map_or(0, |call| call.arguments[0])),
             (Awaited::Memory, _) => WaitsFor::Memory,
+            (Awaited::Held, _) if thread.is_throttled() => WaitsFor::Nothing,
             (Awaited::Held, _) => WaitsFor::Delay,
             (Awaited::Objects(objects), _) => {
                 WaitsFor::Descriptors(objects.iter().map(|id| self.resource(*id)).collect())

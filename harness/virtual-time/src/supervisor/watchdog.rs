@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
 use nix::libc;
@@ -20,6 +21,9 @@ use crate::arch::{LoopState, NO_CALL, Registers};
 
 /// How often the watchdog checks.
 pub(super) const TICK: Duration = Duration::from_millis(5);
+
+/// The time until the first check of a thread that probably returns to a loop.
+const EARLY_CHECK: Duration = Duration::from_micros(500);
 
 /// The number of ticks in a second, in which `/proc` counts processor time.
 const SECOND: u64 = 100;
@@ -66,8 +70,18 @@ impl Supervisor {
     /// world has ended.
     pub(super) fn watch(&mut self, id: i32) -> io::Result<Option<Status>> {
         // Most turns that an alarm interrupts are short.
+        let expected = self.expected_loop(id);
+        if expected.is_some() {
+            system::set_alarm(EARLY_CHECK, TICK)?;
+        }
         if let Some(status) = self.stop_or_alarm(id)? {
             return Ok(Some(status));
+        }
+        if let Some(steps) = expected
+            .filter(|_| self.is_in_code(id) && Usage::read(id).is_some_and(|it| it.state == 'R'))
+            && let Break(status) = self.check(id, |_| steps)?
+        {
+            return Ok(status);
         }
 
         let (mut first, mut last, mut waited) = (None, None, Duration::ZERO);
@@ -85,19 +99,14 @@ impl Supervisor {
 
             // A signal can cut a long system call short.
             let avoids_kernel =
-                last.replace(usage.system) == Some(usage.system) && !usage.is_asleep;
+                last.replace(usage.system) == Some(usage.system) && usage.state == 'R';
             let first = *first.get_or_insert(usage);
-            if usage.user - first.user >= FIRST_SAMPLE && avoids_kernel && self.is_in_code(id) {
-                match self.examine(id, &mut samples) {
-                    Ok(found) => {
-                        self.park(id, found, None);
-                        return Ok(None);
-                    }
-                    Err(NoLoop::Stopped(status)) if !self.is_unnoticed(id, status) => {
-                        return Ok(Some(status));
-                    }
-                    Err(_) => self.resume_watched(id)?,
-                }
+            if usage.user - first.user >= FIRST_SAMPLE
+                && avoids_kernel
+                && self.is_in_code(id)
+                && let Break(status) = self.check(id, |state| samples.add(state))?
+            {
+                return Ok(status);
             }
 
             let computed = usage.user + usage.system - first.user - first.system;
@@ -112,7 +121,7 @@ impl Supervisor {
             }
             // A thread that sleeps in the kernel, although no call lets it wait there, has opened something outside the
             // world.
-            waited = if usage.is_asleep {
+            waited = if usage.state == 'S' {
                 waited + TICK
             } else {
                 Duration::ZERO
@@ -151,8 +160,26 @@ impl Supervisor {
         patience.min(PATIENCE_IN_TEST + 2 * self.longest_computation)
     }
 
-    /// Stops a thread that has computed for a long time, and finds out whether it only waits.
-    fn examine(&mut self, id: i32, samples: &mut Samples) -> Result<Loop, NoLoop> {
+    /// Parks the running thread if it only waits. Breaks with the result of [`watch`](Self::watch) if its turn is over.
+    fn check(
+        &mut self,
+        id: i32,
+        steps: impl FnOnce(LoopState) -> usize,
+    ) -> io::Result<ControlFlow<Option<Status>>> {
+        match self.examine(id, steps) {
+            Ok(found) => {
+                self.park(id, found, None);
+                Ok(Break(None))
+            }
+            Err(NoLoop::Stopped(status)) if !self.is_unnoticed(id, status) => {
+                Ok(Break(Some(status)))
+            }
+            Err(_) => self.resume_watched(id).map(Continue),
+        }
+    }
+
+    /// Stops the running thread, and follows it for a number of `steps` that depends on its registers.
+    fn examine(&mut self, id: i32, steps: impl FnOnce(LoopState) -> usize) -> Result<Loop, NoLoop> {
         system::send(self.threads[&id].process, id, libc::SIGSTOP)?;
         let status = system::wait_for(id)?;
         if status != Status::Signal(libc::SIGSTOP) {
@@ -165,7 +192,7 @@ impl Supervisor {
         if registers.call_number() != NO_CALL {
             return Err(NoLoop::Works);
         }
-        match samples.add(registers.loop_state()) {
+        match steps(registers.loop_state()) {
             0 => Err(NoLoop::Works),
             steps => loops::find(id, steps),
         }
@@ -202,7 +229,8 @@ impl Supervisor {
 /// The state of a thread, and the processor time of its process.
 #[derive(Clone, Copy)]
 struct Usage {
-    is_asleep: bool,
+    /// `R` if it runs, and `S` if it sleeps.
+    state: char,
     user: u64,
     system: u64,
 }
@@ -212,7 +240,7 @@ impl Usage {
         let text = fs::read_to_string(format!("/proc/{thread}/stat")).ok()?;
         let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
         Some(Self {
-            is_asleep: *fields.first()? == "S",
+            state: fields.first()?.parse().ok()?,
             user: fields.get(11)?.parse().ok()?,
             system: fields.get(12)?.parse().ok()?,
         })

@@ -42,6 +42,7 @@ int main(int argc, char **argv) {
     WAY("in-vain") while (!rounds && count < 2000000000) count++;
     WAY("yield") while (!is_set) sched_yield();
     WAY("rdtsc") while (!is_set) scratch.whole = __rdtsc();
+    WAY("log") while (!is_set) fputc('.', stderr);
     WAY("send") while (!is_set) sendto(udp, "?", 1, 0, (struct sockaddr *)&nobody, sizeof nobody);
     printf("%ld\n", count + rounds);
     return !is_set;
