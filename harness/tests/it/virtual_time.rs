@@ -222,3 +222,14 @@ fn what_worlds_cannot_run_goes_on_in_real_time() {
         &["real time (n1 exited before its health check passed"],
     );
 }
+
+#[needs(ptrace)]
+#[test]
+fn an_audit_stays_in_virtual_time_after_a_run_that_stalls() {
+    let place = Place::new();
+    let stalling = r#"command = ["sh", "-c", "while test {seed} = 0; do n=$((n+1)); done; exec \"$@\"", "sh", "#;
+    let file = audit_file::file("", "").replacen("command = [", stalling, 1);
+    let ended = audit_file::audit(&place, &file, "--faults none --time-limit 1 --seeds 0..2");
+    let told = ["without a system call", "2 seeds", "none, virtual time"];
+    says(&ended.with(2).out, &told);
+}

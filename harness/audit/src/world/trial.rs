@@ -47,9 +47,10 @@ impl<E: Subject> InVirtualTime<E> {
         }
     }
 
-    /// If the run of a seed has stalled, returns one of the next seeds that does not. It does not count.
-    fn replace_stalled(&self, seed: u64, stop: &dyn Fn() -> bool) -> Option<Observed> {
-        if !has_stalled(&self.folder, seed) {
+    /// If the first run has stalled, returns one of the next seeds that does not. It does not count.
+    fn replace_stalled(&self, run: &FirstRun, stop: &dyn Fn() -> bool) -> Option<Observed> {
+        let (seed, verdict) = (run.observed.outcomes.seed, &run.observed.outcomes.verdict);
+        if verdict.answer() != Answer::Unknown || !has_stalled(&self.folder, seed) {
             return None;
         }
 
@@ -76,7 +77,7 @@ impl<E: Subject> InVirtualTime<E> {
     /// If the run never began. The error says why.
     pub fn try_start(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
         let run = self.first_run(seed, stop);
-        let other = self.replace_stalled(seed, stop);
+        let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && outcomes.simulated_us == 0 => {
@@ -93,7 +94,7 @@ impl<E: Subject> InVirtualTime<E> {
     /// If virtual time does not work for the subject. The error says why.
     pub fn try_out(&self, seed: u64, stop: &dyn Fn() -> bool) -> Result<FirstRun, String> {
         let run = self.first_run(seed, stop);
-        let other = self.replace_stalled(seed, stop);
+        let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
