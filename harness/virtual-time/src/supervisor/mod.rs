@@ -6,6 +6,7 @@
 
 mod answer;
 mod backtrace;
+mod batch;
 mod branch;
 mod checksums;
 mod clock_page;

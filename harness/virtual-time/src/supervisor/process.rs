@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::os::fd::RawFd;
 
+use super::loops::Loop;
 use super::nodes::LateSync;
 use crate::abi::Statfs;
 use crate::arch::Registers;
@@ -44,11 +45,21 @@ pub(crate) struct Thread {
     /// True if its last call asked for a lock on a file that was taken.
     pub(crate) found_locked: bool,
     /// Set if it waits in a loop without a call.
-    pub(super) spin: Option<super::spin::Spin>,
+    pub(super) spin: Option<Spin>,
     /// True if it has done so since its last call. It yields after that call, because it may return to the loop.
     pub(super) has_spun: bool,
     /// The weight of its calls since it last blocked or received data.
     pub(crate) busy_weight: u64,
+}
+
+/// A thread that is parked in a loop.
+#[derive(Debug)]
+pub(super) struct Spin {
+    pub(super) found: Loop,
+    /// The content of the loop's memory.
+    pub(super) seen: Vec<u8>,
+    pub(super) since: Time,
+    pub(super) pauses: u32,
 }
 
 /// The [monitor thread](super::monitor) of a Go program.

@@ -13,8 +13,7 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 use zerocopy::IntoBytes;
 
-use super::snapshot::batch::{Batch, finish_call};
-use super::snapshot::queued_signals;
+use super::batch::{Batch, finish_call};
 use super::{Awaited, Supervisor, system};
 use crate::abi::{Sigaction, signal_bit};
 use crate::arch::Registers;
@@ -173,7 +172,8 @@ impl Supervisor {
 }
 
 fn pending(thread: i32) -> u64 {
-    let [Ok(own), Ok(shared)] = [false, true].map(|shared| queued_signals(thread, shared)) else {
+    let [Ok(own), Ok(shared)] = [false, true].map(|shared| system::queued_signals(thread, shared))
+    else {
         // This is much slower, but also works for a first thread that has ended.
         return SignalSets::read(thread).pending;
     };

@@ -10,6 +10,7 @@
 use nix::libc;
 
 use super::loops::{self, Loop, NoLoop};
+use super::process::Spin;
 use super::{Awaited, Supervisor, Thread, Wait};
 use crate::calls::Call;
 use crate::kernel::{SECOND, Time};
@@ -38,16 +39,6 @@ const YIELD: u64 = 1024;
 /// Once the calls of a thread since it last blocked weigh this much, each is delayed by the excess, in nanoseconds.
 const FREE_WEIGHT: u64 = 1 << 18;
 const DELAY_MAX: Time = 500_000;
-
-/// A thread that is parked in a loop.
-#[derive(Debug)]
-pub(super) struct Spin {
-    found: Loop,
-    /// The content of the loop's memory.
-    seen: Vec<u8>,
-    since: Time,
-    pauses: u32,
-}
 
 fn read_memory(id: i32, found: &Loop) -> Vec<u8> {
     let ranges = found.memory.iter();

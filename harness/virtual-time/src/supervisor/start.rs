@@ -13,8 +13,7 @@ use seccompiler::{
     SeccompRule,
 };
 
-use super::snapshot::batch;
-use super::{clock_page, system};
+use super::{batch, clock_page, system};
 use crate::World;
 use crate::arch::{Registers, SECCOMP_ARCH};
 use crate::calls::table::{self, Row};

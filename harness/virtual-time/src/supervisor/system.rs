@@ -170,6 +170,37 @@ pub(super) fn set_signal_mask(thread: i32, mask: u64) -> io::Result<()> {
     checked(result).map(drop)
 }
 
+/// A `siginfo_t`, which begins with the signal's number.
+pub(super) type SignalInformation = [u8; 128];
+
+/// Returns the signals that are queued for a thread or, if they are `shared`, for its process.
+pub(super) fn queued_signals(thread: i32, shared: bool) -> io::Result<Vec<SignalInformation>> {
+    let mut signals = Vec::new();
+    loop {
+        let mut signal = [0_u8; 128];
+        let which = libc::ptrace_peeksiginfo_args {
+            off: signals.len() as u64,
+            flags: shared.into(),
+            nr: 1,
+        };
+        // SAFETY: the call writes one `siginfo_t`, for which there is room.
+        if checked(unsafe {
+            libc::ptrace(
+                libc::PTRACE_PEEKSIGINFO,
+                thread,
+                &raw const which,
+                &raw mut signal,
+            )
+        })? == 0
+        {
+            // Only the watchdog sends SIGSTOP through the kernel.
+            signals.retain(|signal: &SignalInformation| i32::from(signal[0]) != libc::SIGSTOP);
+            return Ok(signals);
+        }
+        signals.push(signal);
+    }
+}
+
 /// Sends a thread a signal.
 pub(super) fn send(process: i32, thread: i32, signal: i32) -> io::Result<()> {
     // SAFETY: the call takes only numbers.

@@ -19,10 +19,10 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 use syscalls::Sysno;
 
-use super::batch::Batch;
 use super::tree::Content;
 use super::{linux, unsupported};
 use crate::kernel::FileId;
+use crate::supervisor::batch::Batch;
 use crate::supervisor::mounts::path_of;
 
 /// The end of the path of a file that has no name any more, or never had one.

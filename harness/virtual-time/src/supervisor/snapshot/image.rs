@@ -9,14 +9,14 @@ use nix::libc;
 use nix::unistd::{Pid, getsid};
 use syscalls::Sysno;
 
-use super::batch::{Batch, finish_call};
 use super::files::{Descriptor, Files, Opened, restore_descriptors};
-use super::linux::{self, SignalInformation};
 use super::mappings::Memory;
-use super::{LAST_ID, unsupported};
+use super::{LAST_ID, linux, unsupported};
 use crate::arch::{NO_CALL, Registers, debug_registers};
 use crate::memory::Ptr;
-use crate::supervisor::{start, system};
+use crate::supervisor::batch::{Batch, finish_call};
+use crate::supervisor::start;
+use crate::supervisor::system::{self, SignalInformation};
 
 /// The number of limits, such as `RLIMIT_NOFILE`.
 const RESOURCES: usize = 16;
@@ -85,7 +85,7 @@ impl ThreadImage {
             extended: linux::extended_registers(id)?,
             breakpoints: debug_registers::save(id)?,
             mask: system::signal_mask(id)?,
-            signals: linux::queued_signals(id, false)?,
+            signals: system::queued_signals(id, false)?,
             words: Vec::new(),
         };
         system::set_signal_mask(id, u64::MAX)?;
@@ -359,7 +359,7 @@ impl Running {
             auxiliary: fs::read(format!("/proc/{id}/auxv"))?,
             is_subreaper: actions.pop().unwrap_or(0),
             actions,
-            signals: linux::queued_signals(id, true)?,
+            signals: system::queued_signals(id, true)?,
             limits: Ptr::<u64>::new(id, limits).read_array(2 * RESOURCES)?,
             umask: results[1],
             threads,

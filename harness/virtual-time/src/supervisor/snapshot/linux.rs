@@ -12,9 +12,6 @@ use nix::unistd::Pid;
 use crate::arch::EXTENDED_REGISTERS;
 use crate::supervisor::system::{self, Until, checked};
 
-/// A `siginfo_t`, which begins with the signal's number.
-pub(super) type SignalInformation = [u8; 128];
-
 pub(super) fn extended_registers(thread: i32) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0_u8; 16 << 10];
     let mut room = libc::iovec {
@@ -49,34 +46,6 @@ pub(super) fn set_extended_registers(thread: i32, bytes: &[u8]) -> io::Result<()
         )
     })
     .map(drop)
-}
-
-/// Returns the signals that are queued for a thread or, if they are `shared`, for its process.
-pub(crate) fn queued_signals(thread: i32, shared: bool) -> io::Result<Vec<SignalInformation>> {
-    let mut signals = Vec::new();
-    loop {
-        let mut signal = [0_u8; 128];
-        let which = libc::ptrace_peeksiginfo_args {
-            off: signals.len() as u64,
-            flags: shared.into(),
-            nr: 1,
-        };
-        // SAFETY: the call writes one `siginfo_t`, for which there is room.
-        if checked(unsafe {
-            libc::ptrace(
-                libc::PTRACE_PEEKSIGINFO,
-                thread,
-                &raw const which,
-                &raw mut signal,
-            )
-        })? == 0
-        {
-            // Only the watchdog sends SIGSTOP through the kernel.
-            signals.retain(|signal: &SignalInformation| i32::from(signal[0]) != libc::SIGSTOP);
-            return Ok(signals);
-        }
-        signals.push(signal);
-    }
 }
 
 /// Returns whether two descriptors, each with its process, share their offset and their locks.

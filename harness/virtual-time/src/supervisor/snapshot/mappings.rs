@@ -9,12 +9,12 @@ use std::os::unix::fs::FileExt;
 use nix::libc;
 use syscalls::Sysno;
 
-use super::batch::Batch;
 use super::files::{DELETED, Files, Opened, Source, Unnamed};
 use super::tree::Pieces;
 use super::{linux, unsupported};
 use crate::arch::{PAGE_SIZE, injected};
 use crate::memory;
+use crate::supervisor::batch::Batch;
 
 const PAGE: u64 = PAGE_SIZE as u64;
 /// The end of the addresses that programs use.

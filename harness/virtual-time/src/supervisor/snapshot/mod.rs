@@ -5,9 +5,8 @@
 //! [process](image). The programs are then killed, and the supervisor becomes the snapshot's *holder*.
 //!
 //! For each continuation, the holder forks a helper and a supervisor in new namespaces, as for a new world. That
-//! supervisor starts each program again under its old id, and makes it execute the [calls](batch) that rebuild it.
+//! supervisor starts each program again under its old id, and makes it execute the [calls](super::batch) that rebuild it.
 
-pub(super) mod batch;
 mod files;
 mod image;
 mod linux;
@@ -31,7 +30,6 @@ use serde::{Deserialize, Serialize};
 
 use self::files::Files;
 use self::image::ProcessImage;
-pub(super) use self::linux::queued_signals;
 pub(super) use self::mappings::Line as MapsLine;
 use self::tree::Tree;
 use super::clock_page::ClockPage;

@@ -11,10 +11,10 @@ use seccompiler::{BpfProgram, sock_filter};
 use syscalls::Sysno;
 use zerocopy::IntoBytes;
 
+use super::clock_page::SCRATCH;
+use super::system::{self, Status, Until};
 use crate::arch::{Registers, injected};
 use crate::memory::{self, Ptr};
-use crate::supervisor::clock_page::SCRATCH;
-use crate::supervisor::system::{self, Status, Until};
 
 /// The words of a call in the table: its number, its arguments and its result.
 const ROW: usize = 8;
@@ -26,20 +26,20 @@ const DATA: u64 = SCRATCH.start + 8 * (ROW * (ROWS_MAX + 1)) as u64;
 const END: u64 = 1000;
 
 #[derive(Default)]
-pub(crate) struct Batch {
+pub(super) struct Batch {
     rows: Vec<u64>,
     data: Vec<u8>,
 }
 
 impl Batch {
     /// Runs a single call, and returns its result.
-    pub(crate) fn one(thread: i32, call: Sysno, arguments: &[u64]) -> io::Result<u64> {
+    pub(super) fn one(thread: i32, call: Sysno, arguments: &[u64]) -> io::Result<u64> {
         let mut batch = Self::default();
         batch.call(call, arguments);
         Ok(batch.run(thread)?[0])
     }
 
-    pub(crate) fn call(&mut self, call: Sysno, arguments: &[u64]) {
+    pub(super) fn call(&mut self, call: Sysno, arguments: &[u64]) {
         let end = self.rows.len() + ROW;
         self.rows.push(call.id() as u64);
         self.rows.extend(arguments);
@@ -47,20 +47,20 @@ impl Batch {
     }
 
     /// Returns the address at which the thread will have these bytes.
-    pub(crate) fn data(&mut self, bytes: &[u8]) -> u64 {
+    pub(super) fn data(&mut self, bytes: &[u8]) -> u64 {
         let at = self.data.len();
         self.data.extend(bytes);
         self.data.resize(self.data.len().next_multiple_of(8), 0);
         DATA + at as u64
     }
 
-    pub(crate) fn words(&mut self, words: &[u64]) -> u64 {
+    pub(super) fn words(&mut self, words: &[u64]) -> u64 {
         self.data(words.as_bytes())
     }
 
     /// Runs the calls, and returns their results. Fails if one of them does. The thread must block all signals. After
     /// `execve` or `exit`, there are no results.
-    pub(crate) fn run(&self, thread: i32) -> io::Result<Vec<u64>> {
+    pub(super) fn run(&self, thread: i32) -> io::Result<Vec<u64>> {
         memory::write(thread, DATA, &self.data)?;
         let mut results = Vec::new();
         for rows in self.rows.chunks(ROW * ROWS_MAX) {
@@ -120,13 +120,13 @@ fn run_table(thread: i32) -> io::Result<bool> {
 }
 
 /// Lets a thread that has stopped in a call go to the end of it.
-pub(crate) fn finish_call(thread: i32) -> io::Result<()> {
+pub(super) fn finish_call(thread: i32) -> io::Result<()> {
     system::resume(thread, Until::EndOfCall, 0)?;
     system::wait_for(thread).map(drop)
 }
 
 /// Changes a filter so that a thread stops only at the end of a batch. A JVM has hundreds of mappings to restore.
-pub(crate) fn exempt_from(mut filter: BpfProgram) -> BpfProgram {
+pub(super) fn exempt_from(mut filter: BpfProgram) -> BpfProgram {
     let instruction = |code: u32, k, jt, jf| sock_filter {
         code: code as u16,
         jt,
