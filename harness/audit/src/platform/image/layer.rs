@@ -26,6 +26,9 @@ use crate::output::shown;
 const WHITEOUT: &[u8] = b".wh.";
 const OPAQUE: &[u8] = b".wh..wh..opq";
 
+/// The zeros that are read after a layer, because some tools end it with the last byte of its last file.
+const PADDING: u64 = 1024;
+
 const ENTRIES_MAX: u64 = 2_000_000;
 
 /// A layer may grow to this many times its compressed size, or to the part of the image's limit that follows.
@@ -113,7 +116,8 @@ pub(super) fn apply(
 ) -> io::Result<String> {
     let content = budget.limited(stream, length)?;
     let (mut left, excess) = (content.most, content.excess.clone());
-    let mut archive = Archive::new(content);
+    let mut archive = Archive::new(content.chain(io::repeat(0).take(PADDING)));
+    let mut end = 0;
     let mut layer = Layer {
         root,
         written: BTreeSet::new(),
@@ -137,9 +141,13 @@ pub(super) fn apply(
             ));
         }
         layer.add(&path, &mut entry).map_err(at)?;
+        end = entry.raw_file_position() + entry.header().entry_size()?;
     }
 
-    let mut rest = archive.into_inner();
+    let (mut rest, _) = archive.into_inner().into_inner();
+    if rest.count < end {
+        return Err(refused("it ends in the middle of a file"));
+    }
     io::copy(&mut rest, &mut io::sink())?;
     Ok(hex(rest.hash.finalize()))
 }
@@ -148,15 +156,19 @@ fn refused(why: &str) -> io::Error {
     io::Error::other(why.to_owned())
 }
 
-/// Returns a path without `.`, if it stays below the folder at which it begins.
+/// Returns a name in an archive as a path below its root: `/nix/./store` is `nix/store`.
 pub(super) fn inside(path: &Path) -> io::Result<PathBuf> {
-    let parts = path.components().filter(|part| *part != Component::CurDir);
-    let parts = parts.map(|part| match part {
-        Component::Normal(name) => Ok(name),
-        Component::ParentDir => Err(refused("a path with `..` could lead outside the image")),
-        _ => Err(refused("an absolute path could lead outside the image")),
-    });
-    parts.collect()
+    let mut inside = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::Normal(name) => inside.push(name),
+            Component::ParentDir if !inside.pop() => {
+                return Err(refused("a path with `..` leads outside the image"));
+            }
+            _ => {}
+        }
+    }
+    Ok(inside)
 }
 
 struct Layer<'a> {
@@ -166,10 +178,9 @@ struct Layer<'a> {
 }
 
 impl Layer<'_> {
-    fn add(&mut self, path: &Path, entry: &mut Entry<'_, Limited>) -> io::Result<()> {
+    fn add(&mut self, path: &Path, entry: &mut Entry<'_, impl Read>) -> io::Result<()> {
         let kind = entry.header().entry_type();
-        // Some tools write the root itself as `/`.
-        if kind.is_pax_global_extensions() || kind.is_dir() && path == Path::new("/") {
+        if kind.is_pax_global_extensions() {
             return Ok(());
         }
         let path = inside(path)?;
@@ -192,7 +203,7 @@ impl Layer<'_> {
         let stays = kind.is_dir() && fs::symlink_metadata(&target).is_ok_and(|it| it.is_dir());
         if !stays {
             remove(&target)?;
-            self.create(&folder, &target, entry)?;
+            self.create(&target, entry)?;
         }
         // One user stands for all, and must be able to do what root could.
         let mode = entry.header().mode().unwrap_or(0o644) & 0o1777;
@@ -203,13 +214,8 @@ impl Layer<'_> {
         Ok(())
     }
 
-    /// Creates a file, a folder or a link at a path in `folder` at which there is nothing.
-    fn create(
-        &self,
-        folder: &Path,
-        target: &Path,
-        entry: &mut Entry<'_, Limited>,
-    ) -> io::Result<()> {
+    /// Creates a file, a folder or a link at a path at which there is nothing.
+    fn create(&self, target: &Path, entry: &mut Entry<'_, impl Read>) -> io::Result<()> {
         let link = entry.link_name()?.unwrap_or_default().into_owned();
         let leads_outside = || {
             let link = shown(&link.to_string_lossy());
@@ -219,7 +225,7 @@ impl Layer<'_> {
 
         match entry.header().entry_type() {
             EntryType::Directory => fs::create_dir(target),
-            EntryType::Symlink if self.climbs_out(folder, &link) => Err(leads_outside()),
+
             EntryType::Symlink => symlink(&link, target),
             EntryType::Link => {
                 let other = inside(&link).map_err(|_| leads_outside())?;
@@ -244,18 +250,6 @@ impl Layer<'_> {
         }
     }
 
-    /// Returns whether a link in a folder has more `..` than there are folders above it.
-    fn climbs_out(&self, folder: &Path, link: &Path) -> bool {
-        let depth = folder.components().count() - self.root.components().count();
-        let depth = link.components().try_fold(depth, |depth, part| match part {
-            Component::Normal(_) => Some(depth + 1),
-            Component::ParentDir => depth.checked_sub(1),
-            Component::CurDir => Some(depth),
-            Component::RootDir | Component::Prefix(_) => Some(0),
-        });
-        depth.is_none()
-    }
-
     /// Returns the real folder for a path of the image, and creates what is missing of it.
     fn folder(&mut self, path: &Path) -> io::Result<PathBuf> {
         let (mut folder, mut passed) = (self.root.to_owned(), PathBuf::new());
@@ -265,14 +259,10 @@ impl Layer<'_> {
             match fs::symlink_metadata(&folder) {
                 Err(_) => fs::create_dir(&folder)?,
                 Ok(found) if found.is_symlink() => {
-                    let link = shown(&fs::read_link(&folder)?.to_string_lossy());
                     folder = resolve(self.root, &passed)?;
-                    if !folder.is_dir() {
-                        let passed = shown(&passed.to_string_lossy());
-                        return Err(refused(&format!(
-                            "the link from `{passed}` to `{link}` leads outside the image"
-                        )));
-                    }
+                    fs::create_dir_all(&folder)?;
+                    let above = folder.ancestors().take_while(|it| *it != self.root);
+                    self.written.extend(above.map(Path::to_owned));
                 }
                 Ok(_) => {}
             }

@@ -209,13 +209,10 @@ impl Files {
 }
 
 /// Returns the member of an archive that a symbolic link names.
-fn beside(name: &Path, mut link: &Path) -> io::Result<PathBuf> {
+fn beside(name: &Path, link: &Path) -> io::Result<PathBuf> {
     let outside = || io::Error::other("its link leads outside the archive");
-    let mut folder = name.parent().ok_or_else(outside)?;
-    while let Ok(rest) = link.strip_prefix("..") {
-        (folder, link) = (folder.parent().ok_or_else(outside)?, rest);
-    }
-    Ok(folder.join(inside(link).map_err(|_| outside())?))
+    let folder = name.parent().ok_or_else(outside)?;
+    inside(&folder.join(link)).map_err(|_| outside())
 }
 
 /// Returns the file that a descriptor refers to.

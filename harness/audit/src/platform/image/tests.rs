@@ -212,19 +212,6 @@ fn dangerous_layers_are_refused_and_leave_nothing() {
     huge[..512].copy_from_slice(header.as_bytes());
     let cases = [
         (layer(&["../../../victim/file=x"]), "a path with `..`"),
-        (layer(&[&format!("{outside}/file=x")]), "an absolute path"),
-        (
-            layer(&["a/up->../../../../victim"]),
-            "leads outside the image",
-        ),
-        (
-            layer(&[&format!("out->{outside}"), "out/file=x"]),
-            "leads outside the image",
-        ),
-        (
-            layer(&[&format!("out->{outside}"), "out/.wh.file="]),
-            "leads outside the image",
-        ),
         (
             layer(&[&format!("out->{outside}"), "same=>out/file"]),
             "leads outside the image",
@@ -270,4 +257,47 @@ fn a_layer_must_have_its_digest_and_a_plausible_size() {
         let error = finder.find(name).unwrap_err();
         assert!(error.contains(why), "{error}");
     }
+}
+
+#[test]
+fn absolute_paths_and_links_are_resolved_inside_the_root() {
+    let (folder, mut finder) = scratch();
+    let beside = folder.path().join("beside");
+    fs::create_dir(&beside).unwrap();
+    fs::write(beside.join("kept"), "safe").unwrap();
+    let outside = beside.display();
+
+    let mut unpadded = layer(&["/nix/last=4"]);
+    unpadded.truncate(513);
+    let entries = [
+        "/",
+        &format!("out->{outside}"),
+        "out/.wh.kept=",
+        "out/a=1",
+        &format!("{outside}/b=2"),
+        "up->../../../beside",
+        "up/c=3",
+        "/same=>/up/c",
+    ];
+    let layers = [layer(&entries), Vec::new(), unpadded];
+    fs::write(
+        folder.path().join("a.tar"),
+        saved(&config(&layers), &layers),
+    )
+    .unwrap();
+
+    let root = finder.find("a.tar").unwrap().1.unwrap().join("root");
+    let paths = [
+        &format!(".{outside}/a"),
+        &format!(".{outside}/b"),
+        "beside/c",
+        "same",
+        "nix/last",
+    ];
+    let texts = paths.map(|path| fs::read_to_string(root.join(path)).unwrap());
+    assert_eq!(texts, ["1", "2", "3", "3", "4"]);
+
+    let mut files = Vec::new();
+    list(&beside, Path::new(""), &mut files);
+    assert_eq!(files, ["kept=safe"]);
 }
