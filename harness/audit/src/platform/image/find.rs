@@ -33,6 +33,25 @@ pub(crate) struct Finder {
     pub(crate) places: Vec<PathBuf>,
     pub(crate) bytes_max: u64,
     stores: Vec<(PathBuf, Store)>,
+    /// The references that were found so far.
+    found: Vec<(String, Found, Match)>,
+}
+
+/// The certainty that an image is the one that a reference names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Match {
+    Exact,
+    /// Its name fits, but its tag or its digest is not recorded.
+    Guess,
+}
+
+fn digest(name: &str) -> Option<&str> {
+    Some(name.split_once('@')?.1)
+}
+
+/// Returns whether two references are spellings of one. A digest makes the tag irrelevant.
+fn is_same(one: &str, other: &str) -> bool {
+    digest(one) == digest(other) && (digest(one).is_some() || normal(one) == normal(other))
 }
 
 /// Returns a name without the default registry, and with its tag. A digest is no tag.
@@ -67,18 +86,39 @@ fn stem(path: &Path) -> Option<&str> {
     of_archive.or(path.is_dir().then_some(name))
 }
 
+fn is_path(reference: &str) -> bool {
+    reference.starts_with(['.', '/']) || ARCHIVES.iter().any(|end| reference.ends_with(end))
+}
+
 fn is_root(path: &Path) -> bool {
     path.is_dir() && !is_layout(path)
 }
 
 impl Listed {
-    /// Returns whether this is the image with a name. Layouts often record only a tag, and their `stem` says the rest.
-    fn is_named(&self, name: &str, stem: Option<&str>) -> bool {
+    /// Compares this image with a name. Layouts often record only a tag, and their `stem` says the rest.
+    fn matches(&self, name: &str, stem: Option<&str>) -> Option<Match> {
+        let has_digest = self.digests.iter().any(|own| Some(&**own) == digest(name));
+        if has_digest || self.tags.iter().any(|own| is_same(own, name)) {
+            return Some(Match::Exact);
+        }
+        if digest(name).is_some() && !self.is_saved {
+            return None;
+        }
+
         let (short, tag) = short(name);
         let has_only_tag = self.tags.is_empty() || self.tags.contains(&tag);
-        self.tags.iter().any(|own| normal(own) == normal(name))
-            || has_only_tag && stem == Some(&short)
+        let fits = self.tags.iter().any(|own| is_same(own, &normal(name)))
+            || has_only_tag && stem == Some(&short);
+        fits.then_some(Match::Guess)
     }
+}
+
+/// Returns the image that fits a name best, of those at `path`.
+fn best<'a>(images: &'a [Listed], name: &str, path: &Path) -> Option<(&'a Listed, Match)> {
+    let fitting = images
+        .iter()
+        .filter_map(|it| Some((it, it.matches(name, stem(path))?)));
+    fitting.min_by_key(|it| it.1 == Match::Guess)
 }
 
 impl Finder {
@@ -90,38 +130,73 @@ impl Finder {
             places: Vec::new(),
             bytes_max: BYTES_MAX,
             stores: Vec::new(),
+            found: Vec::new(),
         }
     }
 
     /// Finds an image by its path or name, and unpacks it.
     pub(super) fn find(&mut self, reference: &str) -> Result<Found, String> {
-        let is_it = |name: &str| name == reference || normal(name) == normal(reference);
-        if let Some((_, path)) = self.named.iter().rev().find(|it| is_it(&it.0)).cloned() {
-            return self.at(path, reference);
-        }
-        let path: PathBuf = self.here.join(reference).components().collect();
-        let is_path = reference.starts_with(['.', '/'])
-            || ARCHIVES.iter().any(|end| reference.ends_with(end));
-        if is_path || is_layout(&path) {
-            return self.at(path, reference);
+        let (found, certainty) = self.search(reference)?;
+        if is_path(reference) {
+            return Ok(found);
         }
 
-        for path in self.candidates()? {
-            let is_meant = if is_root(&path) {
-                stem(&path) == Some(&short(reference).0)
-            } else {
-                let images = &self.store(&path)?.images;
-                images
-                    .iter()
-                    .any(|image| image.is_named(reference, stem(&path)))
-            };
-            if is_meant {
-                return self.at(path, reference);
+        for (other, its, its_certainty) in &self.found {
+            let is_guess = [certainty, *its_certainty].contains(&Match::Guess);
+            let differs =
+                short(other).1 != short(reference).1 || digest(other) != digest(reference);
+            if *its == found && is_guess && differs {
+                return Err(format!(
+                    "it would get the same files as `{other}`, because its source does not record which of the two it is; give the path of each, as in `--image {reference}=PATH`"
+                ));
             }
         }
+
+        if certainty == Match::Guess && digest(reference).is_some() {
+            note(&format!(
+                "warning: `{reference}` was found by its name, and its digest is not verified"
+            ));
+        }
+        self.found
+            .push((reference.to_owned(), found.clone(), certainty));
+        Ok(found)
+    }
+
+    fn search(&mut self, reference: &str) -> Result<(Found, Match), String> {
+        for (name, certainty) in [
+            (reference, Match::Exact),
+            (&normal(reference), Match::Guess),
+        ] {
+            if let Some((_, path)) = self.named.iter().rfind(|it| is_same(&it.0, name)) {
+                return Ok((self.at(path.clone(), reference)?, certainty));
+            }
+        }
+        let path: PathBuf = self.here.join(reference).components().collect();
+
+        if is_path(reference) || is_layout(&path) {
+            return Ok((self.at(path, reference)?, Match::Exact));
+        }
+
+        let mut guess = None;
+        for path in self.candidates()? {
+            let certainty = if is_root(&path) {
+                (stem(&path) == Some(&short(reference).0)).then_some(Match::Guess)
+            } else {
+                best(&self.store(&path)?.images, reference, &path).map(|it| it.1)
+            };
+            match certainty {
+                Some(Match::Exact) => return Ok((self.at(path, reference)?, Match::Exact)),
+                Some(Match::Guess) => guess = guess.or(Some(path)),
+                None => {}
+            }
+        }
+        if let Some(path) = guess {
+            return Ok((self.at(path, reference)?, Match::Guess));
+        }
+
         for engine in ENGINES {
             if let Some(folder) = self.in_engine(engine, reference)? {
-                return Ok((None, Some(folder)));
+                return Ok(((None, Some(folder)), Match::Exact));
             }
         }
         Err(self.not_found(reference))
@@ -179,10 +254,7 @@ impl Finder {
 
         let (cache, bytes_max) = (self.cache.clone(), self.bytes_max);
         let store = self.store(&path)?;
-        let named = store
-            .images
-            .iter()
-            .find(|image| image.is_named(name, stem(&path)));
+        let named = best(&store.images, name, &path).map(|it| it.0);
         let image = match (named, &*store.images) {
             (Some(image), _) | (None, [image]) => image,
             (None, []) => return Err(format!("{} has no image for linux/amd64", near(&path))),

@@ -54,6 +54,10 @@ enum Files {
 #[derive(Clone, Debug)]
 pub(super) struct Listed {
     pub(super) tags: Vec<String>,
+    /// The digests of its manifest and of the indexes above that, as far as the store has them.
+    pub(super) digests: Vec<String>,
+    /// True if `docker save` wrote it, which may drop the digest that it has in a registry.
+    pub(super) is_saved: bool,
     config: String,
     layers: Vec<String>,
 }
@@ -162,16 +166,21 @@ impl Files {
 
     /// Lists the images for Linux on x86-64 of an OCI layout.
     fn oci_images(&self) -> Result<Vec<Listed>, String> {
-        let (mut images, mut left) = (Vec::new(), vec![(INDEX.to_owned(), Vec::new(), 0)]);
+        let (mut images, mut left) = (Vec::new(), vec![(INDEX.to_owned(), Vec::new(), Vec::new())]);
         for _ in 0..MANIFESTS_MAX {
-            let Some((name, tags, depth)) = left.pop() else {
+            let Some((name, tags, digests)) = left.pop() else {
                 return Ok(images);
             };
             let json = self.json(&name)?;
-            let Some(manifests) = json["manifests"].as_array().filter(|_| depth < DEPTH_MAX) else {
+            let Some(manifests) = json["manifests"]
+                .as_array()
+                .filter(|_| digests.len() < DEPTH_MAX)
+            else {
                 let layers = json["layers"].as_array().into_iter().flatten();
                 images.push(Listed {
                     tags,
+                    digests,
+                    is_saved: false,
                     config: blob(&json["config"])?,
                     layers: layers.map(blob).collect::<Result<_, _>>()?,
                 });
@@ -187,7 +196,9 @@ impl Files {
                     .iter()
                     .filter_map(|key| manifest["annotations"][key].as_str());
                 let tags = own.map(str::to_owned).chain(tags.iter().cloned());
-                left.push((blob(manifest)?, tags.collect(), depth + 1));
+                let mut digests = digests.clone();
+                digests.extend(manifest["digest"].as_str().map(str::to_owned));
+                left.push((blob(manifest)?, tags.collect(), digests));
             }
         }
         Err(format!("it has more than {MANIFESTS_MAX} manifests"))
@@ -195,12 +206,20 @@ impl Files {
 
     fn docker_images(&self) -> Result<Vec<Listed>, String> {
         let manifest = self.json(MANIFEST)?;
+        // Only newer versions of Docker write an index too.
+        let indexed = self.oci_images().unwrap_or_default();
+        let digests = |config: &Value| {
+            let same = indexed.iter().filter(|it| *config == it.config);
+            same.flat_map(|it| it.digests.clone()).collect()
+        };
         let images = manifest
             .as_array()
             .into_iter()
             .flatten()
             .map(|image| Listed {
                 tags: texts(&image["RepoTags"]),
+                digests: digests(&image["Config"]),
+                is_saved: true,
                 config: image["Config"].as_str().unwrap_or_default().to_owned(),
                 layers: texts(&image["Layers"]),
             });

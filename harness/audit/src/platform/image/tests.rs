@@ -301,3 +301,47 @@ fn absolute_paths_and_links_are_resolved_inside_the_root() {
     list(&beside, Path::new(""), &mut files);
     assert_eq!(files, ["kept=safe"]);
 }
+
+#[test]
+fn two_versions_of_an_image_never_get_the_same_files() {
+    let (folder, mut finder) = scratch();
+    let images = folder.path().join("images");
+    let references = ["db", "other"].map(|name| {
+        write_layout(
+            &images.join(name),
+            &[layer(&[]), layer(&[&format!("name={name}")])],
+        );
+        let index = fs::read(images.join(name).join("index.json")).unwrap();
+        let index: serde_json::Value = serde_json::from_slice(&index).unwrap();
+        format!("db:1@{}", index["manifests"][0]["digest"].as_str().unwrap())
+    });
+    finder
+        .named
+        .push(("db@sha256:0a".to_owned(), images.join("db")));
+    finder
+        .named
+        .push(("db@sha256:0b".to_owned(), images.join("other")));
+
+    let names = [
+        &references[0],
+        &references[1],
+        "db@sha256:0a",
+        "db@sha256:0b",
+    ]
+    .map(|reference| {
+        let cached = finder.find(reference).unwrap().1.unwrap();
+        fs::read_to_string(cached.join("root/name")).unwrap()
+    });
+    assert_eq!(names, ["db", "other", "db", "other"]);
+
+    fs::create_dir(images.join("plain")).unwrap();
+    finder.find("plain:1").unwrap();
+    for other in ["plain:2", "plain:1@sha256:0c"] {
+        assert!(
+            finder
+                .find(other)
+                .unwrap_err()
+                .contains("same files as `plain:1`")
+        );
+    }
+}
