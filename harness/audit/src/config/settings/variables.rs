@@ -12,7 +12,7 @@ use crate::config::placeholders::{
     ADDRESS, LITERAL_BRACES, NAMES, NODE, check_list_pattern, is_node_name, is_of_operation,
     is_taken, meant, replace_placeholders,
 };
-use crate::config::tables::client::templates;
+use crate::config::tables::client::{REDIRECTS, templates};
 use crate::config::topology::{Addresses, ProcessOwner};
 
 #[derive(Clone, Copy, Debug)]
@@ -130,7 +130,7 @@ impl TemplateVars<'_> {
             texts.push((text.span().start, text.get_ref().as_str(), false));
         }
         for (name, operation) in &tables.operation {
-            for text in templates(&operation.request, &operation.body) {
+            for text in templates(&operation.request, operation.content()) {
                 texts.push((name.span().start, text, true));
             }
         }
@@ -152,7 +152,55 @@ impl TemplateVars<'_> {
             });
             checked.map_err(|why| (place, why))?;
         }
+        if client.http.is_some() {
+            arguments.extend([REDIRECTS.to_owned(), self.redirects()]);
+        }
         Ok(arguments)
+    }
+
+    /// Lists the ways to name a node in a URL, each with the place to connect to: `db=10.0.0.1` for all ports of a host, or
+    /// `localhost:7001=127.0.0.1:8001` for one port, which is reached through its proxy.
+    fn redirects(&self) -> String {
+        let mut entries = Vec::new();
+        for (index, host) in self.addresses.hosts.iter().enumerate() {
+            let node = NodeId::from_index(index);
+            if host.is_loopback() {
+                for (listen, proxy) in self.addresses.listen[index]
+                    .iter()
+                    .zip(&self.addresses.proxy_ports[index])
+                {
+                    for name in [&host.to_string(), "localhost"] {
+                        entries.extend(
+                            [listen, proxy].map(|port| format!("{name}:{port}={host}:{proxy}")),
+                        );
+                    }
+                }
+            } else {
+                let mut names = self.settings.group_of(node).host_names(node);
+                names.push(host.to_string());
+                names.extend(
+                    self.settings
+                        .remote_hosts
+                        .get(index)
+                        .map(|it| it.name.clone()),
+                );
+                entries.extend(names.iter().map(|name| format!("{name}={host}")));
+            }
+
+            // The file may give its clients ports that the audit has not chosen.
+            let of_client = Self {
+                owner: Some(ProcessOwner::Client(node)),
+                ..*self
+            };
+            if self.settings.served.contains(&node)
+                && let Some(text) = &self.settings.tables.client.get_ref().http
+                && let Ok(addresses) = of_client.fill(text.get_ref())
+            {
+                entries.extend(addresses.split(',').map(|it| format!("{it}={it}")));
+            }
+        }
+        entries.dedup();
+        entries.join(" ")
     }
 
     fn unknown(&self, name: &str, first: &str) -> String {

@@ -49,6 +49,9 @@ pub(crate) struct OperationTable {
     /// The JSON body of an HTTP request.
     #[serde(default)]
     pub(crate) body: Value,
+    /// The fields of a form, which is sent instead.
+    #[serde(default)]
+    pub(crate) form: Value,
     /// The part of the reply that is the operation's result. By default, that is the whole reply.
     pub(crate) result: Option<Text>,
     /// The part of the reply that says whether the operation took effect.
@@ -59,6 +62,17 @@ pub(crate) struct OperationTable {
     /// More errors after which this operation has had no effect.
     #[serde(default)]
     pub(crate) definite: Vec<Value>,
+}
+
+impl OperationTable {
+    /// Returns its form, or else its body.
+    pub(crate) fn content(&self) -> &Value {
+        if self.form.is_nil() {
+            &self.body
+        } else {
+            &self.form
+        }
+    }
 }
 
 /// The `[leader]` table: a program that names the leader, or a request that the built-in client sends to each node.
@@ -97,6 +111,9 @@ impl LeaderTable {
         }
     }
 }
+
+/// The argument of the built-in client that lists where redirects may lead.
+pub(crate) const REDIRECTS: &str = "--redirects";
 
 pub(crate) type Operations = BTreeMap<Text, OperationTable>;
 
@@ -223,6 +240,16 @@ impl ClientTable {
 
     fn check_operation(&self, name: &Text, operation: &OperationTable) -> Result<(), ConfigError> {
         self.check_request(&operation.request, &operation.body)?;
+        if !operation.form.is_nil() {
+            ensure(self.http.is_some(), name, "`form` needs client.http")?;
+            ensure(
+                operation.body.is_nil(),
+                name,
+                "a request has either `body` or `form`; remove one",
+            )?;
+            let why = "`form` must be a table, as in `form = { value = \"{value}\" }`";
+            ensure(matches!(operation.form, Value::Map(_)), name, why)?;
+        }
         for path in operation.result.iter().chain(&operation.ok_if) {
             ReplyPath::parse(path.get_ref()).map_err(|why| wrong(path, why))?;
         }

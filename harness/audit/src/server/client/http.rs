@@ -1,14 +1,15 @@
-//! Requests and replies in HTTP/1.1. A complete HTTP client would follow redirects and repeat requests, and so could
+//! Requests and replies in HTTP/1.1. A complete HTTP client would repeat requests by itself, and so could
 //! perform an operation twice.
 
-use std::io::{self, BufRead, BufReader, Read};
-use std::net::TcpStream;
+use std::io::{self, BufRead, Read};
 
+use flate2::bufread::MultiGzDecoder;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value as Json;
 use tribunal_histories::Value;
 
-use super::request::Placeholders;
-use crate::config::error::CommandLine;
+use super::redirect::Target;
+use super::request::{Placeholders, Template};
 use crate::config::placeholders::{is_of_operation, replace_placeholders};
 use crate::config::reply::Reply;
 use crate::config::tables::client::ClientTable;
@@ -18,45 +19,106 @@ const HEADERS_MAX: usize = 100;
 /// The longest reply that is read.
 const REPLY_BYTES_MAX: u64 = 16 << 20;
 
-/// The characters that are escaped when a key or value is inserted into a path.
+/// The characters that are escaped when a key or value is inserted into a path or a form.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
-pub(super) fn request(
-    address: &str,
-    client: &ClientTable,
-    (request, body): (&CommandLine, &Value),
-    placeholders: &Placeholders<'_>,
-) -> Result<Vec<u8>, String> {
-    let words = request.get_ref();
-    let method = placeholders.fill(words[0].get_ref())?;
-    let path = replace_placeholders(words[1].get_ref(), &mut |name| {
+const FORM: &str = "application/x-www-form-urlencoded";
+
+/// A request that can be sent to any node.
+pub(super) struct Request {
+    pub(super) method: String,
+    pub(super) path: String,
+    /// The lines of all headers, apart from a default for `Host`.
+    headers: String,
+    has_host: bool,
+    body: String,
+}
+
+impl Request {
+    pub(super) fn new(
+        client: &ClientTable,
+        template: &Template<'_>,
+        placeholders: &Placeholders<'_>,
+    ) -> Result<Self, String> {
+        let (mut headers, mut has_host, mut content_type) =
+            (String::new(), false, "application/json".to_owned());
+        for (name, value) in &client.headers {
+            let value = placeholders.fill(value.get_ref())?;
+            has_host |= name.eq_ignore_ascii_case("host");
+            if name.eq_ignore_ascii_case("content-type") {
+                content_type = value;
+            } else {
+                headers += &format!("{name}: {value}\r\n");
+            }
+        }
+        if template.is_form {
+            FORM.clone_into(&mut content_type);
+        }
+
+        let is_form = content_type.to_lowercase().starts_with(FORM);
+        let body = match template.body {
+            body if body.is_nil() => String::new(),
+            Value::Text(text) if is_form => fill_escaped(text, placeholders)?,
+            body => match placeholders.fill_json(body)? {
+                Json::Object(fields) if is_form => form(&fields),
+                json => json.to_string(),
+            },
+        };
+        headers += &format!(
+            "Content-Type: {content_type}\r\nContent-Length: {}\r\n",
+            body.len()
+        );
+
+        let words = template.words.get_ref();
+        Ok(Self {
+            method: placeholders.fill(words[0].get_ref())?,
+            path: fill_escaped(words[1].get_ref(), placeholders)?,
+            headers,
+            has_host,
+            body,
+        })
+    }
+
+    pub(super) fn encode(&self, Target { host, path, .. }: &Target) -> Vec<u8> {
+        let mut start = format!("{} {path} HTTP/1.1\r\n", self.method);
+        if !self.has_host {
+            start += &format!("Host: {host}\r\n");
+        }
+        [&start, &self.headers, "\r\n", &self.body]
+            .concat()
+            .into_bytes()
+    }
+}
+
+fn escaped(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+/// Fills in a text, and escapes the parts of the operation in it.
+fn fill_escaped(text: &str, placeholders: &Placeholders<'_>) -> Result<String, String> {
+    replace_placeholders(text, &mut |name| {
         let text = placeholders.text(name)?;
         Ok(if is_of_operation(name)? {
-            utf8_percent_encode(&text, RESERVED).to_string()
+            escaped(&text)
         } else {
             text
         })
-    })?;
-    let body = match body {
-        body if body.is_nil() => String::new(),
-        body => placeholders.fill_json(body)?.to_string(),
-    };
-
-    let mut head = format!("{method} {path} HTTP/1.1\r\n");
-    for (name, value) in &client.headers {
-        head += &format!("{name}: {}\r\n", placeholders.fill(value.get_ref())?);
-    }
-    for (name, default) in [("Host", address), ("Content-Type", "application/json")] {
-        if !client
-            .headers
-            .keys()
-            .any(|own| own.eq_ignore_ascii_case(name))
-        {
-            head += &format!("{name}: {default}\r\n");
-        }
-    }
-    Ok(format!("{head}Content-Length: {}\r\n\r\n{body}", body.len()).into_bytes())
+    })
 }
+
+/// Encodes a form. Values other than strings are written as JSON.
+fn form(fields: &serde_json::Map<String, Json>) -> String {
+    let pairs = fields.iter().map(|(name, value)| {
+        let value = value
+            .as_str()
+            .map_or_else(|| escaped(&value.to_string()), escaped);
+        format!("{}={value}", escaped(name))
+    });
+    pairs.collect::<Vec<_>>().join("&")
+}
+
+/// A reply, and the status and `Location` that it has if it is a redirect.
+pub(super) type Response = (Reply, Option<(u16, String)>);
 
 /// What follows a reply on its connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,8 +130,8 @@ pub(super) enum After {
 }
 
 /// Reads the reply to the only request in flight.
-pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, After)> {
-    let mut reader = BufReader::new(stream.take(REPLY_BYTES_MAX));
+pub(super) fn receive(stream: &mut dyn BufRead, method: &str) -> io::Result<(Response, After)> {
+    let mut reader = stream.take(REPLY_BYTES_MAX);
     let head = loop {
         let head = Head::read(&mut reader)?;
         // An interim response, such as 103, is followed by the real one.
@@ -85,7 +147,7 @@ pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, After)> {
         After::Closes
     };
     match head.length {
-        _ if matches!(head.status, 204 | 304) => {}
+        _ if matches!(head.status, 204 | 304) || method == "HEAD" => {}
         _ if head.is_chunked => loop {
             let line = read_line(&mut reader)?;
             let Ok(httparse::Status::Complete((_, size))) = httparse::parse_chunk_size(&line)
@@ -102,23 +164,57 @@ pub(super) fn receive(stream: &TcpStream) -> io::Result<(Reply, After)> {
         Some(length) => read_exactly(&mut reader, length, &mut body)?,
         None => {
             reader.read_to_end(&mut body)?;
-            if reader.get_ref().limit() == 0 {
-                return Err(io::Error::other("the reply is longer than 16 MiB"));
+            if reader.limit() == 0 {
+                return Err(too_long());
             }
             after = After::Unframed;
         }
     }
 
+    let body = head
+        .codings
+        .iter()
+        .rev()
+        .try_fold(body, |body, coding| decode(body, coding))?;
     let text = String::from_utf8_lossy(&body).trim().to_owned();
     let reply = match head.status {
-        200..300 if text.is_empty() => Reply::Success(serde_json::Value::Null),
+        200..300 if text.is_empty() => Reply::Success(Json::Null),
         200..300 => Reply::Success(serde_json::from_str(&text).unwrap_or_else(|_| text.into())),
         status => Reply::Error {
             status: Some(status.into()),
             message: text,
         },
     };
-    Ok((reply, after))
+    let is_redirect = (300..400).contains(&head.status) && !head.location.is_empty();
+    Ok((
+        (reply, is_redirect.then_some((head.status, head.location))),
+        after,
+    ))
+}
+
+fn decode(body: Vec<u8>, coding: &str) -> io::Result<Vec<u8>> {
+    match coding {
+        _ if body.is_empty() => Ok(body),
+        "" | "identity" | "chunked" => Ok(body),
+        "gzip" | "x-gzip" => {
+            let (mut decoder, mut plain) = (
+                MultiGzDecoder::new(&*body).take(REPLY_BYTES_MAX),
+                Vec::new(),
+            );
+            let read = decoder.read_to_end(&mut plain);
+            read.map_err(|error| {
+                io::Error::other(format!("the reply is not valid gzip: {error}"))
+            })?;
+            (decoder.limit() > 0).then_some(plain).ok_or_else(too_long)
+        }
+        _ => Err(io::Error::other(format!(
+            "the reply is encoded with {coding}; only gzip is supported"
+        ))),
+    }
+}
+
+fn too_long() -> io::Error {
+    io::Error::other("the reply is longer than 16 MiB")
 }
 
 /// What the status line and the headers say about a response.
@@ -127,6 +223,9 @@ struct Head {
     length: Option<u64>,
     is_chunked: bool,
     stays_open: bool,
+    /// The encodings of the body, in the order in which they were applied.
+    codings: Vec<String>,
+    location: String,
 }
 
 impl Head {
@@ -137,12 +236,18 @@ impl Head {
         let parsed = response.parse(&bytes);
         parsed.map_err(|error| io::Error::other(format!("the reply is not HTTP: {error}")))?;
 
-        let header = |name: &str| {
+        let exact = |name: &str| {
             let mut headers = response.headers.iter();
             let found = headers.find(|header| header.name.eq_ignore_ascii_case(name));
-            String::from_utf8_lossy(found.map_or(&[], |header| header.value)).to_lowercase()
+            String::from_utf8_lossy(found.map_or(&[], |header| header.value)).into_owned()
         };
+        let header = |name: &str| exact(name).to_lowercase();
+        let codings = ["content-encoding", "transfer-encoding"]
+            .map(header)
+            .join(",");
         Ok(Self {
+            codings: codings.split(',').map(|it| it.trim().to_owned()).collect(),
+            location: exact("location"),
             status: response.code.ok_or(io::ErrorKind::InvalidData)?,
             length: header("content-length").parse().ok(),
             is_chunked: header("transfer-encoding").contains("chunked"),

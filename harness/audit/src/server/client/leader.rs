@@ -6,12 +6,14 @@
 //! when = "reply.role == leader"
 //! ```
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::Value as Json;
 
+use super::request::Template;
 use super::{Client, Error};
 use crate::config::reply::{Condition, Reply};
 use crate::config::tables::Tables;
@@ -39,18 +41,23 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
             tables,
             workload: WATCH,
             variables,
-            connection: None,
+            connections: BTreeMap::new(),
             was_unframed: false,
             timeout: Some(TIMEOUT),
         };
         clients.push((node, client, String::new()));
     }
 
+    let template = Template {
+        words: request,
+        body,
+        is_form: false,
+    };
     let mut known = None;
     loop {
         let mut leaders = Vec::new();
         for (node, client, last_error) in &mut clients {
-            let leads = match client.send((request, body), &Json::Null) {
+            let leads = match client.send(&template, &Json::Null, &|_| false) {
                 Ok(Reply::Success(reply)) => condition.holds(&reply),
                 Ok(Reply::Error { message: why, .. })
                 | Err(Error::Definite(why) | Error::Indeterminate(why)) => Err(why),

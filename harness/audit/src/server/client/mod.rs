@@ -13,28 +13,36 @@
 
 mod http;
 pub(super) mod leader;
+mod redirect;
 mod redis;
 mod request;
 #[cfg(test)]
 mod tests;
 
-use std::io::{self, BufRead, Write};
+use std::collections::BTreeMap;
+use std::io::{self, BufRead, BufReader, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value as Json, json};
 use tribunal_histories::Value;
 
 use self::http::After;
-use self::request::Placeholders;
-use crate::config::error::CommandLine;
+use self::redirect::Target;
+use self::request::{Placeholders, Template};
 use crate::config::reply::{Reply, ReplyPath, is_set};
 use crate::config::settings::Settings;
 use crate::config::tables::Tables;
-use crate::config::tables::client::OperationTable;
+use crate::config::tables::client::{OperationTable, REDIRECTS};
 
 /// The first argument by which this program is started as a client.
 pub const CLIENT: &str = "built-in-client";
+
+const REDIRECTS_MAX: usize = 8;
+
+/// The most bytes of one read. System calls are expensive in virtual time.
+const BUFFER_BYTES: usize = 256 << 10;
 
 /// Performs the operations on standard input until it is closed.
 ///
@@ -49,12 +57,12 @@ pub fn run_client(settings: &Settings, workload: &str, variables: &[String]) -> 
         tables: &settings.tables,
         workload,
         variables,
-        connection: None,
+        connections: BTreeMap::new(),
         was_unframed: false,
         timeout: None,
     };
 
-    for line in io::stdin().lock().lines() {
+    for line in BufReader::with_capacity(BUFFER_BYTES, io::stdin()).lines() {
         let outcome = client.perform(&serde_json::from_str(&line?)?);
         io::stdout().write_all(format!("{outcome}\n").as_bytes())?;
     }
@@ -66,7 +74,8 @@ struct Client<'a> {
     workload: &'a str,
     /// Names of placeholders, each followed by its value.
     variables: &'a [String],
-    connection: Option<TcpStream>,
+    /// The idle connections, by their addresses.
+    connections: BTreeMap<String, BufReader<TcpStream>>,
     /// True if the last reply ended with its connection.
     was_unframed: bool,
     /// The time to wait for the server. Operations need no limit, because the audit has its own.
@@ -85,17 +94,25 @@ impl Client<'_> {
     /// Performs an operation, and returns the line that says how it ended.
     fn perform(&mut self, call: &Json) -> Json {
         let function = call["f"].as_str().unwrap_or_default();
+        // A read has no effect in any case.
+        let is_read = super::codec::READS.contains(&function);
         let result = match self.tables.operation.get(function) {
-            Some(operation) => self
-                .send((&operation.request, &operation.body), call)
-                .and_then(|reply| self.interpret(operation, reply)),
+            Some(operation) => {
+                let template = Template {
+                    words: &operation.request,
+                    body: operation.content(),
+                    is_form: !operation.form.is_nil(),
+                };
+                let definite = &self.tables.client.get_ref().definite;
+                let follows = |status| may_follow(status, operation, definite, is_read);
+                let reply = self.send(&template, call, &follows);
+                reply.and_then(|reply| self.interpret(operation, reply))
+            }
             None => Err(Error::Definite(format!(
                 "the subject file has no [operation.{function}]"
             ))),
         };
 
-        // A read has no effect in any case.
-        let is_read = super::codec::READS.contains(&function);
         let mut line = match result {
             Ok(value) => json!({"type": "ok", "value": value}),
             Err(Error::Indeterminate(why)) if !is_read => json!({"type": "info", "error": why}),
@@ -111,8 +128,13 @@ impl Client<'_> {
         line
     }
 
-    /// Sends a request with its body, and waits for the reply.
-    fn send(&mut self, request: (&CommandLine, &Value), call: &Json) -> Result<Reply, Error> {
+    /// Sends a request, and waits for the reply. `follows` says whether to follow a redirect with some status.
+    fn send(
+        &mut self,
+        template: &Template<'_>,
+        call: &Json,
+        follows: &dyn Fn(u16) -> bool,
+    ) -> Result<Reply, Error> {
         let client = self.tables.client.get_ref();
         let placeholders = Placeholders {
             call,
@@ -125,35 +147,67 @@ impl Client<'_> {
         if self.workload == leader::WATCH {
             address.truncate(address.find(',').unwrap_or(address.len()));
         }
-        let request = if client.http.is_some() {
-            http::request(
-                address.split(',').next().unwrap_or_default(),
-                client,
-                request,
-                &placeholders,
-            )
-        } else {
-            redis::request(request.0, &placeholders)
-        };
-        let request = request.map_err(Error::Definite)?;
+        if client.http.is_none() {
+            let request = redis::request(template.words, &placeholders).map_err(Error::Definite)?;
+            return self.exchange(&address, &request, |stream| {
+                Ok((redis::receive(stream)?, After::StaysOpen))
+            });
+        }
 
-        let connection = self
-            .connection
-            .take()
-            .map_or_else(|| connect(&address, self.timeout), Ok);
-        let mut stream = connection
-            .map_err(|error| Error::Definite(format!("cannot connect to {address}: {error}")))?;
+        let request =
+            http::Request::new(client, template, &placeholders).map_err(Error::Definite)?;
+        let mut target = Target {
+            host: address.split(',').next().unwrap_or_default().to_owned(),
+            path: request.path.clone(),
+            address,
+        };
+        for _ in 0..=REDIRECTS_MAX {
+            let receive = |stream: &mut dyn BufRead| http::receive(stream, &request.method);
+            let (mut reply, redirect) =
+                self.exchange(&target.address, &request.encode(&target), receive)?;
+            let Some((_, location)) = redirect.filter(|it| follows(it.0)) else {
+                return Ok(reply);
+            };
+
+            let nodes = placeholders.text(REDIRECTS).unwrap_or_default();
+            let Some(next) = target.redirected(&location, &nodes) else {
+                if let Reply::Error { message, .. } = &mut reply {
+                    *message = format!("{location} is not an HTTP address of a node. {message}");
+                }
+                return Ok(reply);
+            };
+            target = next;
+        }
+        Err(Error::Definite(format!(
+            "more than {REDIRECTS_MAX} redirects"
+        )))
+    }
+
+    /// Writes a request once, and reads its reply.
+    fn exchange<T>(
+        &mut self,
+        address: &str,
+        request: &[u8],
+        receive: impl FnOnce(&mut dyn BufRead) -> io::Result<(T, After)>,
+    ) -> Result<T, Error> {
+        let mut stream = match self.connections.remove(address).filter(is_quiet) {
+            Some(stream) => stream,
+            None => connect(address, self.timeout)
+                .map(|stream| BufReader::with_capacity(BUFFER_BYTES, stream))
+                .map_err(|error| {
+                    Error::Definite(format!("cannot connect to {address}: {error}"))
+                })?,
+        };
 
         // From here on, the server may have the request. It is never sent again.
-        let received = stream.write_all(&request).and_then(|()| {
-            if client.http.is_some() {
-                http::receive(&stream)
-            } else {
-                Ok((redis::receive(&stream)?, After::StaysOpen))
-            }
-        });
+        let received = stream
+            .get_mut()
+            .write_all(request)
+            .and_then(|()| receive(&mut stream));
         let (reply, after) = received.map_err(|error| Error::Indeterminate(error.to_string()))?;
-        self.connection = (after == After::StaysOpen).then_some(stream);
+        if after == After::StaysOpen {
+            self.connections.insert(address.to_owned(), stream);
+        }
         self.was_unframed = after == After::Unframed;
         Ok(reply)
     }
@@ -208,6 +262,25 @@ impl Client<'_> {
                 .map_or("reply", |path| path.get_ref()),
         )
     }
+}
+
+/// Returns whether a request may be sent on after a redirect. Servers also answer with 301 to 303 after they have performed
+/// a request, so those need a read, or the file's word that they are `definite`.
+fn may_follow(status: u16, operation: &OperationTable, definite: &[Value], is_read: bool) -> bool {
+    let is_in = |errors: &[Value]| errors.iter().any(|it| it.as_int() == Some(status.into()));
+    match status {
+        _ if is_in(&operation.absent) => false,
+        307 | 308 => true,
+        301 | 302 => is_read || is_in(definite) || is_in(&operation.definite),
+        303 => is_read && operation.request.get_ref()[0].get_ref() == "GET",
+        _ => false,
+    }
+}
+
+/// Returns whether the server has neither closed an idle connection nor sent anything on it, such as a 408.
+fn is_quiet(stream: &BufReader<TcpStream>) -> bool {
+    let mut watched = [PollFd::new(stream.get_ref(), PollFlags::IN)];
+    stream.buffer().is_empty() && poll(&mut watched, Some(&Timespec::default())) == Ok(0)
 }
 
 /// Connects to the first of some addresses, separated by commas, that does not refuse. An unreachable one ends the search.

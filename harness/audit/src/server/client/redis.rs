@@ -1,7 +1,6 @@
 //! Requests and replies in Redis's protocol (RESP2).
 
-use std::io::{self, BufReader};
-use std::net::TcpStream;
+use std::io::{self, BufRead, BufReader};
 
 use serde_json::Value as Json;
 
@@ -21,7 +20,7 @@ pub(super) fn request(
 }
 
 /// Reads the reply to the only request in flight, so nothing is left in the buffer.
-pub(super) fn receive(stream: &TcpStream) -> io::Result<Reply> {
+pub(super) fn receive(stream: &mut dyn BufRead) -> io::Result<Reply> {
     let value = resp::Decoder::new(BufReader::new(stream)).decode()?;
     Ok(match to_json(value) {
         Ok(body) => Reply::Success(body),

@@ -12,7 +12,15 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Json;
 use tribunal_histories::Value;
 
+use crate::config::error::CommandLine;
 use crate::config::placeholders::replace_placeholders;
+
+/// A request as the subject file describes it.
+pub(super) struct Template<'a> {
+    pub(super) words: &'a CommandLine,
+    pub(super) body: &'a Value,
+    pub(super) is_form: bool,
+}
 
 /// The values of the placeholders for one operation.
 pub(super) struct Placeholders<'a> {

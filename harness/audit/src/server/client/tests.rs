@@ -46,37 +46,173 @@ fn parse(file: &str) -> Result<Settings, String> {
     settings.check().map(|()| settings)
 }
 
-/// Performs an operation against a server that sends this reply. Returns the request and the outcome.
-fn exchange(file: &str, call: &str, reply: &str) -> (String, String) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let connection = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    let (mut server, _) = listener.accept().unwrap();
-    server.write_all(reply.as_bytes()).unwrap();
-    server.shutdown(std::net::Shutdown::Write).unwrap();
+/// A server that answers one request on each connection, and then closes its side.
+struct Server {
+    address: String,
+    thread: std::thread::JoinHandle<Vec<String>>,
+}
 
-    let outcome = Client {
+impl Server {
+    fn new(reply: impl AsRef<[u8]>) -> Self {
+        let (listener, reply) = (
+            TcpListener::bind("127.0.0.1:0").unwrap(),
+            reply.as_ref().to_vec(),
+        );
+        let address = listener.local_addr().unwrap().to_string();
+        let serve = move |mut stream: TcpStream| {
+            if stream.peek(&mut [0]).unwrap() == 0 {
+                return None;
+            }
+            stream.write_all(&reply).unwrap();
+            stream.shutdown(std::net::Shutdown::Write).unwrap();
+            let mut request = String::new();
+            stream.read_to_string(&mut request).unwrap();
+            Some(request)
+        };
+        let thread = std::thread::spawn(move || {
+            listener
+                .incoming()
+                .map(Result::unwrap)
+                .map_while(serve)
+                .collect()
+        });
+        Self { address, thread }
+    }
+
+    /// Ends the server by a connection without a request.
+    fn requests(self) -> Vec<String> {
+        drop(TcpStream::connect(&self.address).unwrap());
+        self.thread.join().unwrap()
+    }
+}
+
+/// Performs operations at the first of some nodes, and returns their outcomes.
+fn perform(file: &str, calls: &[&str], nodes: &[&Server]) -> String {
+    let listed: Vec<_> = nodes
+        .iter()
+        .map(|it| format!("{0}={0}", it.address))
+        .collect();
+    let mut client = Client {
         was_unframed: false,
         tables: &parse(file).unwrap().tables,
         workload: "register",
-        variables: &["port".to_owned(), "n1:80".to_owned()],
-        connection: Some(connection),
+        variables: &["port", &nodes[0].address, REDIRECTS, &listed.join(" ")].map(str::to_owned),
+        connections: BTreeMap::new(),
         timeout: None,
-    }
-    .perform(&serde_json::from_str(call).unwrap());
+    };
 
-    let mut request = String::new();
-    server.read_to_string(&mut request).unwrap();
-    let detail = outcome.get("error").unwrap_or(&outcome["value"]);
-    (
-        request,
-        format!("{} {detail}", outcome["type"].as_str().unwrap()),
-    )
+    let outcomes = calls.iter().map(|call| {
+        // Waits until the server's end of each idle connection is closed.
+        for stream in client.connections.values() {
+            stream.get_ref().peek(&mut [0]).unwrap();
+        }
+        let outcome = client.perform(&serde_json::from_str(call).unwrap());
+        let detail = outcome.get("error").unwrap_or(&outcome["value"]);
+        format!("{} {detail}", outcome["type"].as_str().unwrap())
+    });
+    outcomes.collect::<Vec<_>>().join(", ")
+}
+
+/// Performs an operation against a server that sends this reply. Returns the request and the outcome.
+fn exchange(file: &str, call: &str, reply: impl AsRef<[u8]>) -> (String, String) {
+    let server = Server::new(reply);
+    let outcome = perform(file, &[call], &[&server]);
+    (server.requests().concat(), outcome)
+}
+
+const DONE: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
+
+#[test]
+fn a_redirect_is_followed_to_a_node_if_the_request_was_not_performed() {
+    let declared = HTTP.replace("[409]", "[302]");
+    for (file, call, status, is_node, is_followed) in [
+        (HTTP, WRITE, 307, true, true),
+        (HTTP, WRITE, 307, false, false),
+        (HTTP, WRITE, 302, true, false),
+        (HTTP, WRITE, 303, true, false),
+        (HTTP, READ, 302, true, true),
+        (&declared, WRITE, 302, true, true),
+    ] {
+        let leader = Server::new(DONE);
+        let follower = Server::new(format!(
+            "HTTP/1.1 {status} Moved\r\nLocation: http://{}/New\r\n\r\n",
+            leader.address
+        ));
+        let outcome = perform(
+            file,
+            &[call],
+            &[&follower, &leader][..=usize::from(is_node)],
+        );
+        assert!(
+            outcome.starts_with(if is_followed { "ok" } else { "info" }),
+            "{status}: {outcome}"
+        );
+
+        let (first, second) = (follower.requests(), leader.requests());
+        assert_eq!((first.len(), second.len()), (1, is_followed.into()));
+        for request in second {
+            assert!(request.contains(" /New "));
+            assert_eq!(request.lines().last(), first[0].lines().last());
+        }
+    }
+
+    let endless = exchange(HTTP, WRITE, "HTTP/1.1 307 Moved\r\nLocation: /\r\n\r\n");
+    assert_eq!(endless.1, "fail \"more than 8 redirects\"");
+}
+
+#[test]
+fn a_closed_connection_is_replaced_but_no_request_is_repeated() {
+    for (file, reply, kind) in [
+        (HTTP, DONE, "ok "),
+        (REDIS, "+OK\r\n", "ok "),
+        (HTTP, "", "info "),
+    ] {
+        let server = Server::new(reply);
+        let outcomes = perform(file, &[WRITE, WRITE], &[&server]);
+        assert_eq!(outcomes.matches(kind).count(), 2, "{outcomes}");
+        assert_eq!(server.requests().len(), 2);
+    }
+}
+
+#[test]
+fn a_large_value_is_sent_and_read_from_gzip() {
+    let value = json!("x".repeat(1 << 20)).to_string();
+    let head = b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\n\r\n".to_vec();
+    let mut encoder = flate2::write::GzEncoder::new(head, flate2::Compression::fast());
+    encoder.write_all(value.as_bytes()).unwrap();
+    let reply = encoder.finish().unwrap();
+
+    let (request, outcome) = exchange(HTTP, &WRITE.replace('3', &value), &reply);
+    assert!(request.contains(&value) && outcome == format!("ok {value}"));
+    assert!(
+        exchange(HTTP, WRITE, &reply[..reply.len() - 4])
+            .1
+            .starts_with("info")
+    );
+}
+
+#[test]
+fn forms_are_escaped() {
+    let with_header = HTTP.replace(
+        "[client]",
+        "[client]\nheaders.content-type = 'application/x-www-form-urlencoded'",
+    );
+    for file in [
+        format!("{HTTP}form = {{ a = '{{old}}', b = '{{new}}' }}"),
+        format!("{with_header}body = 'a={{old}}&b={{new}}'"),
+    ] {
+        let (request, _) = exchange(&file, r#"{"f":"cas","value":[3,"x&y z"]}"#, DONE);
+        assert!(
+            request.ends_with("urlencoded\r\nContent-Length: 15\r\n\r\na=3&b=x%26y%20z"),
+            "{request}"
+        );
+    }
 }
 
 #[test]
 fn requests_have_their_placeholders_filled_in() {
     let request = |file, call| exchange(file, call, "").0;
-    assert!(request(HTTP, READ).starts_with("GET /keys/a%20b HTTP/1.1\r\nHost: n1:80\r\n"));
+    assert!(request(HTTP, READ).starts_with("GET /keys/a%20b HTTP/1.1\r\nHost: 127.0.0.1:"));
     assert!(request(HTTP, CAS).starts_with("POST /cas?from=3&to=4 "));
     assert!(request(HTTP, WRITE).ends_with("36\r\n\r\n{\"register\":[3,\"3\",\"Mw==\",true,0.5]}"));
     assert_eq!(request(REDIS, READ), "*2\r\n$3\r\nGET\r\n$3\r\na b\r\n");
@@ -113,7 +249,7 @@ fn errors_are_indeterminate_unless_they_are_listed() {
         (CAS, ""),
     ];
 
-    let http = http.map(|(call, reply)| exchange(HTTP, call, &format!("HTTP/1.1 {reply}")).1);
+    let http = http.map(|(call, reply)| exchange(HTTP, call, format!("HTTP/1.1 {reply}")).1);
     let redis = redis.map(|(call, reply)| exchange(REDIS, call, reply).1);
     insta::assert_snapshot!(http.join("\n") + "\n" + &redis.join("\n"), @r#"
     ok 3
