@@ -66,6 +66,12 @@ pub enum Omission {
     OperatorNeeded { fault: String },
     /// A run began although no program had reported the end of the setup.
     SetupNotReported { waited_s: u64 },
+    /// The services ran without these keys of their Compose file.
+    KeysNotApplied { keys: Vec<String> },
+    /// A service was taken for a part of the setup, and completed before the faults began.
+    ServiceCompleted { service: String },
+    /// A run began although a service that looks like a part of the setup was still running.
+    ServiceStillRunning { service: String, waited_s: u64 },
     /// The assertions in the sources of a group of nodes could not be listed.
     CatalogUnread { group: String },
     /// A file with assertions was overwritten, perhaps before it was read.
@@ -121,6 +127,9 @@ impl Omission {
             | Self::OperationsLeft { .. }
             | Self::OperationsUnread { .. }
             | Self::SetupNotReported { .. }
+            | Self::KeysNotApplied { .. }
+            | Self::ServiceCompleted { .. }
+            | Self::ServiceStillRunning { .. }
             | Self::AsyncDiskUnused
             | Self::WritesNotReordered { .. }
             | Self::HistoriesUndecided

@@ -75,6 +75,13 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::SetupNotReported { waited_s } => format!(
             "no program sent antithesis_setup within {waited_s} s, so runs began without it: set template.wait_for_setup"
         ),
+        Omission::KeysNotApplied { keys } => format!("the services ran without {}", keys.join(", ")),
+        Omission::ServiceCompleted { service } => format!(
+            "{service} completed before the faults began: if it is not part of the setup, give it `x-tribunal: {{job: false}}`"
+        ),
+        Omission::ServiceStillRunning { service, waited_s } => format!(
+            "runs waited {waited_s} s for {service} to exit or open a port: give it `x-tribunal: {{job: false}}`, or `true` if it is part of the setup"
+        ),
         Omission::CatalogUnread { group } => {
             format!("the Python assertions of {group} could not be listed, so unreached ones go unnoticed: see catalog.log")
         }
