@@ -9,6 +9,8 @@ mod campaign;
 mod check;
 mod clients;
 mod conformance;
+#[cfg(target_os = "linux")]
+mod containers;
 mod coverage;
 mod cross_replay;
 mod doctor;

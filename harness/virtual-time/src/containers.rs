@@ -16,6 +16,9 @@ use crate::hosts::{self, Host, Order};
 /// The file that each program maps to read the clock. A root must have it at the same path.
 pub const CLOCK_FILE: &str = "/dev/shm/world-clock";
 
+/// The attribute of a folder in an upper layer that hides the same folder in the lower ones.
+pub const OPAQUE: &str = "user.overlay.opaque";
+
 /// The most symbolic links on one path, as in Linux.
 const LINKS_MAX: usize = 40;
 

@@ -3,7 +3,7 @@
 //! For example, a node writes `/var/lib/db/log`. The supervisor sees `/tmp/world-roots/n1/var/lib/db/log`, and the bytes
 //! go to the upper layer `n1/root/var/lib/db/log`. The node's disk receives the last of these paths.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CString;
 use std::fs::{self, File};
 use std::io;
@@ -13,6 +13,7 @@ use std::process::Command;
 
 use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
+use rustix::fs::{XattrFlags, lsetxattr};
 use seccompiler::{SeccompAction, SeccompFilter};
 
 use super::mounts::{self, NAME, path_of};
@@ -20,7 +21,7 @@ use super::taps::Taps;
 use super::{Supervisor, system};
 use crate::arch::{SECCOMP_ARCH, legacy};
 use crate::calls::{Call, errno, users};
-use crate::containers::{ContainerOrder, Identity, Mount};
+use crate::containers::{ContainerOrder, Identity, Mount, OPAQUE};
 use crate::draw::{Digest, Domain, KeyedRng};
 
 const NOTHING: Option<&str> = None;
@@ -87,6 +88,19 @@ fn mount_at(at: &Path, content: &Mount) -> io::Result<()> {
     Ok(())
 }
 
+/// Makes overlayfs copy a file, or a folder with its content, to the upper layer.
+fn copy_up(path: &Path) -> io::Result<()> {
+    std::os::unix::fs::lchown(path, None, None)?;
+    if fs::symlink_metadata(path)?.is_dir() {
+        // The order decides the numbers of the new inodes.
+        let entries = fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
+        for path in entries.collect::<io::Result<BTreeSet<_>>>()? {
+            copy_up(&path)?;
+        }
+    }
+    Ok(())
+}
+
 impl Containers {
     pub(super) fn is_empty(&self) -> bool {
         self.mounts.is_empty()
@@ -127,6 +141,31 @@ impl Containers {
             let _ = fs::set_permissions(merged, status.permissions());
         }
         Some(upper)
+    }
+
+    /// Moves a folder that is about to be renamed into the upper layer, because overlayfs refuses to rename any other
+    /// without privileges. That changes nothing that programs see. If it fails, so does their call.
+    pub(super) fn detach(&self, path: &Path) -> io::Result<()> {
+        let mut mounts = self.mounts.iter().rev();
+        match mounts.find_map(|(at, mount)| Some((at, mount, path.strip_prefix(at).ok()?))) {
+            Some((_, _, rest)) if rest.as_os_str().is_empty() => Ok(()),
+            Some((
+                _,
+                Mount::Bind {
+                    source,
+                    is_read_only: false,
+                },
+                rest,
+            )) => self.detach(&source.join(rest)),
+            Some((at, Mount::Layers { lower, upper, .. }, rest))
+                if lower.iter().any(|it| it.join(rest).is_dir()) =>
+            {
+                copy_up(path)?;
+                lsetxattr(upper.join(rest), OPAQUE, b"y", XattrFlags::empty())?;
+                Ok(mount(NOTHING, at, NOTHING, MsFlags::MS_REMOUNT, NOTHING)?)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the file of the machine that a container shows at a path.

@@ -36,7 +36,7 @@ pub(crate) struct ContainerSpec {
     pub(crate) ids: [u32; 2],
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Volume {
     pub(crate) source: VolumeSource,
     pub(crate) target: PathBuf,
@@ -62,7 +62,8 @@ impl VolumeSource {
             (Ok(rest), Some(home)) => home.join(rest),
             _ => here.join(text),
         };
-        Self::Host(path.components().collect())
+        // Two spellings of one folder must be one volume.
+        Self::Host(resolve(Path::new("/"), &path).unwrap_or(path))
     }
 }
 

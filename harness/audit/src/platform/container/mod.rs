@@ -10,6 +10,7 @@
 //! where a power failure loses what its own node wrote.
 
 mod voidstar;
+mod volumes;
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -19,7 +20,7 @@ use std::path::{Path, PathBuf};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers::{self, CLOCK_FILE, Identity, Mount, resolve};
 
-use crate::config::group::container::{ContainerSpec, DATA, Volume, VolumeSource};
+use crate::config::group::container::{ContainerSpec, DATA};
 use crate::config::settings::Settings;
 use crate::config::topology::Addresses;
 
@@ -54,8 +55,10 @@ pub(crate) struct Container {
     uppers: Vec<(PathBuf, Vec<PathBuf>)>,
     /// The folders that are emptied when it starts.
     volatile: Vec<PathBuf>,
-    /// The root of the container that it replaces, on which its volumes are mounted.
-    replaced: Option<PathBuf>,
+    /// The place at which the node's own volumes are mounted.
+    stores: PathBuf,
+    /// The folders within those that are mounted by themselves. A wipe must not remove them.
+    shown: Vec<PathBuf>,
 }
 
 /// Builds the container of one node.
@@ -66,8 +69,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) folder: &'a Path,
     pub(crate) node: NodeId,
     pub(crate) spec: &'a ContainerSpec,
-    /// The container of the old image, if this is one for an upgrade.
-    pub(crate) old: Option<&'a Container>,
+    /// True for the container with the image of an upgrade.
+    pub(crate) is_upgrade: bool,
 }
 
 fn created(folder: PathBuf) -> io::Result<PathBuf> {
@@ -75,11 +78,16 @@ fn created(folder: PathBuf) -> io::Result<PathBuf> {
     Ok(folder)
 }
 
-/// Returns a path as one name.
-fn flat(path: &Path) -> String {
-    path.to_string_lossy()
-        .trim_start_matches('/')
-        .replace('/', "-")
+/// Creates an empty file or folder to mount on, unless something is there.
+fn create_place(path: &Path, is_file: bool) -> io::Result<()> {
+    if path.exists() {
+        Ok(())
+    } else if is_file {
+        fs::create_dir_all(path.with_file_name(""))?;
+        fs::write(path, "")
+    } else {
+        fs::create_dir_all(path)
+    }
 }
 
 fn bind(source: &Path, is_read_only: bool) -> Mount {
@@ -103,8 +111,9 @@ impl Builder<'_> {
                 ids: Some(spec.ids.map(|id| [id; 3])),
                 seed: None,
             },
-            uppers: self.old.map(|old| old.uppers.clone()).unwrap_or_default(),
-            replaced: self.old.map(|old| old.root.clone()),
+            uppers: Vec::new(),
+            stores: volumes::mounted(self.node.to_string()),
+            shown: Vec::new(),
             volatile: vec![created(memory.join("shm"))?],
         };
 
@@ -126,23 +135,33 @@ impl Builder<'_> {
             mounts.push((data.clone(), bind(&data, false)));
             container.uppers.push((data, Vec::new()));
         }
-        for volume in &spec.volumes {
-            mounts.push((volume.target.clone(), self.volume(volume, &mut container)?));
-        }
+        mounts.extend(self.volumes(&mut container)?);
         mounts.push((CLOCK_FILE.into(), bind(Path::new(CLOCK_FILE), false)));
         mounts.push((CHANNEL_IN_CONTAINER.into(), bind(channel, false)));
 
+        self.mount_all(mounts, &mut container)?;
+        fs::create_dir_all(resolve(&container.root, &container.directory)?)?;
+        Ok(container)
+    }
+
+    /// Mounts the root, and then these `mounts` in it.
+    fn mount_all(
+        &self,
+        mounts: Vec<(PathBuf, Mount)>,
+        container: &mut Container,
+    ) -> io::Result<()> {
         let is_file =
             |mount: &Mount| matches!(mount, Mount::Bind { source, .. } if !source.is_dir());
-        let extra = self.extra_layer(&container)?;
+        let extra = self.extra_layer(container)?;
         for (target, mount) in &mounts {
             self.add(&extra, target, is_file(mount).then_some(b""))?;
         }
-        let layers = self.layers(
-            vec![extra, spec.root.clone()],
-            own.join(self.versioned("root")),
-            &mut container.uppers,
-        )?;
+        let (lower, upper) = (
+            vec![extra, self.spec.root.clone()],
+            self.own().join(self.versioned("root")),
+        );
+        container.uppers.push((upper.clone(), lower.clone()));
+        let layers = self.layers(lower, upper)?;
         let why =
             "the image must be a folder without mounts in it, and not on two layers of overlayfs";
         containers::mount(&container.root, layers)
@@ -151,22 +170,14 @@ impl Builder<'_> {
         for (target, mount) in mounts {
             let mounted = resolve(&container.root, &target).and_then(|at| {
                 // A place within another mount is not in the extra layer.
-                if !at.exists() && is_file(&mount) {
-                    fs::write(
-                        created(at.with_file_name(""))?.join(at.file_name().unwrap_or_default()),
-                        "",
-                    )?;
-                } else if !at.exists() {
-                    fs::create_dir_all(&at)?;
-                }
+                create_place(&at, is_file(&mount))?;
                 containers::mount(&at, mount)
             });
             mounted.map_err(|error| {
                 io::Error::other(format!("cannot mount {}: {error}", target.display()))
             })?;
         }
-        fs::create_dir_all(resolve(&container.root, &container.directory)?)?;
-        Ok(container)
+        Ok(())
     }
 
     fn own(&self) -> PathBuf {
@@ -179,7 +190,7 @@ impl Builder<'_> {
 
     /// Returns a name that differs between the node's two containers.
     fn versioned(&self, name: impl std::fmt::Display) -> String {
-        let suffix = if self.old.is_some() { "-upgraded" } else { "" };
+        let suffix = if self.is_upgrade { "-upgraded" } else { "" };
         format!("{name}{suffix}")
     }
 
@@ -258,15 +269,9 @@ impl Builder<'_> {
         text
     }
 
-    /// Returns a mount whose changes go to `upper`, and notes it among the `uppers`.
-    fn layers(
-        &self,
-        lower: Vec<PathBuf>,
-        upper: PathBuf,
-        uppers: &mut Vec<(PathBuf, Vec<PathBuf>)>,
-    ) -> io::Result<Mount> {
+    /// Returns a mount whose changes go to `upper`.
+    fn layers(&self, lower: Vec<PathBuf>, upper: PathBuf) -> io::Result<Mount> {
         let upper = created(upper)?;
-        uppers.push((upper.clone(), lower.clone()));
         let Some(lowest) = lower.last() else {
             return Ok(bind(&upper, false));
         };
@@ -275,121 +280,19 @@ impl Builder<'_> {
             &upper,
             Permissions::from_mode(fs::metadata(lowest)?.permissions().mode() | 0o700),
         )?;
-        let name = flat(upper.strip_prefix(self.folder).unwrap_or(&upper));
+        let name = upper
+            .strip_prefix(self.folder)
+            .unwrap_or(&upper)
+            .to_string_lossy()
+            .replace('/', "-");
         let work = created(self.folder.join(WORK).join(name))?;
         Ok(Mount::Layers { lower, upper, work })
-    }
-
-    fn volume(&self, volume: &Volume, container: &mut Container) -> io::Result<Mount> {
-        let group = self.settings.group_of(self.node);
-        let mut earlier = group.container.iter().flat_map(|it| &it.volumes);
-        if let Some(old) = self.old
-            && volume.source != VolumeSource::Memory
-            && earlier.any(|it| it.target == volume.target)
-        {
-            return Ok(bind(
-                &resolve(&old.root, &volume.target)?,
-                volume.is_read_only,
-            ));
-        }
-
-        let (in_image, own_name) = (
-            resolve(&self.spec.root, &volume.target)?,
-            flat(&volume.target),
-        );
-        let (lower, name) = match &volume.source {
-            VolumeSource::Memory => {
-                container
-                    .volatile
-                    .push(created(self.memory().join("tmpfs").join(own_name))?);
-                return Ok(bind(
-                    &container.volatile[container.volatile.len() - 1],
-                    volume.is_read_only,
-                ));
-            }
-            VolumeSource::Host(path) if path.is_file() && !volume.is_read_only => {
-                let copy = created(self.own().join("files"))?.join(own_name);
-                fs::write(&copy, fs::read(path)?)?;
-                fs::set_permissions(&copy, fs::metadata(path)?.permissions())?;
-                return Ok(bind(&copy, false));
-            }
-            VolumeSource::Host(path) if path.is_file() => return Ok(bind(path, true)),
-            VolumeSource::Host(path) if path.exists() && !path.is_dir() => {
-                let why = format!(
-                    "cannot mount {}: only files and folders can be volumes",
-                    path.display()
-                );
-                return Err(io::Error::other(why));
-            }
-            VolumeSource::Host(path) => (
-                Some(path.clone()),
-                Some(flat(path.strip_prefix(&self.settings.here).unwrap_or(path))),
-            ),
-            VolumeSource::Named(name) => (
-                volume.copies.then_some(in_image),
-                Some(flat(Path::new(name))),
-            ),
-            VolumeSource::Anonymous => (volume.copies.then_some(in_image), None),
-        };
-        let has_files =
-            |folder: &PathBuf| fs::read_dir(folder).is_ok_and(|mut files| files.next().is_some());
-        let lower = Vec::from_iter(lower.filter(has_files));
-
-        let Some(name) = name.filter(|_| volume.is_read_only || self.settings.is_shared(volume))
-        else {
-            return self.layers(
-                lower,
-                self.own().join("volumes").join(own_name),
-                &mut container.uppers,
-            );
-        };
-        // The first node mounts it for all. The mark keeps a path such as `./data` apart from the volume `data`.
-        let name = if matches!(volume.source, VolumeSource::Host(_)) {
-            format!("bind-{name}")
-        } else {
-            name
-        };
-        let shared = Path::new(ROOTS).join(SHARED_VOLUMES).join(&name);
-        if !shared.exists() {
-            let mount = self.layers(
-                lower,
-                self.folder.join(SHARED_VOLUMES).join(name),
-                &mut Vec::new(),
-            )?;
-            containers::mount(&created(shared.clone())?, mount)?;
-        }
-        Ok(bind(&shared, volume.is_read_only))
-    }
-}
-
-impl Settings {
-    /// Returns whether a volume is mounted more than once.
-    fn is_shared(&self, volume: &Volume) -> bool {
-        let uses = self.groups.iter().map(|group| {
-            let volumes = group.container.iter().flat_map(|it| &it.volumes);
-            volumes.filter(|it| it.source == volume.source).count() * group.nodes.len()
-        });
-        let has_name = matches!(
-            volume.source,
-            VolumeSource::Host(_) | VolumeSource::Named(_)
-        );
-        has_name && uses.sum::<usize>() > 1
-    }
-
-    /// Returns whether a node can write to a volume that is mounted more than once.
-    pub(crate) fn writes_shared_volume(&self, node: NodeId) -> bool {
-        let mut volumes = self
-            .group_of(node)
-            .container
-            .iter()
-            .flat_map(|it| &it.volumes);
-        volumes.any(|volume| !volume.is_read_only && self.is_shared(volume))
     }
 }
 
 /// Makes the shared volumes show what a power failure has done to their files.
 pub(crate) fn refresh_shared_volumes() -> io::Result<()> {
-    containers::refresh(&Path::new(ROOTS).join(SHARED_VOLUMES))
+    containers::refresh(&volumes::mounted(SHARED_VOLUMES))
 }
 
 impl Container {
@@ -400,9 +303,7 @@ impl Container {
             let path = entry?.path();
             let _ = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
         }
-        self.replaced
-            .iter()
-            .try_for_each(|root| containers::refresh(root))?;
+        containers::refresh(&self.stores)?;
         containers::refresh(&self.root)
     }
 
@@ -410,12 +311,12 @@ impl Container {
     pub(crate) fn wipe(&self) -> io::Result<()> {
         self.uppers
             .iter()
-            .try_for_each(|(upper, lower)| wipe(upper, lower))
+            .try_for_each(|(upper, lower)| wipe(upper, lower, &self.shown))
     }
 }
 
-/// Empties an upper layer. Folders that a lower layer has too stay, because Linux may still use them.
-fn wipe(upper: &Path, lower: &[PathBuf]) -> io::Result<()> {
+/// Empties an upper layer. Folders that are `shown` or also in a lower layer stay, because Linux may still use them.
+fn wipe(upper: &Path, lower: &[PathBuf], shown: &[PathBuf]) -> io::Result<()> {
     for entry in fs::read_dir(upper)? {
         let entry = entry?;
         let below: Vec<_> = lower
@@ -425,10 +326,12 @@ fn wipe(upper: &Path, lower: &[PathBuf]) -> io::Result<()> {
             .collect();
         if !entry.file_type()?.is_dir() {
             fs::remove_file(entry.path())?;
-        } else if below.is_empty() {
+        } else if below.is_empty() && !shown.iter().any(|it| it.starts_with(entry.path())) {
             fs::remove_dir_all(entry.path())?;
         } else {
-            wipe(&entry.path(), &below)?;
+            // Most folders do not have this attribute.
+            let _ = rustix::fs::removexattr(entry.path(), containers::OPAQUE);
+            wipe(&entry.path(), &below, shown)?;
         }
     }
     Ok(())

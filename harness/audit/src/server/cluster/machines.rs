@@ -41,7 +41,7 @@ impl Cluster {
         // Both containers are mounted now, so that no power failure can lose the folders of the second.
         let group = self.plan.settings.group_of(id);
         let container = self
-            .container(id, group, None)
+            .container(id, group, false)
             .map_err(cannot("container"))?;
         let upgrade = group.upgrade.as_deref().map(|new| {
             let [old_image, new_image] =
@@ -49,7 +49,7 @@ impl Cluster {
             let container = if old_image == new_image {
                 container.clone()
             } else {
-                self.container(id, new, container.as_ref())
+                self.container(id, new, true)
                     .map_err(cannot("upgraded container"))?
             };
             self.version(id, new, container)
@@ -144,7 +144,7 @@ impl Cluster {
         &self,
         node: NodeId,
         group: &Group,
-        old: Option<&Container>,
+        is_upgrade: bool,
     ) -> io::Result<Option<Container>> {
         let settings = &self.plan.settings;
         let builder = group.container.as_ref().map(|spec| Builder {
@@ -153,7 +153,7 @@ impl Cluster {
             folder: &self.folder,
             node,
             spec,
-            old,
+            is_upgrade,
         });
         builder
             .map(|builder| builder.build(&self.channels.of(Some(node))))

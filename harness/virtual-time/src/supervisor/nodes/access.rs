@@ -208,7 +208,7 @@ fn on_path(call: &Call) -> Option<(PathBuf, Action)> {
 impl Supervisor {
     /// Returns what a call does to a file, if anything. Of several asynchronous requests, that is the last.
     pub(super) fn access_of(&self, call: &Call) -> Option<Access> {
-        if self.nodes.nodes.is_empty() {
+        if self.nodes.nodes.is_empty() && self.containers.is_empty() {
             return None;
         }
         if let Some((descriptor, action)) = on_descriptor(call) {
@@ -245,6 +245,7 @@ impl Supervisor {
             return Access { name, file, action };
         };
         if let Action::Names { from, .. } = &mut action {
+            let _ = from.as_ref().map(|from| self.containers.detach(from));
             *from = from
                 .take()
                 .and_then(|from| self.containers.upper(&from, true));

@@ -1,0 +1,58 @@
+//! A service sees the files, names and rights that its Compose file describes.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+
+use tribunal_test_needs::needs;
+
+use crate::invocation::{Ended, Place};
+
+/// The image is an empty folder, so the programs come from this machine.
+const TOOLS: &str = "/bin:/bin:ro, /lib:/lib:ro, /lib64:/lib64:ro, /usr:/usr:ro";
+
+/// Audits a file in which `*idle` is a service, and `CHECKS` are the volumes of the one that must pass `script`.
+#[track_caller]
+fn passes(place: &Place, file: &str, script: &str) -> Ended {
+    for folder in ["root", "checks"] {
+        fs::create_dir_all(place.path().join(folder)).unwrap();
+    }
+    let driver = "checks/singleton_driver_check";
+    place.write(driver, format!("#!/bin/bash -ex\n{script}\n"));
+    fs::set_permissions(place.path().join(driver), Permissions::from_mode(0o755)).unwrap();
+
+    let start = "x-idle: &idle {image: ./root, command: sleep infinity, volumes: [TOOLS]}\n\
+                 x-tribunal: {template: {wait_for_setup: false}}";
+    let text = format!("{start}{file}")
+        .replace("CHECKS", "TOOLS, ./checks:/opt/antithesis/test/v1/main:ro");
+    place.write("compose.yaml", text.replace("TOOLS", TOOLS));
+    place
+        .run("audit compose.yaml --faults none --time-limit 1 --seed 0 --shrink off")
+        .with(0)
+}
+
+#[needs(shell, ptrace)]
+#[test]
+fn mounts_share_files_exactly_if_their_sources_do() {
+    let place = Place::new();
+    for folder in ["conf/a", "conf-a", "other/a", "work/old/deep"] {
+        fs::create_dir_all(place.path().join(folder)).unwrap();
+        place.write(&format!("{folder}/name"), folder);
+    }
+    let file = "
+services:
+  app:
+    <<: *idle
+    volumes: [CHECKS, ./conf/a:/1:ro, ./conf-a:/2:ro, ./other/a:/3:ro, /x/y, /x-y, ./logs:/logs:ro, ./work:/work]
+  writer:
+    <<: *idle
+    command: bash -c 'touch /log/1 /part/2; sleep infinity'
+    volumes: [TOOLS, ./logs/writer:/log, ./conf/../work/part:/part]";
+    // `mv` would copy a folder that it cannot rename, and so break the link.
+    let script = "[ $(cat /{1,2,3}/name) = conf/aconf-aother/a ]
+        touch /x/y/file; [ ! -e /x-y/file ]
+        ls /logs/writer/1 /work/part/2
+        cd /work; ln old/deep/name link; mv old new
+        [ link -ef new/deep/name ]; [ ! -e old ]";
+    passes(&place, file, script);
+    assert!(place.path().join("work/old/deep/name").exists());
+}
