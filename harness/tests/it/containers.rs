@@ -56,3 +56,23 @@ services:
     passes(&place, file, script);
     assert!(place.path().join("work/old/deep/name").exists());
 }
+
+#[needs(shell, ptrace)]
+#[test]
+fn each_name_leads_to_the_service_that_the_file_means() {
+    let file = "
+services:
+  control: {<<: *idle, links: ['n1:db'], networks: {default: , back: {aliases: [n1]}}}
+  n1: {<<: *idle, networks: {back: {ipv4_address: 10.9.0.9}, default: {ipv4_address: 10.0.0.2}}}
+  app: {<<: *idle, links: ['control:db'], volumes: [CHECKS]}
+networks:
+  default: {ipam: {config: [{subnet: 10.0.0.0/24}]}}
+  back:";
+    let script = r#"for source in files dns; do
+          is() { [ "$(getent -s $source ahostsv4 $1 | cut -d' ' -f1 | sort -u)" = "$2" ]; }
+          is n1 10.0.0.2; is db 10.0.0.3; is n2 ''
+          getent -s $source hosts 10.0.0.4 | grep app
+        done
+        (: > /dev/tcp/n1/80) 2>&1 | grep refused"#;
+    passes(&Place::new(), file, script);
+}

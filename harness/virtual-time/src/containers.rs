@@ -7,6 +7,7 @@
 use std::ffi::OsString;
 use std::fs;
 use std::io;
+use std::net::Ipv4Addr;
 use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,9 @@ pub const CLOCK_FILE: &str = "/dev/shm/world-clock";
 
 /// The attribute of a folder in an upper layer that hides the same folder in the lower ones.
 pub const OPAQUE: &str = "user.overlay.opaque";
+
+/// The address at which a host reaches its [name server](serve_names), as in Docker.
+pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
 
 /// The most symbolic links on one path, as in Linux.
 const LINKS_MAX: usize = 40;
@@ -53,6 +57,7 @@ pub(crate) enum ContainerOrder {
     Refresh(PathBuf),
     Identify(i32, Identity),
     Tap(Tap),
+    ServeNames(Host, Vec<(String, Ipv4Addr)>),
 }
 
 /// Copies each line that is written to `file` to the end of `log`, as `MICROSECONDS HOST LINE`. The time counts from the
@@ -82,6 +87,11 @@ pub fn refresh(root: &Path) -> io::Result<()> {
 /// Gives an identity to a process that has just started.
 pub fn identify(process: u32, identity: Identity) -> io::Result<()> {
     order(ContainerOrder::Identify(process.cast_signed(), identity))
+}
+
+/// Gives a host a name server with these records. The first name of an address answers reverse lookups.
+pub fn serve_names(host: Host, names: Vec<(String, Ipv4Addr)>) -> io::Result<()> {
+    order(ContainerOrder::ServeNames(host, names))
 }
 
 /// Begins to copy the lines of a file, which must exist.

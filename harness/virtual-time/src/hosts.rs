@@ -143,6 +143,7 @@ pub fn place(process: u32, host: Host) -> io::Result<()> {
 }
 
 /// Gives a host its own address, and thereby its own ports. Hosts without an address share the ports of one machine.
+/// A host may get several addresses. Its network device shows the first.
 ///
 /// # Errors
 ///

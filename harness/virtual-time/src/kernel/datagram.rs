@@ -11,6 +11,7 @@ use nix::libc;
 
 use super::travel::{FAR, NEAR};
 use super::{Address, Event, Kernel, Kind, Message, NOWHERE, ObjectId, ready};
+use crate::containers::NAME_SERVER;
 use crate::hosts::Host;
 
 /// The largest payloads of UDP over IPv4 and IPv6.
@@ -152,6 +153,9 @@ impl Kernel {
             return Err(Errno::EMSGSIZE);
         }
         let mut from = self.source(id, &to)?;
+        if self.ask_name_server(id, &to, &message.bytes) {
+            return Ok(message.bytes.len());
+        }
         // `IP_PKTINFO` chooses among the host's addresses.
         if let (Address::Internet { ip, .. }, Some(Address::Internet { ip: chosen, .. })) =
             (&mut from, &message.from)
@@ -199,6 +203,29 @@ impl Kernel {
             self.plan(self.now + latency + late, Event::Datagram(datagram.clone()));
         }
         Ok(message.bytes.len())
+    }
+
+    /// Returns whether a datagram is for the name server of its host, which then has answered it.
+    fn ask_name_server(&mut self, id: ObjectId, to: &Address, query: &[u8]) -> bool {
+        let is_for_it = to.ip_and_port() == Some((NAME_SERVER.into(), 53));
+        let Some(names) = self
+            .network
+            .names
+            .get(&self.host_of(id))
+            .filter(|_| is_for_it)
+        else {
+            return false;
+        };
+        if let Some(bytes) = super::names::answer(names, query).filter(|_| !self.is_full(id)) {
+            self.enqueue(
+                id,
+                Message {
+                    from: Some(to.clone()),
+                    ..bytes.into()
+                },
+            );
+        }
+        true
     }
 
     /// Returns the link over which a datagram travels, and the socket that receives it.

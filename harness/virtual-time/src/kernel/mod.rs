@@ -15,6 +15,7 @@ mod futex;
 mod hold;
 mod journal;
 mod message;
+mod names;
 mod network;
 mod object_id;
 mod packet;

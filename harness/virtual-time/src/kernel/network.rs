@@ -30,8 +30,10 @@ const SHARED: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
 pub(crate) struct Network {
     /// The links that are cut, and since when.
     cuts: BTreeMap<LinkEnds, Time>,
-    /// The addresses of the hosts that have one.
-    addresses: BTreeMap<Host, Ipv4Addr>,
+    /// The addresses of the hosts that have any.
+    addresses: BTreeMap<Host, Vec<Ipv4Addr>>,
+    /// The records of the hosts that have a name server.
+    pub(crate) names: BTreeMap<Host, Vec<(String, Ipv4Addr)>>,
     lateness: Lateness,
     /// How many of a million datagrams arrive twice.
     pub(crate) duplicated_ppm: u32,
@@ -43,16 +45,16 @@ pub(crate) struct Network {
 impl Network {
     /// Gives a host its own address, and thereby its own ports.
     pub(crate) fn give_address(&mut self, host: Host, ip: Ipv4Addr) {
-        self.addresses.insert(host, ip);
+        self.addresses.entry(host).or_default().push(ip);
     }
 
     pub(crate) fn address_of(&self, host: Host) -> Ipv4Addr {
-        self.addresses.get(&host).copied().unwrap_or(SHARED)
+        self.addresses.get(&host).map_or(SHARED, |own| own[0])
     }
 
     /// Returns the address at which the servers of a host are reached.
     pub(crate) fn server_address(&self, host: Host) -> Ipv4Addr {
-        let own = self.addresses.get(&host).copied();
+        let own = self.addresses.get(&host).map(|own| own[0]);
         own.unwrap_or(Ipv4Addr::LOCALHOST)
     }
 
@@ -60,6 +62,10 @@ impl Network {
     pub(super) fn address_towards(&self, host: Host, ip: IpAddr) -> IpAddr {
         if self.addresses.is_empty() || is_loopback(ip) {
             ip
+        } else if let (Some(own), IpAddr::V4(ip)) = (self.addresses.get(&host), ip) {
+            // The address with the longest common prefix is the one on the same network.
+            let nearest = own.iter().min_by_key(|it| it.to_bits() ^ ip.to_bits());
+            nearest.copied().unwrap_or(SHARED).into()
         } else {
             self.address_of(host).into()
         }
@@ -94,7 +100,10 @@ impl Network {
             Some((IpAddr::V6(_), _)) => None,
             Some((IpAddr::V4(ip), _)) if ip.is_multicast() || ip.is_broadcast() => None,
             Some((ip, _)) => {
-                let found = self.addresses.iter().find(|(_, other)| **other == ip);
+                let found = self
+                    .addresses
+                    .iter()
+                    .find(|(_, other)| other.iter().any(|it| *it == ip));
                 let is_shared = self.addresses.is_empty() || ip == SHARED;
                 found
                     .map(|(host, _)| *host)

@@ -203,6 +203,9 @@ impl Supervisor {
                 let process = self.processes.get_mut(&process).ok_or(Errno::ESRCH)?;
                 process.identity = identity;
             }
+            ContainerOrder::ServeNames(host, names) => {
+                self.kernel.network.names.insert(host, names);
+            }
             ContainerOrder::Tap(tap) => self.containers.taps.add(tap).map_err(errno)?,
         }
         Ok(())

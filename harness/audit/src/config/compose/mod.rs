@@ -6,10 +6,12 @@
 //! | `yaml` | the tree of the file, with its aliases expanded |
 //! | `variables` | interpolation, `.env` and `env_file` |
 //! | `service` | the keys of a service |
+//! | `networks` | its networks and addresses |
 //! | `keys` | the keys that have no effect, and those that are refused |
 //! | `settings` | `x-tribunal` |
 
 mod keys;
+mod networks;
 mod service;
 mod settings;
 #[cfg(test)]
@@ -18,6 +20,7 @@ mod variables;
 mod yaml;
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::path::Path;
 
 use self::keys::Keys;
@@ -49,6 +52,8 @@ struct Project<'a> {
     here: &'a Path,
     top: &'a Yaml,
     keys: Keys,
+    /// The addresses that services have so far.
+    addresses: Vec<Ipv4Addr>,
     variables: Variables,
 }
 
@@ -98,6 +103,7 @@ pub(super) fn read(
         name,
         here,
         top: &top,
+        addresses: Vec::new(),
         keys: Keys::new(ignored.unwrap_or_default()),
         variables,
     };
@@ -180,7 +186,7 @@ impl Project<'_> {
 
         let active = self.variables.get("COMPOSE_PROFILES").unwrap_or_default();
         let is_active = |profile: &String| active.split(',').any(|it| it == profile || it == "*");
-        let (mut groups, mut links) = (Vec::new(), Vec::new());
+        let mut groups = Vec::new();
         for (name, service) in services.entries("services")? {
             let profiles = service
                 .get("profiles")
@@ -189,10 +195,7 @@ impl Project<'_> {
             if profiles.is_none_or(|profiles| profiles.is_empty() || profiles.iter().any(is_active))
             {
                 let in_service = |(place, why)| (place, format!("service {name}: {why}"));
-                groups.push(
-                    self.service(name, service, &mut links)
-                        .map_err(in_service)?,
-                );
+                groups.push(self.service(name, service).map_err(in_service)?);
             }
         }
 
@@ -202,10 +205,6 @@ impl Project<'_> {
             group
                 .after
                 .retain(|it| it.is_required || names.contains(&it.group));
-            let aliases = links.iter().filter(|(service, _)| *service == group.name);
-            group
-                .aliases
-                .extend(aliases.map(|(_, alias)| alias.clone()));
         }
         if groups.is_empty() {
             return Err(

@@ -14,20 +14,20 @@ use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart,
 use crate::config::image::HealthCheckConfig;
 use crate::config::tables::UpgradeTable;
 
-type Read<T> = Result<T, ConfigError>;
+pub(super) type Read<T> = Result<T, ConfigError>;
 
 /// Returns the string at a key, if the key is there.
-fn text(yaml: &Yaml, key: &str) -> Read<Option<String>> {
+pub(super) fn text(yaml: &Yaml, key: &str) -> Read<Option<String>> {
     yaml.get(key)
         .map(|it| it.text(key).map(str::to_owned))
         .transpose()
 }
 
-fn flag(yaml: &Yaml, key: &str) -> Read<Option<bool>> {
+pub(super) fn flag(yaml: &Yaml, key: &str) -> Read<Option<bool>> {
     yaml.get(key).map(|it| it.flag(key)).transpose()
 }
 
-fn items<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
+pub(super) fn items<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
     yaml.get(key).map_or(&[], Yaml::items)
 }
 
@@ -154,13 +154,8 @@ fn extra_hosts(service: &Yaml) -> Read<Vec<(String, IpAddr)>> {
 }
 
 impl Project<'_> {
-    /// Reads a service. Adds the aliases that its `links` give to other services.
-    pub(super) fn service(
-        &mut self,
-        name: &str,
-        service: &Yaml,
-        links: &mut Vec<(String, String)>,
-    ) -> Read<Group> {
+    /// Reads a service.
+    pub(super) fn service(&mut self, name: &str, service: &Yaml) -> Read<Group> {
         self.keys.check_service(service)?;
         let mut group = Group::new(name, service.place, self.replicas(service)?);
         group.is_service = true;
@@ -187,17 +182,18 @@ impl Project<'_> {
             }
             group.aliases.push(own);
         }
+
+        let mut container = self.container(name, service)?;
         for link in items(service, "links") {
             let text = link.text("links")?;
             let (other, alias) = text.split_once(':').unwrap_or((text, text));
-            links.push((other.to_owned(), alias.to_owned()));
+            container.links.push((other.to_owned(), alias.to_owned()));
             group
                 .after
                 .push(Dependency::new(other, Condition::Started, link.place));
         }
 
-        let mut container = self.container(name, service)?;
-        container.networks = self.networks(service, &mut group)?;
+        container.networks = self.networks(service, group.nodes.len())?;
         group.container = Some(container);
         if let Some(ours) = service.get(OURS) {
             self.extension(ours, &mut group)?;
@@ -418,52 +414,10 @@ impl Project<'_> {
         })
     }
 
-    /// Returns the networks of a service, and gives its group the aliases and the address that it has there.
-    fn networks(&self, service: &Yaml, group: &mut Group) -> Read<Vec<String>> {
-        const KEY: &str = "networks";
-        let mut names = Vec::new();
-        for (name, yaml) in service
-            .get(KEY)
-            .map(|it| it.named(KEY))
-            .transpose()?
-            .unwrap_or_default()
-        {
-            self.keys
-                .only(KEY, &yaml, "aliases gw_priority ipv4_address priority")?;
-            if name != "default" && !self.declares(KEY, &name) {
-                return Err(yaml.wrong(format!(
-                    "unknown network `{name}`; add it to the top-level `networks`"
-                )));
-            }
-            group.aliases.extend(
-                yaml.get("aliases")
-                    .map(|it| it.texts("aliases"))
-                    .transpose()?
-                    .unwrap_or_default(),
-            );
-            if let Some(address) = text(&yaml, "ipv4_address")? {
-                let parsed = address
-                    .parse()
-                    .ok()
-                    .filter(|_| !address.starts_with("10.0.0."));
-                if parsed.is_none() || group.address.is_some() || group.nodes.len() > 1 {
-                    return Err(yaml.wrong(
-                        "`ipv4_address` must be one address outside 10.0.0.0/24, for one replica",
-                    ));
-                }
-                group.address = parsed;
-            }
-            names.push(name);
-        }
-        if names.is_empty() {
-            names.push("default".to_owned());
-        }
-        Ok(names)
-    }
-
-    fn declares(&self, kind: &str, name: &str) -> bool {
-        let declared = self.top.get(kind).and_then(|it| it.entries(kind).ok());
-        declared.unwrap_or_default().iter().any(|it| it.0 == name)
+    /// Returns an entry of a top-level mapping, such as a volume.
+    pub(super) fn declared(&self, kind: &str, name: &str) -> Option<&Yaml> {
+        let entries = self.top.get(kind)?.entries(kind).ok()?;
+        Some(&entries.iter().find(|it| it.0 == name)?.1)
     }
 
     fn volume(&self, yaml: &Yaml) -> Read<Volume> {
@@ -474,7 +428,7 @@ impl Project<'_> {
             _ => self.long_volume(yaml)?,
         };
         match &volume.source {
-            VolumeSource::Named(name) if !self.declares("volumes", name) => Err(yaml.wrong(format!(
+            VolumeSource::Named(name) if self.declared("volumes", name).is_none() => Err(yaml.wrong(format!(
                 "unknown volume `{name}`; add it to the top-level `volumes`, or write ./{name} for a path"
             ))),
             _ => Ok(volume),

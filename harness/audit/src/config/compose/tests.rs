@@ -63,7 +63,8 @@ fn read(text: &str) -> Result<Settings, String> {
 
 #[test]
 fn different_spellings_give_the_same_groups() {
-    let positions = regex_lite::Regex::new(r"span: \d+\.\.\d+|place: \d+|prefix: .*?,").unwrap();
+    let positions =
+        regex_lite::Regex::new(r"span: \d+\.\.\d+|place: \d+|(prefix|network): .*?,").unwrap();
     let groups = |text: &str| {
         let groups = format!("{:?}", read(text).unwrap().groups);
         positions.replace_all(&groups, "").into_owned()

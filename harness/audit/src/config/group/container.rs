@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_virtual_time::containers::resolve;
@@ -30,10 +30,23 @@ pub(crate) struct ContainerSpec {
     pub(crate) volumes: Vec<Volume>,
     pub(crate) extra_hosts: Vec<(String, IpAddr)>,
     /// It knows the names of those containers that share one of these networks. All if there are none.
-    pub(crate) networks: Vec<String>,
+    pub(crate) networks: Vec<Attachment>,
+    /// Services, each with an alias that only this container knows.
+    pub(crate) links: Vec<(String, String)>,
+    /// More lines for `/etc/resolv.conf`.
+    pub(crate) resolver: String,
     /// Once the image is loaded: its files, and the ids of the user and the group.
     pub(crate) root: PathBuf,
     pub(crate) ids: [u32; 2],
+}
+
+/// The place of a container in one network.
+#[derive(Clone, Debug)]
+pub(crate) struct Attachment {
+    pub(crate) network: String,
+    pub(crate) aliases: Vec<String>,
+    /// The address of each replica. Empty if any will do.
+    pub(crate) addresses: Vec<Ipv4Addr>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -126,6 +139,8 @@ impl ContainerSpec {
             volumes: Vec::new(),
             extra_hosts: Vec::new(),
             networks: Vec::new(),
+            links: Vec::new(),
+            resolver: String::new(),
             root: PathBuf::new(),
             ids: [0; 2],
         }

@@ -5,7 +5,7 @@ mod from_tables;
 mod upgrade;
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ pub(crate) struct Group {
     pub(crate) ports: Vec<usize>,
     /// The port on which it listens, if it is not told one.
     pub(crate) fixed_port: Option<u16>,
-    pub(crate) address: Option<Ipv4Addr>,
+
     /// More host names for its nodes, and the name of the project before a further one.
     pub(crate) aliases: Vec<String>,
     pub(crate) prefix: String,
@@ -216,7 +216,7 @@ impl Group {
             environment: BTreeMap::new(),
             ports: Vec::new(),
             fixed_port: None,
-            address: None,
+
             aliases: Vec::new(),
             prefix: String::new(),
             in_order: false,
@@ -288,33 +288,5 @@ impl Group {
 
     pub(crate) fn numbered(&self, node: NodeId) -> String {
         format!("{}-{}", self.name, node.index() - self.nodes.start + 1)
-    }
-
-    /// Returns the host names of one of its nodes, its own first.
-    pub(crate) fn host_names(&self, node: NodeId) -> Vec<String> {
-        if self.name.is_empty() {
-            return vec![node.to_string()];
-        }
-        let own = self.container.as_ref().and_then(|it| it.hostname.clone());
-        let of_project = format!("{}{}", self.prefix, self.numbered(node));
-        let usual = [
-            self.name_of(node),
-            self.name.clone(),
-            self.numbered(node),
-            of_project,
-            node.to_string(),
-        ];
-
-        let mut names = Vec::new();
-        for name in own
-            .into_iter()
-            .chain(usual)
-            .chain(self.aliases.iter().cloned())
-        {
-            if !names.contains(&name) {
-                names.push(name);
-            }
-        }
-        names
     }
 }

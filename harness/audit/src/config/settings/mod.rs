@@ -2,6 +2,7 @@
 
 mod hints;
 pub(crate) mod layout;
+mod names;
 mod schedule;
 mod test_templates;
 pub(crate) mod variables;

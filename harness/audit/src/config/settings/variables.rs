@@ -176,7 +176,13 @@ impl TemplateVars<'_> {
                     }
                 }
             } else {
-                let mut names = self.settings.group_of(node).host_names(node);
+                let mut names = self.settings.host_names(node);
+                names.extend(
+                    self.settings
+                        .fixed_addresses(node)
+                        .iter()
+                        .map(ToString::to_string),
+                );
                 names.push(host.to_string());
                 names.extend(
                     self.settings

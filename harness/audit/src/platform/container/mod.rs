@@ -14,15 +14,16 @@ mod volumes;
 
 use std::fs::{self, Permissions};
 use std::io;
+use std::net::IpAddr;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use tribunal_histories::NodeId;
-use tribunal_virtual_time::containers::{self, CLOCK_FILE, Identity, Mount, resolve};
+use tribunal_virtual_time::containers::{self, CLOCK_FILE, Identity, Mount, NAME_SERVER, resolve};
 
 use crate::config::group::container::{ContainerSpec, DATA};
 use crate::config::settings::Settings;
-use crate::config::topology::Addresses;
+use crate::config::topology::{Addresses, ProcessOwner};
 
 /// The folders for the roots, and for everything that is not kept after the run.
 const ROOTS: &str = "/tmp/world-roots";
@@ -107,7 +108,7 @@ impl Builder<'_> {
             root: created(Path::new(ROOTS).join(self.versioned(self.node)))?,
             directory: Path::new("/").join(spec.working_dir.as_deref().unwrap_or_default()),
             identity: Identity {
-                host_name: group.host_names(self.node).into_iter().next(),
+                host_name: self.settings.host_names(self.node).into_iter().next(),
                 ids: Some(spec.ids.map(|id| [id; 3])),
                 seed: None,
             },
@@ -200,9 +201,12 @@ impl Builder<'_> {
         let name = container.identity.host_name.clone().unwrap_or_default();
         let library = voidstar::library(&format!("{CHANNEL_IN_CONTAINER}/{MESSAGES}"));
         let files = [
-            ("/etc/hosts", self.hosts().into_bytes()),
+            ("/etc/hosts", self.publish_names()?.into_bytes()),
             ("/etc/hostname", format!("{name}\n").into_bytes()),
-            ("/etc/resolv.conf", b"nameserver 127.0.0.1\n".to_vec()),
+            (
+                "/etc/resolv.conf",
+                format!("nameserver {NAME_SERVER}\n{}", self.spec.resolver).into_bytes(),
+            ),
             ("/usr/lib/libvoidstar.so", library),
         ];
         for (path, content) in files {
@@ -247,26 +251,31 @@ impl Builder<'_> {
         Ok(extra.join(inside))
     }
 
-    /// Returns the text of `/etc/hosts`. A name that several nodes have leads first to this one, or to a later one.
-    fn hosts(&self) -> String {
+    /// Starts the node's name server, and returns the same names as the text of `/etc/hosts`.
+    fn publish_names(&self) -> io::Result<String> {
         let mut text = "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n".to_owned();
-        for (name, address) in &self.spec.extra_hosts {
-            text += &format!("{address} {name}\n");
-        }
+        let known = self
+            .settings
+            .known_hosts(self.node, self.spec, &self.addresses.hosts);
+        let known = known
+            .into_iter()
+            .map(|(address, names)| (IpAddr::V4(address), names));
+        let extra = self
+            .spec
+            .extra_hosts
+            .iter()
+            .map(|(name, address)| (*address, vec![name.clone()]));
 
-        let (own, count) = (&self.spec.networks, self.settings.nodes);
-        for node in (0..count).map(|step| NodeId::from_index((self.node.index() + step) % count)) {
-            let group = self.settings.group_of(node);
-            let mut networks = group.container.iter().flat_map(|it| &it.networks);
-            if own.is_empty() || networks.any(|network| own.contains(network)) {
-                text += &format!(
-                    "{} {}\n",
-                    self.addresses.hosts[node.index()],
-                    group.host_names(node).join(" ")
-                );
+        let mut records = Vec::new();
+        for (address, names) in extra.chain(known) {
+            text += &format!("{address} {}\n", names.join(" "));
+            if let IpAddr::V4(address) = address {
+                records.extend(names.into_iter().map(|name| (name, address)));
             }
         }
-        text
+        records.dedup();
+        containers::serve_names(ProcessOwner::Node(self.node).host(), records)?;
+        Ok(text)
     }
 
     /// Returns a mount whose changes go to `upper`.

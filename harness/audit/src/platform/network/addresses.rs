@@ -48,20 +48,41 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     Ok(ports)
 }
 
-/// Adds the names of the nodes, such as `n2`, and `more` lines to the `/etc/hosts` that the audit sees. `replace` covers its first
-/// path with the second.
+/// Adds the lines for the nodes of `groups`, or else names such as `n2`, to the `/etc/hosts` that the audit sees. `replace`
+/// covers its first path with the second.
 pub(crate) fn register_host_names(
     folder: &Path,
-    more: &str,
+    groups: &str,
     replace: fn(&Path, &Path) -> io::Result<()>,
 ) {
     let known = fs::read_to_string(HOSTS).unwrap_or_default();
     let names = (1..=NODES_MAX).map(|node| format!("10.0.0.{node} n{node}\n"));
-    let names = more.to_owned() + &names.collect::<String>();
+    let names = if groups.is_empty() {
+        names.collect()
+    } else {
+        groups.to_owned()
+    };
     // Another run in the same namespace has already added them.
     if known.ends_with(&names) {
         return;
     }
+
+    // This machine may know other hosts by the same names.
+    let is_ours = |word: &str| {
+        word != "localhost"
+            && word.parse::<Ipv4Addr>().is_err()
+            && names.split_whitespace().any(|it| it == word)
+    };
+    let words = known.split_inclusive(char::is_whitespace);
+    let known: String = words
+        .map(|it| {
+            if is_ours(it.trim_end()) {
+                &it[it.trim_end().len()..]
+            } else {
+                it
+            }
+        })
+        .collect();
 
     let file = folder.join("hosts");
     let written = fs::write(&file, format!("{known}\n{names}"));

@@ -22,6 +22,7 @@ use std::sync::Arc;
 use tribunal_engine::evidence::Evidence;
 use tribunal_engine::nemesis::{Grudge, PacketRates};
 use tribunal_engine::system::{Cut, Disturb};
+use tribunal_histories::NodeId;
 use tribunal_virtual_time::hosts::{self, NOWHERE};
 
 use self::addresses::{bind_mount, free_ports, register_host_names};
@@ -43,8 +44,8 @@ pub(crate) struct NetworkSetup<'a> {
     pub(crate) nodes: usize,
     /// The number of ports of each node.
     pub(crate) ports: usize,
-    /// For each node, if the nodes are in groups: the address that it must have, if any, and its host names.
-    pub(crate) named: Vec<(Option<Ipv4Addr>, String)>,
+    /// For each node, if the nodes are in groups: the addresses that it must have, and its host names.
+    pub(crate) named: Vec<(Vec<Ipv4Addr>, String)>,
     pub(crate) seed: u64,
     /// The folder of the run.
     pub(crate) folder: &'a Path,
@@ -52,16 +53,20 @@ pub(crate) struct NetworkSetup<'a> {
 }
 
 impl NetworkSetup<'_> {
-    /// Returns the address of each host in a network of namespaces.
+    /// Returns the first address of each host in a network of namespaces.
     fn hosts(&self) -> impl Iterator<Item = (Option<ProcessOwner>, Ipv4Addr)> {
-        let fixed = self
-            .named
-            .iter()
-            .map(|it| it.0)
-            .chain(std::iter::repeat(None));
+        let is_free = |address: &Ipv4Addr| !self.named.iter().any(|it| it.0.contains(address));
         switch::addresses(self.nodes)
-            .zip(fixed)
-            .map(|((owner, usual), fixed)| (owner, fixed.unwrap_or(usual)))
+            .enumerate()
+            .map(move |(index, (owner, usual))| {
+                let fixed = self.named.get(index).and_then(|it| it.0.first().copied());
+                // If the file has taken 10.0.0.2, its usual host gets 10.0.1.2.
+                let mut others = (usual..=Ipv4Addr::BROADCAST).step_by(256);
+                (
+                    owner,
+                    fixed.or_else(|| others.find(is_free)).unwrap_or(usual),
+                )
+            })
     }
 
     /// Returns the lines of `/etc/hosts` for the nodes of groups.
@@ -159,6 +164,11 @@ impl Network {
                 register_host_names(setup.folder, &setup.host_names(), hosts::replace);
                 for (owner, address) in setup.hosts() {
                     hosts::give_address(owner.map_or(NOWHERE, ProcessOwner::host), address)?;
+                }
+                for (node, (fixed, _)) in NodeId::all(setup.nodes).zip(&setup.named) {
+                    for address in fixed.iter().skip(1) {
+                        hosts::give_address(ProcessOwner::Node(node).host(), *address)?;
+                    }
                 }
                 setup.separate_addresses(setup.hosts().map(|(_, address)| address))
             }

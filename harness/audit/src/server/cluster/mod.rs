@@ -155,8 +155,8 @@ fn start_network(
     let named = NodeId::all(plan.nodes)
         .filter(|_| plan.settings.has_names())
         .map(|node| {
-            let group = plan.settings.group_of(node);
-            (group.address, group.host_names(node).join(" "))
+            let names = plan.settings.host_names(node).join(" ");
+            (plan.settings.fixed_addresses(node), names)
         });
     let setup = NetworkSetup {
         named: named.collect(),
