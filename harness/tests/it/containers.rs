@@ -76,3 +76,23 @@ networks:
         (: > /dev/tcp/n1/80) 2>&1 | grep refused"#;
     passes(&Place::new(), file, script);
 }
+
+#[needs(shell, ptrace)]
+#[test]
+fn the_run_begins_after_a_service_that_sets_it_up() {
+    let file = "
+services:
+  app: {<<: *idle, volumes: [CHECKS, ./state:/state]}
+  create:
+    <<: *idle
+    command: bash -c 'sleep 20; mkdir /state/done'
+    volumes: [TOOLS, ./state:/state]";
+    let place = Place::new();
+    passes(&place, file, "[ -e /state/done ]").says("create completed");
+    passes(&place, &file.replace("20", "90"), "[ ! -e /state/done ]").says("waited 60 s");
+    passes(
+        &place,
+        &format!("{file}\n    x-tribunal: {{job: false}}"),
+        "[ ! -e /state/done ]",
+    );
+}

@@ -57,6 +57,7 @@ pub(crate) enum ContainerOrder {
     Refresh(PathBuf),
     Identify(i32, Identity),
     Tap(Tap),
+    AskListens(Host),
     ServeNames(Host, Vec<(String, Ipv4Addr)>),
 }
 
@@ -92,6 +93,12 @@ pub fn identify(process: u32, identity: Identity) -> io::Result<()> {
 /// Gives a host a name server with these records. The first name of an address answers reverse lookups.
 pub fn serve_names(host: Host, names: Vec<(String, Ipv4Addr)>) -> io::Result<()> {
     order(ContainerOrder::ServeNames(host, names))
+}
+
+/// Returns whether a program on a host waits for connections, or for datagrams at a port of its choice.
+#[must_use]
+pub fn listens(host: Host) -> bool {
+    order(ContainerOrder::AskListens(host)).is_ok()
 }
 
 /// Begins to copy the lines of a file, which must exist.

@@ -159,6 +159,19 @@ impl Kernel {
         Some((socket, socket.bound.as_ref()?.ip_and_port()?.0))
     }
 
+    /// Returns whether a host has a listener, or a socket at a port that is not ephemeral.
+    pub(crate) fn has_server(&self, host: Host) -> bool {
+        let mut own = self
+            .ports
+            .places
+            .iter()
+            .filter(|it| self.host_of(*it.0) == host);
+        own.any(|(id, place)| {
+            self.listens(*id)
+                || matches!(place, Place::Port { port, .. } if !EPHEMERAL.contains(port))
+        })
+    }
+
     pub(crate) fn listens(&self, id: ObjectId) -> bool {
         let object = self.find(id);
         object.is_some_and(|object| matches!(object.kind, Kind::Listener { .. }))

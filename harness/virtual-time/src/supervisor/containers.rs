@@ -206,6 +206,13 @@ impl Supervisor {
             ContainerOrder::ServeNames(host, names) => {
                 self.kernel.network.names.insert(host, names);
             }
+            ContainerOrder::AskListens(host) => {
+                return self
+                    .kernel
+                    .has_server(host)
+                    .then_some(())
+                    .ok_or(Errno::ENOENT);
+            }
             ContainerOrder::Tap(tap) => self.containers.taps.add(tap).map_err(errno)?,
         }
         Ok(())

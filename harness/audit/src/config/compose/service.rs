@@ -158,7 +158,7 @@ impl Project<'_> {
     pub(super) fn service(&mut self, name: &str, service: &Yaml) -> Read<Group> {
         self.keys.check_service(service)?;
         let mut group = Group::new(name, service.place, self.replicas(service)?);
-        group.is_service = true;
+        (group.is_service, group.may_be_job) = (true, true);
         group.command = words(service, "command")?;
         group.environment = self.environment(service)?;
         group.fixed_port = port(service);
@@ -203,8 +203,11 @@ impl Project<'_> {
 
     /// Reads the `x-tribunal` of a service.
     fn extension(&mut self, ours: &Yaml, group: &mut Group) -> Read<()> {
-        only_known(ours, OURS, &["faults", "upgrade"])?;
+        only_known(ours, OURS, &["faults", "job", "upgrade"])?;
         group.takes_faults = flag(ours, "faults")?;
+        let is_job = flag(ours, "job")?;
+        group.is_job = is_job == Some(true);
+        group.may_be_job = is_job.is_none() && group.takes_faults != Some(true);
         let Some(upgrade) = ours.get("upgrade") else {
             return Ok(());
         };

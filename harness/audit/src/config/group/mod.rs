@@ -69,8 +69,10 @@ pub(crate) struct Group {
     pub(crate) stop_timeout: Duration,
     /// True for a service of a Compose file.
     pub(crate) is_service: bool,
-    /// True if another group waits until it has completed.
+    /// True if it must complete before the run begins.
     pub(crate) is_job: bool,
+    /// True if only its behaviour can tell whether it is a job.
+    pub(crate) may_be_job: bool,
     pub(crate) restart: Restart,
     pub(crate) container: Option<ContainerSpec>,
     /// The group as it is after an upgrade. Only the fields that describe its programs are kept up to date.
@@ -227,6 +229,7 @@ impl Group {
             stop_timeout: STOP_TIMEOUT,
             is_service: false,
             is_job: false,
+            may_be_job: false,
             restart: Restart::Never,
             container: None,
             upgrade: None,

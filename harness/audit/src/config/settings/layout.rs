@@ -10,7 +10,7 @@ use tribunal_report::exit::Failure;
 
 use super::Settings;
 use crate::config::error::{ConfigError, Text};
-use crate::config::group::{Condition, Group, Probe};
+use crate::config::group::{Condition, Group, Probe, Restart};
 use crate::config::placeholders::replace_placeholders;
 use crate::config::tables::schedule::names;
 use crate::config::topology::NODES_MAX;
@@ -75,6 +75,12 @@ impl Settings {
         }
         for (group, is_spared) in self.groups.iter_mut().zip(spared) {
             group.takes_faults.get_or_insert(!is_spared);
+            group.may_be_job &= group.may_complete()
+                && !group.is_job
+                && group.nodes.len() == 1
+                && group.restart != Restart::Always
+                && !group.is_idle()
+                && !self.templates.runs_on(&group.name);
         }
 
         let checked = self.arrange().and_then(|()| self.check_conditions());

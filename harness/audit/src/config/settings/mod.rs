@@ -37,6 +37,9 @@ use super::topology::{Addresses, ProcessOwner, RemoteHost};
 /// The timeout for a service that must complete before others start.
 pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The longest wait for a service that may or may not be a job.
+pub(crate) const SETUP_WAIT: Duration = Duration::from_secs(60);
+
 /// A subject that a file describes.
 #[derive(Debug)]
 pub struct Settings {
@@ -368,6 +371,8 @@ impl Settings {
         let groups = self.groups.iter().map(|it| {
             if it.is_job {
                 JOB_TIMEOUT
+            } else if it.may_be_job {
+                it.health.timeout + SETUP_WAIT
             } else {
                 it.health.timeout
             }

@@ -1,17 +1,21 @@
 //! Supervises the nodes: waits for their health checks, and notices when one exits unexpectedly.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::system::{Kill, SystemUnderTest};
 use tribunal_histories::NodeId;
+use tribunal_virtual_time::containers;
 
 use super::Cluster;
 use crate::Time;
-use crate::config::group::{Condition, Dependency, Probe, Restart};
-use crate::config::settings::JOB_TIMEOUT;
+use crate::config::group::{Condition, Dependency, Group, Probe, Restart};
+use crate::config::settings::{JOB_TIMEOUT, SETUP_WAIT};
+use crate::platform::hosts::host_of_node;
 use crate::platform::process::node::{NodeExit, ServerNode};
 use crate::platform::process::program::{TICK, has_ended_child};
 use crate::server::failure::{
@@ -125,9 +129,44 @@ impl Cluster {
                 .collect::<Result<Vec<_>, _>>()
             {
                 Ok(ready) if ready.contains(&false) => std::thread::sleep(TICK / 2),
-                Ok(_) => return,
+                Ok(_) if self.has_begun => return,
+                Ok(_) => return self.wait_for_jobs(stop),
                 Err(failure) => drop(self.failure.get_or_insert(*failure)),
             }
+        }
+    }
+
+    /// Waits for the services that set the others up and exit, although nothing depends on them. Most cannot run twice, so no
+    /// fault may hit them. Unlike servers, they open no port.
+    fn wait_for_jobs(&mut self, stop: &dyn Fn() -> bool) {
+        let (settings, began) = (Arc::clone(&self.plan.settings), Instant::now());
+        let groups = settings.groups.iter().filter(|it| it.may_be_job);
+        let mut pending: Vec<_> = groups.flat_map(Group::ids).collect();
+        let service = |node| settings.group_of(node).name.clone();
+
+        while !stop() && self.failure.is_none() && !self.channels.received.is_set_up {
+            for node in pending.extract_if(.., |it| self.nodes[it.index()].has_completed) {
+                self.evidence.omit(Omission::ServiceCompleted {
+                    service: service(node),
+                });
+            }
+            pending.retain(|node| !containers::listens(host_of_node(*node)));
+            let has_others = self
+                .nodes
+                .iter()
+                .any(|it| !it.has_completed && !pending.contains(&it.id));
+            if pending.is_empty() || !has_others {
+                return;
+            }
+
+            if began.elapsed() >= SETUP_WAIT {
+                return self.evidence.omit(Omission::ServiceStillRunning {
+                    service: service(pending[0]),
+                    waited_s: SETUP_WAIT.as_secs(),
+                });
+            }
+            std::thread::sleep(TICK * 5);
+            self.poll_nodes();
         }
     }
 
@@ -221,7 +260,11 @@ impl Cluster {
             } else {
                 format!("{name} exited before its health check passed ({status})")
             };
-            let hint = settings.start_hint(group).filter(|_| !served);
+            let hint = if group.is_service && status.success() {
+                Some("If it is meant to exit, give it `x-tribunal: {job: true}`.".to_owned())
+            } else {
+                settings.start_hint(group).filter(|_| !served)
+            };
             let failure = exited_early(what, status, hint.as_deref(), log);
             self.failure.get_or_insert(failure);
         } else {
