@@ -96,3 +96,22 @@ services:
         "[ ! -e /state/done ]",
     );
 }
+
+#[needs(shell, ptrace)]
+#[test]
+fn root_has_its_rights_until_it_becomes_another_user() {
+    let file = "
+services:
+  app:
+    <<: *idle
+    volumes: [CHECKS]
+    group_add: [44]
+    cap_add: [IPC_LOCK, NET_ADMIN]
+    ulimits: {nofile: {soft: 300, hard: 500000}, memlock: -1}";
+    let script = r#"[ "$(id -G) $(ulimit -Sn) $(ulimit -Hn) $(ulimit -l)" = "0 44 300 500000 unlimited" ]
+        if (exec 400< /etc/hosts); then exit 1; fi
+        ulimit -n 600000; exec 400< /etc/hosts
+        touch /key; chmod 0 /key; [ -w /key ]; echo new > /key
+        chroot --userspec 7:7 --groups 8 / bash -c '[ "$(id -G)" = "7 8" ] && ! cat /key && ! ulimit -n 700000'"#;
+    passes(&Place::new(), file, script).says("ran without cap_add.NET_ADMIN");
+}

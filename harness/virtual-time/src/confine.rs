@@ -4,10 +4,23 @@ use std::io;
 use std::path::Path;
 use std::process::Command;
 
-/// Makes a command start with this root, and in this folder of it.
-pub fn confine(command: &mut Command, root: &Path, directory: &Path) -> io::Result<()> {
+/// Makes a command start with this root, and in this folder of it. If its user `is_root`, it ignores the modes of files,
+/// which the world must [allow](crate::World::containers).
+pub fn confine(
+    command: &mut Command,
+    root: &Path,
+    directory: &Path,
+    is_root: bool,
+) -> io::Result<()> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return crate::supervisor::containers::confine(command, root, directory);
+    return crate::supervisor::containers::confine(command, root, directory, is_root);
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    return Err((command, root, directory, io::ErrorKind::Unsupported.into()).3);
+    return Err((
+        command,
+        root,
+        directory,
+        is_root,
+        io::ErrorKind::Unsupported.into(),
+    )
+        .4);
 }

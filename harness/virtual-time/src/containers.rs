@@ -4,6 +4,7 @@
 //! It [confines](crate::confine()) a command to that folder, starts it, and gives it an [`Identity`]: user 999 on a machine
 //! called `db`. All containers share the processes and the kernel of their world.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
 use std::io;
@@ -48,6 +49,12 @@ pub struct Identity {
     pub ids: Option<[[u32; 3]; 2]>,
     /// The seed of its random bytes, which then do not depend on what other programs do.
     pub seed: Option<u64>,
+    /// Its supplementary groups.
+    pub groups: Vec<u32>,
+    /// Its soft and hard limits, by the numbers of their resources.
+    pub limits: BTreeMap<u32, [u64; 2]>,
+    /// True if it may lock any amount of memory.
+    pub locks_memory: bool,
 }
 
 /// An order about containers from the watching program.

@@ -63,6 +63,7 @@ pub struct World {
     pub(crate) trace: Option<PathBuf>,
     pub(crate) first_watches: bool,
     pub(crate) listens: bool,
+    pub(crate) has_containers: bool,
     pub(crate) journal: Option<String>,
     pub(crate) files: Vec<(String, Vec<u8>)>,
     pub(crate) late_files: Vec<(String, Vec<u8>)>,
@@ -92,6 +93,7 @@ impl World {
             trace: None,
             first_watches: false,
             listens: false,
+            has_containers: false,
             journal: None,
             files: Vec::new(),
             late_files: Vec::new(),
@@ -157,6 +159,13 @@ impl World {
     #[must_use]
     pub fn first_watches(mut self) -> Self {
         self.first_watches = true;
+        self
+    }
+
+    /// Lets the first program start [containers](crate::containers) whose root user ignores the modes of files.
+    #[must_use]
+    pub fn containers(mut self, has_containers: bool) -> Self {
+        self.has_containers = has_containers;
         self
     }
 

@@ -350,6 +350,11 @@ impl Recipe {
             .node_disks(open_disk)
             .checksums(format!("{}/{CHECKSUMS}", self.seed))
             .results(folder.parent().unwrap_or(folder));
+        #[cfg(target_os = "linux")]
+        let world = world.containers(
+            self.environment()
+                .contains_key(crate::platform::image::VARIABLE),
+        );
         let world = self
             .moved
             .0

@@ -25,6 +25,7 @@ mod hosts;
 mod inotify;
 #[cfg(target_arch = "x86_64")]
 mod legacy;
+pub(crate) mod limits;
 mod modified;
 mod notify;
 mod options;

@@ -125,7 +125,7 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::getegid, Kernel),
     (Sysno::getresuid, Kernel),
     (Sysno::getresgid, Kernel),
-    (Sysno::getgroups, Succeeds),
+    (Sysno::getgroups, answer!(super::users::getgroups)),
     (Sysno::setuid, Kernel),
     (Sysno::setgid, Kernel),
     (Sysno::setreuid, Kernel),

@@ -1,14 +1,14 @@
 //! The users of [containers](crate::containers). Linux knows only one user in a world, so the others are pretended.
 //!
-//! For example, an entry point begins as user 0, calls `chown`, and becomes user 999. Its ids change, but its
-//! permissions do not: every file seems to belong to the process that asks.
+//! For example, an entry point begins as user 0, calls `chown`, and becomes user 999. Every file seems to belong to
+//! the process that asks. The programs that it starts from then on must respect the modes of files.
 
 use std::os::fd::RawFd;
 
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Call, CallResult, Handler, Reply};
+use super::{Call, CallResult, Handler, Reply, limits};
 use crate::memory::Ptr;
 use crate::supervisor::{After, Supervisor, USER};
 
@@ -38,6 +38,9 @@ const SAME: u32 = u32::MAX;
 
 const EFFECTIVE: usize = 1;
 
+const GROUPS_MAX: u32 = 65_536;
+const CAP_DAC_OVERRIDE: i32 = 1;
+
 impl Supervisor {
     /// Returns the effective user and group of a process.
     pub(super) fn user_of(&self, process: i32) -> [u32; 2] {
@@ -49,14 +52,17 @@ impl Supervisor {
 /// Answers a call that Linux makes for processes without pretended ids.
 pub(crate) fn answer(supervisor: &mut Supervisor, call: &Call) -> CallResult {
     let process = supervisor.processes.get_mut(&call.process);
-    let Some([user, group]) = process.and_then(|it| it.identity.ids.as_mut()) else {
+    let Some(identity) = process.map(|it| &mut it.identity) else {
+        return Ok(Reply::Kernel);
+    };
+    let Some([user, group]) = &mut identity.ids else {
         return Ok(Reply::Kernel);
     };
     let is_root = user[EFFECTIVE] == 0;
     // The calls that set ids take the first one, two or three of these.
     let [real, effective, saved, ..] = call.arguments.map(|id| id as u32);
 
-    match call.canonical {
+    let reply = match call.canonical {
         libc::SYS_getuid => Ok(Reply::Result(user[0].into())),
         libc::SYS_getgid => Ok(Reply::Result(group[0].into())),
         libc::SYS_geteuid | libc::SYS_setfsuid => Ok(Reply::Result(user[EFFECTIVE].into())),
@@ -70,11 +76,47 @@ pub(crate) fn answer(supervisor: &mut Supervisor, call: &Call) -> CallResult {
         libc::SYS_setresuid => change(user, [real, effective, saved], is_root),
         // `setpriv` keeps its capabilities, and changes its group after its user.
         libc::SYS_setresgid => change(group, [real, effective, saved], true),
-        libc::SYS_setgroups => Ok(Reply::Result(0)),
-        libc::SYS_fchown => Ok(fchown.handle(supervisor, call)),
-        libc::SYS_fchownat => Ok(fchownat.handle(supervisor, call)),
-        _ => Ok(Reply::Kernel),
+        libc::SYS_setgroups if real > GROUPS_MAX => Err(Errno::EINVAL),
+        libc::SYS_setgroups => {
+            identity.groups = call.pointer(call.arguments[1]).read_array(real as usize)?;
+            Ok(Reply::Result(0))
+        }
+        libc::SYS_fchown => return Ok(fchown.handle(supervisor, call)),
+        libc::SYS_fchownat => return Ok(fchownat.handle(supervisor, call)),
+        _ => return limits::answer(identity, call, is_root),
+    };
+
+    if is_root && !user.contains(&0) {
+        let arguments = [
+            libc::PR_CAP_AMBIENT,
+            libc::PR_CAP_AMBIENT_LOWER,
+            CAP_DAC_OVERRIDE,
+        ];
+        return Ok(Reply::instead(
+            libc::SYS_prctl,
+            &arguments.map(|it| it as u64),
+            After::Nothing,
+        ));
     }
+    reply
+}
+
+pub(super) fn getgroups(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    room: u32,
+    list: Ptr<u32>,
+) -> CallResult {
+    let groups = supervisor
+        .identity_of(call.process)
+        .map_or(&[][..], |it| &it.groups);
+    if (1..groups.len()).contains(&(room as usize)) {
+        return Err(Errno::EINVAL);
+    }
+    if room > 0 && !groups.is_empty() {
+        list.write_array(groups)?;
+    }
+    Ok(Reply::Result(groups.len() as i64))
 }
 
 fn write_ids(call: &Call, ids: [u32; 3]) -> CallResult {

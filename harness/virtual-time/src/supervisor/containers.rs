@@ -20,7 +20,7 @@ use super::mounts::{self, NAME, path_of};
 use super::taps::Taps;
 use super::{Supervisor, system};
 use crate::arch::{SECCOMP_ARCH, legacy};
-use crate::calls::{Call, errno, users};
+use crate::calls::{Call, errno, limits, users};
 use crate::containers::{ContainerOrder, Identity, Mount, OPAQUE};
 use crate::draw::{Digest, Domain, KeyedRng};
 
@@ -40,10 +40,16 @@ pub(crate) struct Containers {
     pub(super) branches: Digest,
 }
 
-pub(crate) fn confine(command: &mut Command, root: &Path, directory: &Path) -> io::Result<()> {
+pub(crate) fn confine(
+    command: &mut Command,
+    root: &Path,
+    directory: &Path,
+    is_root: bool,
+) -> io::Result<()> {
     let rules = users::CALLS
         .iter()
         .chain(legacy::CHOWN)
+        .chain(&limits::CALLS)
         .map(|call| (*call, Vec::new()));
     let (others, meant) = (SeccompAction::Allow, SeccompAction::Trace(0));
     let filter = SeccompFilter::new(rules.collect(), others, meant, SECCOMP_ARCH);
@@ -55,6 +61,7 @@ pub(crate) fn confine(command: &mut Command, root: &Path, directory: &Path) -> i
         root?,
         directory?,
         filter.map_err(io::Error::other)?,
+        is_root,
     );
     Ok(())
 }
@@ -200,6 +207,9 @@ impl Supervisor {
                 }
             }
             ContainerOrder::Identify(process, identity) => {
+                for (resource, [soft, _]) in &identity.limits {
+                    limits::enforce(process, *resource, *soft)?;
+                }
                 let process = self.processes.get_mut(&process).ok_or(Errno::ESRCH)?;
                 process.identity = identity;
             }

@@ -42,6 +42,9 @@ const EXEMPT: [(i64, u8, SeccompCmpOp, u64); 2] = [
 
 /// Starts the first program. It stops before its first instruction.
 pub(super) fn start(command: &mut Command, world: &World) -> io::Result<i32> {
+    if world.has_containers {
+        system::allow_overriding_modes(command);
+    }
     let can_hold = world.first_watches && sees_call_sites(world.seed);
     start_stopping_at(command, if can_hold { &HELD_AT } else { &[] })
 }

@@ -31,7 +31,8 @@ use nix::sys::socket::{
 };
 use nix::unistd::{ForkResult, fork};
 use rustix::thread::{
-    CapabilitySet, capabilities, configure_capability_in_ambient_set, set_capabilities,
+    CapabilitiesSecureBits, CapabilitySet, capabilities, configure_capability_in_ambient_set,
+    set_capabilities, set_capabilities_secure_bits,
 };
 use seccompiler::BpfProgram;
 
@@ -73,7 +74,7 @@ pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) 
     let prepare = move || {
         personality::set(personality::get()? | Persona::ADDR_NO_RANDOMIZE)?;
         forbid_time_stamps()?;
-        allow_chroot()?;
+        pass_on(CapabilitySet::SYS_CHROOT)?;
         nix::sys::ptrace::traceme()?;
         // The filter that stops threads is installed last, because calls that stop fail until the supervisor has seen
         // the program start.
@@ -85,12 +86,19 @@ pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) 
 }
 
 /// Starts a program of a world in another root and folder, with one more filter for its calls.
-pub(super) fn confine(command: &mut Command, root: CString, folder: CString, filter: BpfProgram) {
+pub(super) fn confine(
+    command: &mut Command,
+    root: CString,
+    folder: CString,
+    filter: BpfProgram,
+    is_root: bool,
+) {
     let prepare = move || {
         let program = libc::sock_fprog {
             len: filter.len() as u16,
             filter: filter.as_ptr().cast_mut().cast(),
         };
+        configure_capability_in_ambient_set(CapabilitySet::DAC_OVERRIDE, is_root)?;
         nix::unistd::chroot(&*root)?;
         nix::unistd::chdir(&*folder)?;
         let mode = libc::c_ulong::from(libc::SECCOMP_MODE_FILTER);
@@ -98,19 +106,27 @@ pub(super) fn confine(command: &mut Command, root: CString, folder: CString, fil
         checked(unsafe { libc::prctl(libc::PR_SET_SECCOMP, mode, &raw const program) }.into())
             .map(drop)
     };
-    // SAFETY: the child makes three system calls, and neither allocates nor takes a lock.
+    // SAFETY: the child makes four system calls, and neither allocates nor takes a lock.
     unsafe { command.pre_exec(prepare) };
 }
 
-/// Lets this process and the programs that it starts call `chroot`, although they are not root.
-fn allow_chroot() -> io::Result<()> {
+/// Gives a capability to the programs that this process starts, although they are not root.
+fn pass_on(capability: CapabilitySet) -> io::Result<()> {
     let mut sets = capabilities(None)?;
-    sets.inheritable = CapabilitySet::SYS_CHROOT;
+    sets.inheritable |= capability;
     set_capabilities(None, sets)?;
-    Ok(configure_capability_in_ambient_set(
-        CapabilitySet::SYS_CHROOT,
-        true,
-    )?)
+    Ok(configure_capability_in_ambient_set(capability, true)?)
+}
+
+/// Lets a program ignore the modes of files. In the world's namespace, that covers only the user's own files.
+pub(super) fn allow_overriding_modes(command: &mut Command) {
+    let prepare = || {
+        // Otherwise, `access` would not count the capability.
+        set_capabilities_secure_bits(CapabilitiesSecureBits::NO_SETUID_FIXUP)?;
+        pass_on(CapabilitySet::DAC_OVERRIDE)
+    };
+    // SAFETY: the supervisor has a single thread, so its child may do whatever a process may do.
+    unsafe { command.pre_exec(prepare) };
 }
 
 /// Unblocks all signals and gives them their default actions, except that SIGPIPE is ignored, as in any Rust program.

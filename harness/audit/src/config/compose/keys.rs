@@ -1,5 +1,9 @@
-//! Decides what happens to the keys of a Compose file that are not read. A key is accepted only if it cannot change what
-//! the services do. All others are refused by name, unless the file says to do without them.
+//! Decides what happens to the keys of a Compose file that are not read. A key is accepted silently only if it cannot
+//! change what the services do. One that only limits or tunes a container is listed in the verdict. All others are refused
+//! by name, unless the file says to do without them.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 
 use tribunal_engine::spelling;
 
@@ -10,31 +14,51 @@ use crate::config::error::ConfigError;
 /// The keys of a service that are read.
 const READ: &str = "build command container_name depends_on deploy entrypoint env_file environment expose extra_hosts \
                     healthcheck hostname image links networks platform ports profiles restart scale stop_grace_period \
-                    stop_signal tmpfs user volumes working_dir";
+                    stop_signal tmpfs user volumes working_dir cap_add group_add ulimits";
 
 /// Those that concern only the engine. Orphans are collected as with `init`.
 const WITHOUT_EFFECT: &str =
     "annotations attach develop init label_file labels logging pull_policy";
 
 /// The other keys of the specification.
-const UNSUPPORTED: &str = "blkio_config cap_add cap_drop cgroup cgroup_parent configs cpu_count cpu_percent cpu_period \
+const UNSUPPORTED: &str = "blkio_config cap_drop cgroup cgroup_parent configs cpu_count cpu_percent cpu_period \
                            cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec \
                            device_cgroup_rules devices dns dns_opt dns_search domainname extends external_links gpus \
-                           group_add include ipc isolation mac_address mem_limit mem_reservation mem_swappiness \
+                           include ipc isolation mac_address mem_limit mem_reservation mem_swappiness \
                            memswap_limit models network_mode oom_kill_disable oom_score_adj pid pids_limit post_start \
                            pre_start pre_stop privileged provider read_only runtime secrets security_opt shm_size \
-                           stdin_open storage_opt sysctls tty ulimits use_api_socket userns_mode uts volumes_from";
+                           stdin_open storage_opt sysctls tty use_api_socket userns_mode uts volumes_from";
+
+/// The unsupported keys that services can run without.
+const DISPENSABLE: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
+                           cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset deploy.resources mac_address mem_limit \
+                           mem_reservation mem_swappiness memswap_limit networks.driver_opts networks.enable_ipv6 \
+                           oom_kill_disable oom_score_adj pids_limit privileged read_only security_opt shm_size \
+                           stdin_open storage_opt sysctls tty userns_mode";
 
 pub(super) struct Keys {
     ignored: Vec<String>,
+    /// The keys that were accepted, and are not applied.
+    omitted: RefCell<BTreeSet<String>>,
 }
 
 impl Keys {
     pub(super) fn new(ignored: Vec<String>) -> Self {
-        Self { ignored }
+        Self {
+            ignored,
+            omitted: RefCell::default(),
+        }
     }
 
-    /// Refuses a key with its path, such as `deploy.resources`, unless it is ignored or has no effect with this value.
+    pub(super) fn omit(&self, key: &str) {
+        self.omitted.borrow_mut().insert(key.to_owned());
+    }
+
+    pub(super) fn into_omitted(self) -> Vec<String> {
+        Vec::from_iter(self.omitted.into_inner())
+    }
+
+    /// Refuses a key with its path, such as `volumes.driver`, unless it is dispensable, ignored, or has no effect with this value.
     pub(super) fn refuse(&self, key: &str, yaml: &Yaml) -> Result<(), ConfigError> {
         let is_off = match &yaml.value {
             Value::Null => true,
@@ -42,7 +66,11 @@ impl Keys {
             Value::List(items) => items.is_empty(),
             Value::Map(entries) => entries.is_empty(),
         };
-        if is_off || self.ignored.iter().any(|it| it == key) {
+        if is_off {
+            return Ok(());
+        }
+        if DISPENSABLE.split(' ').any(|it| it == key) || self.ignored.iter().any(|it| it == key) {
+            self.omit(key);
             return Ok(());
         }
 

@@ -7,11 +7,13 @@
 //! | `variables` | interpolation, `.env` and `env_file` |
 //! | `service` | the keys of a service |
 //! | `networks` | its networks and addresses |
+//! | `rights` | its groups, capabilities and limits |
 //! | `keys` | the keys that have no effect, and those that are refused |
 //! | `settings` | `x-tribunal` |
 
 mod keys;
 mod networks;
+mod rights;
 mod service;
 mod settings;
 #[cfg(test)]
@@ -44,6 +46,8 @@ pub(super) struct Composed {
     /// The variables from the command line that the file uses.
     pub(super) variables: BTreeMap<String, String>,
     pub(super) warnings: Vec<String>,
+    /// The keys that are not applied.
+    pub(super) omitted: Vec<String>,
 }
 
 /// The parts of a file that its services need.
@@ -121,9 +125,18 @@ pub(super) fn read(
     }
 
     let Project {
-        name, variables, ..
+        name,
+        variables,
+        keys,
+        ..
     } = project;
-    let warnings = warnings(&variables);
+    let (mut warnings, omitted) = (warnings(&variables), keys.into_omitted());
+    if !omitted.is_empty() {
+        warnings.push(format!(
+            "note: the services run without {}",
+            omitted.join(", ")
+        ));
+    }
     let mut given = variables.given;
     given.retain(|name, _| variables.used.contains(name));
     Ok(Composed {
@@ -131,6 +144,7 @@ pub(super) fn read(
         groups,
         source: settings::as_toml(&tables, text.lines().count() + 1),
         variables: given,
+        omitted,
         warnings,
     })
 }

@@ -193,6 +193,7 @@ impl Project<'_> {
                 .push(Dependency::new(other, Condition::Started, link.place));
         }
 
+        self.rights(service, &mut container)?;
         container.networks = self.networks(service, group.nodes.len())?;
         group.container = Some(container);
         if let Some(ours) = service.get(OURS) {

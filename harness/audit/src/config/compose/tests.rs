@@ -82,7 +82,7 @@ fn errors_name_the_key_and_its_line() {
     let endings = [
         "    network_mode: host",
         "    enviroment: {A: 1}",
-        "    deploy: {resources: {limits: {cpus: 1}}}",
+        "    ulimits: {nofile: {soft: 2, hard: 1}}",
         "    volumes: [data:/data]",
         "    depends_on: [cache]",
         "    depends_on: [db]",
@@ -97,7 +97,7 @@ fn errors_name_the_key_and_its_line() {
     insta::assert_snapshot!(endings.map(error).join("\n"), @r#"
     compose.yaml, line 4: service db: `network_mode` is not supported; remove it, or run without it: `x-tribunal: {ignore: [network_mode]}`
     compose.yaml, line 4: service db: unknown key `enviroment`; did you mean `environment`?
-    compose.yaml, line 4: service db: `deploy.resources` is not supported; remove it, or run without it: `x-tribunal: {ignore: [deploy.resources]}`
+    compose.yaml, line 4: service db: a limit is a number, -1, or `soft` and `hard` with soft <= hard
     compose.yaml, line 4: service db: unknown volume `data`; add it to the top-level `volumes`, or write ./data for a path
     compose.yaml, line 4: unknown service `cache`; expected one of: db
     compose.yaml, line 2: `db` can never start, because the dependencies form a cycle
@@ -108,7 +108,9 @@ fn errors_name_the_key_and_its_line() {
     compose.yaml, line 6: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
     compose.yaml, line 6: x-tribunal: unknown field `comand`, expected one of `command`, `http`, `redis`, `built_in`, `headers`, `definite`, `environment`, `timeout_ms`, `workloads`, `cut`, `on`
     "#);
-    read("services: {db: {image: a, tty: true}}\nx-tribunal: {ignore: [tty]}").unwrap();
+    let settings =
+        read("services: {db: {image: a, pid: host, cpus: 1}}\nx-tribunal: {ignore: [pid]}");
+    assert_eq!(settings.unwrap().omitted_keys, ["cpus", "pid"]);
 }
 
 #[test]

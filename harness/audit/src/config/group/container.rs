@@ -1,6 +1,6 @@
 //! The container of a group: what the file says about it, combined with the defaults of its image.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Component, Path, PathBuf};
@@ -24,6 +24,11 @@ pub(crate) struct ContainerSpec {
     pub(crate) is_built: bool,
     pub(crate) entrypoint: Option<Vec<Text>>,
     pub(crate) user: Option<String>,
+    /// The names or numbers of more groups for the user.
+    pub(crate) added_groups: Vec<String>,
+    /// Soft and hard limits, by the numbers of their resources.
+    pub(crate) limits: BTreeMap<u32, [u64; 2]>,
+    pub(crate) locks_memory: bool,
     pub(crate) working_dir: Option<String>,
     pub(crate) hostname: Option<String>,
     /// Once the image is loaded, each comes after those that contain it.
@@ -35,9 +40,10 @@ pub(crate) struct ContainerSpec {
     pub(crate) links: Vec<(String, String)>,
     /// More lines for `/etc/resolv.conf`.
     pub(crate) resolver: String,
-    /// Once the image is loaded: its files, and the ids of the user and the group.
+    /// Once the image is loaded: its files, the ids of the user and the group, and all groups of the user.
     pub(crate) root: PathBuf,
     pub(crate) ids: [u32; 2],
+    pub(crate) groups: Vec<u32>,
 }
 
 /// The place of a container in one network.
@@ -134,6 +140,10 @@ impl ContainerSpec {
             is_built: false,
             entrypoint: None,
             user: None,
+            added_groups: Vec::new(),
+            limits: BTreeMap::new(),
+            locks_memory: false,
+            groups: Vec::new(),
             working_dir: None,
             hostname: None,
             volumes: Vec::new(),
@@ -191,12 +201,19 @@ impl ContainerSpec {
     fn find_user(&mut self) -> Result<String, String> {
         let text = self.user.clone().unwrap_or_else(|| "0".to_owned());
         let (user, group) = text.split_once(':').unwrap_or((&text, ""));
-        let record = |file: &str, name: &str| {
+        let records = |file: &str| {
             let lines = fs::read_to_string(self.locate(Path::new(file))).unwrap_or_default();
-            let mut records = lines
+            let records = lines
                 .lines()
                 .map(|line| line.split(':').map(str::to_owned).collect::<Vec<_>>());
-            records.find(|fields| fields.len() > 3 && (fields[0] == name || fields[2] == name))
+            records
+                .filter(|fields| fields.len() > 3)
+                .collect::<Vec<_>>()
+        };
+        let record = |file: &str, name: &str| {
+            records(file)
+                .into_iter()
+                .find(|it| it[0] == name || it[2] == name)
         };
         let id = |kind: &str, file: &str, name: &str| {
             let id = name
@@ -210,11 +227,26 @@ impl ContainerSpec {
         };
 
         let known = record("/etc/passwd", user).unwrap_or_default();
+        let added = self
+            .added_groups
+            .iter()
+            .map(|name| id("group", "/etc/group", name));
+        let mut groups = added.collect::<Result<BTreeSet<u32>, _>>()?;
+        // As in Docker, naming a group replaces those of which the user is a member.
+        if let Some(name) = known.first().filter(|_| group.is_empty()) {
+            let joined = records("/etc/group")
+                .into_iter()
+                .filter(|it| it[3].split(',').any(|member| member == name));
+            groups.extend(joined.filter_map(|it| it[2].parse::<u32>().ok()));
+        }
+
         let group = match group {
             "" => known.get(3).and_then(|id| id.parse().ok()).unwrap_or(0),
             name => id("group", "/etc/group", name)?,
         };
         self.ids = [id("user", "/etc/passwd", user)?, group];
+        groups.insert(group);
+        self.groups = Vec::from_iter(groups);
         let usual = if self.ids[0] == 0 { "/root" } else { "/" };
         Ok(known.get(5).map_or(usual, String::as_str).to_owned())
     }

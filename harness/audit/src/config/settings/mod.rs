@@ -58,6 +58,8 @@ pub struct Settings {
     pub(crate) templates: Templates,
     /// Things in the file that are probably mistakes.
     pub warnings: Vec<String>,
+    /// The keys of a Compose file that are not applied.
+    pub(crate) omitted_keys: Vec<String>,
     /// The variables of a Compose file that the command line has set.
     pub(crate) variables: BTreeMap<String, String>,
     /// The network of the nodes, if the machine supports it.
@@ -157,6 +159,7 @@ impl Settings {
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
+        let omitted_keys = composed.iter().flat_map(|it| it.omitted.clone()).collect();
         let (name, (groups, ports), variables, warnings) = match composed {
             Some(it) => (
                 it.project,
@@ -176,6 +179,7 @@ impl Settings {
             served: Vec::new(),
             choices: Choices::default(),
             templates: Templates::default(),
+            omitted_keys,
             warnings,
             variables,
             remote_hosts: hosts.unwrap_or_default(),

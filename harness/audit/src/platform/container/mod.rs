@@ -18,6 +18,7 @@ use std::net::IpAddr;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use rustix::thread::{CapabilitySet, configure_capability_in_ambient_set};
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers::{self, CLOCK_FILE, Identity, Mount, NAME_SERVER, resolve};
 
@@ -102,6 +103,9 @@ fn bind(source: &Path, is_read_only: bool) -> Mount {
 impl Builder<'_> {
     /// Mounts everything. `channel` is the folder through which programs report assertions.
     pub(crate) fn build(&self, channel: &Path) -> io::Result<Container> {
+        // Only the root users of containers inherit this.
+        configure_capability_in_ambient_set(CapabilitySet::DAC_OVERRIDE, false)?;
+
         let (spec, group) = (self.spec, self.settings.group_of(self.node));
         let (own, memory) = (self.own(), self.memory());
         let mut container = Container {
@@ -111,6 +115,9 @@ impl Builder<'_> {
                 host_name: self.settings.host_names(self.node).into_iter().next(),
                 ids: Some(spec.ids.map(|id| [id; 3])),
                 seed: None,
+                groups: spec.groups.clone(),
+                limits: spec.limits.clone(),
+                locks_memory: spec.locks_memory,
             },
             uppers: Vec::new(),
             stores: volumes::mounted(self.node.to_string()),

@@ -30,7 +30,7 @@ pub(crate) use self::subject::load_images;
 use crate::config::image::{Image, ImageConfig};
 
 /// The variable with the images of an audit, as the JSON of [`Unpacked`].
-const VARIABLE: &str = "TRIBUNAL_UNPACKED";
+pub(crate) const VARIABLE: &str = "TRIBUNAL_UNPACKED";
 
 /// The names in the folder of an image in the cache.
 const ROOT: &str = "root";

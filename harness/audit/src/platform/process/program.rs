@@ -131,7 +131,8 @@ impl ProgramStart {
     /// Makes a command start in its folder, so that its owner can be found.
     fn place(&self, command: &mut Command) -> io::Result<()> {
         if let Some(root) = &self.inside.root {
-            return tribunal_virtual_time::confine(command, root, &self.folder);
+            let is_root = matches!(self.inside.identity.ids, Some([[0, ..], _]));
+            return tribunal_virtual_time::confine(command, root, &self.folder, is_root);
         }
         if let Some(owner) = self.owner {
             command.env(VARIABLE, self.processes.mark(owner));

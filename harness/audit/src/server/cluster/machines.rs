@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::Capability;
 use tribunal_histories::NodeId;
 use tribunal_virtual_time::nodes::{self, DiskFolder, DiskKind};
@@ -37,6 +38,11 @@ impl Cluster {
         self.channels
             .open(Some(id))
             .map_err(cannot("file for assertions"))?;
+
+        let keys = self.plan.settings.omitted_keys.clone();
+        if !keys.is_empty() {
+            self.evidence.omit(Omission::KeysNotApplied { keys });
+        }
 
         // Both containers are mounted now, so that no power failure can lose the folders of the second.
         let group = self.plan.settings.group_of(id);
