@@ -6,6 +6,11 @@ use std::path::Path;
 
 use super::yaml::{Value, Yaml};
 use crate::config::error::ConfigError;
+use crate::output::shown;
+
+/// The most variables within each other, and the most bytes that all of them may expand to.
+const DEPTH_MAX: usize = 32;
+const BYTES_MAX: usize = 16 << 20;
 
 /// The variables of a Compose file, in the order of their precedence.
 #[derive(Debug, Default)]
@@ -18,6 +23,9 @@ pub(super) struct Variables {
     pub(super) used: BTreeSet<String>,
     pub(super) from_environment: BTreeSet<String>,
     pub(super) missing: BTreeSet<String>,
+    /// The number of expansions under way, and the size of all so far.
+    pub(super) depth: usize,
+    pub(super) bytes: usize,
 }
 
 /// The variables of a file. One without a value is taken from the variables of the Compose file.
@@ -86,6 +94,7 @@ impl Variables {
             if let Some(inside) = after.strip_prefix('{') {
                 let end = closing_brace(inside);
                 let end = end.ok_or_else(|| {
+                    let text = shown(text);
                     format!("unclosed `${{` in `{text}`; write $$ for a literal $")
                 })?;
                 filled += &self.expand(&inside[..end], earlier)?;
@@ -101,14 +110,39 @@ impl Variables {
         Ok(filled + rest)
     }
 
-    /// Returns the value of an expression such as `TAG:-latest`.
+    /// Evaluates an expression within the limits.
     fn expand(
+        &mut self,
+        expression: &str,
+        earlier: &[(String, Option<String>)],
+    ) -> Result<String, String> {
+        if self.depth == DEPTH_MAX {
+            return Err(format!(
+                "variables are nested more than {DEPTH_MAX} deep; use fewer defaults"
+            ));
+        }
+        self.depth += 1;
+        let value = self.evaluate(expression, earlier);
+        self.depth -= 1;
+
+        self.bytes += value.as_ref().map_or(0, String::len);
+        if self.bytes > BYTES_MAX {
+            return Err(
+                "the variables expand to more than 16 MiB; mount large values as files".to_owned(),
+            );
+        }
+        value
+    }
+
+    /// Returns the value of an expression such as `TAG:-latest`.
+    fn evaluate(
         &mut self,
         expression: &str,
         earlier: &[(String, Option<String>)],
     ) -> Result<String, String> {
         let (name, rest) = expression.split_at(name_length(expression));
         let invalid = || {
+            let expression = shown(expression);
             format!(
                 "invalid interpolation `${{{expression}}}`; expected a name, and optionally one of :- - :? ? :+ +"
             )
@@ -266,6 +300,27 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn variables_cannot_nest_or_grow_without_end() {
+        let nested = |depth| {
+            variables().interpolate(
+                &format!("{}x{}", "${V_NONE:-".repeat(depth), "}".repeat(depth)),
+                &[],
+            )
+        };
+        assert_eq!(nested(DEPTH_MAX).unwrap(), "x");
+        assert!(nested(10_000).unwrap_err().contains("nested"));
+
+        let doubling = format!("V_A=x\n{}", "V_A=$V_A$V_A\n".repeat(60));
+        assert!(
+            variables()
+                .assignments(&doubling, false)
+                .unwrap_err()
+                .1
+                .contains("16 MiB")
+        );
     }
 
     #[test]
