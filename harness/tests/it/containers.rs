@@ -115,3 +115,18 @@ services:
         chroot --userspec 7:7 --groups 8 / bash -c '[ "$(id -G)" = "7 8" ] && ! cat /key && ! ulimit -n 700000'"#;
     passes(&Place::new(), file, script).says("ran without cap_add.NET_ADMIN");
 }
+
+#[needs(shell, ptrace)]
+#[test]
+fn configs_and_secrets_are_files() {
+    let file = "
+services:
+  app: {<<: *idle, volumes: [CHECKS], secrets: [key], configs: [{source: main, target: /etc/app}]}
+secrets: {key: {file: key.txt}}
+configs: {main: {content: two}}";
+    passes(
+        &Place::with("key.txt", "one"),
+        file,
+        "[ $(cat /run/secrets/key /etc/app) = onetwo ]",
+    );
+}

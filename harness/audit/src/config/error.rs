@@ -1,6 +1,6 @@
 //! Strings of a subject file with their positions, and errors that point to a line.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 
@@ -36,6 +36,8 @@ pub(crate) struct Source {
     pub(crate) text: String,
     /// If it was made from another file, the line in that file for each of its lines.
     pub(crate) lines: Vec<usize>,
+    /// If those lines are counted through several files, each file with the number of lines before it.
+    pub(crate) files: Vec<(usize, PathBuf)>,
 }
 
 impl Source {
@@ -46,6 +48,8 @@ impl Source {
             .get(..place)
             .map_or(place, |before| before.matches('\n').count());
         let line = self.lines.get(index).copied().unwrap_or(index + 1);
+        let file = self.files.iter().rfind(|it| it.0 < line);
+        let (path, line) = file.map_or((path, line), |(start, path)| (path, line - start));
         format!("{}, line {line}: {why}", path.display())
     }
 }

@@ -14,19 +14,19 @@ use crate::config::error::ConfigError;
 /// The keys of a service that are read.
 const READ: &str = "build command container_name depends_on deploy entrypoint env_file environment expose extra_hosts \
                     healthcheck hostname image links networks platform ports profiles restart scale stop_grace_period \
-                    stop_signal tmpfs user volumes working_dir cap_add group_add ulimits";
+                    stop_signal tmpfs user volumes working_dir cap_add group_add ulimits configs secrets";
 
 /// Those that concern only the engine. Orphans are collected as with `init`.
 const WITHOUT_EFFECT: &str =
     "annotations attach develop init label_file labels logging pull_policy";
 
 /// The other keys of the specification.
-const UNSUPPORTED: &str = "blkio_config cap_drop cgroup cgroup_parent configs cpu_count cpu_percent cpu_period \
+const UNSUPPORTED: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
                            cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec \
-                           device_cgroup_rules devices dns dns_opt dns_search domainname extends external_links gpus \
-                           include ipc isolation mac_address mem_limit mem_reservation mem_swappiness \
+                           device_cgroup_rules devices dns dns_opt dns_search domainname external_links gpus \
+                           ipc isolation mac_address mem_limit mem_reservation mem_swappiness \
                            memswap_limit models network_mode oom_kill_disable oom_score_adj pid pids_limit post_start \
-                           pre_start pre_stop privileged provider read_only runtime secrets security_opt shm_size \
+                           pre_start pre_stop privileged provider read_only runtime security_opt shm_size \
                            stdin_open storage_opt sysctls tty use_api_socket userns_mode uts volumes_from";
 
 /// The unsupported keys that services can run without.
@@ -34,7 +34,7 @@ const DISPENSABLE: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count 
                            cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset deploy.resources mac_address mem_limit \
                            mem_reservation mem_swappiness memswap_limit networks.driver_opts networks.enable_ipv6 \
                            oom_kill_disable oom_score_adj pids_limit privileged read_only security_opt shm_size \
-                           stdin_open storage_opt sysctls tty userns_mode";
+                           stdin_open storage_opt sysctls tty userns_mode configs.mode secrets.mode";
 
 pub(super) struct Keys {
     ignored: Vec<String>,
@@ -74,13 +74,7 @@ impl Keys {
             return Ok(());
         }
 
-        let advice = match key {
-            "extends" | "include" => {
-                "write the merged file with `docker compose config`".to_owned()
-            }
-            "configs" | "secrets" => "mount the files with `volumes`".to_owned(),
-            _ => format!("remove it, or run without it: `{OURS}: {{{IGNORE}: [{key}]}}`"),
-        };
+        let advice = format!("remove it, or run without it: `{OURS}: {{{IGNORE}: [{key}]}}`");
         Err(yaml.wrong(format!("`{key}` is not supported; {advice}")))
     }
 
@@ -115,15 +109,13 @@ impl Keys {
     }
 
     pub(super) fn check_top(&self, top: &Yaml) -> Result<(), ConfigError> {
-        // Configs and secrets matter only to the services that use them.
-        let mut checked = top.clone();
-        if let Value::Map(entries) = &mut checked.value {
-            entries.retain(|(key, _)| key != "configs" && key != "secrets");
-        }
-        self.check(&checked, &["name networks services version volumes"])?;
+        self.check(
+            top,
+            &["configs name networks secrets services version volumes"],
+        )?;
 
         for (kind, accepted, driver) in [
-            ("volumes", "driver labels name", "local"),
+            ("volumes", "driver driver_opts labels name", "local"),
             (
                 "networks",
                 "attachable driver external internal ipam labels name",

@@ -5,12 +5,15 @@
 //! |---|---|
 //! | `yaml` | the tree of the file, with its aliases expanded |
 //! | `variables` | interpolation, `.env` and `env_file` |
+//! | `files` | `include` and `extends` |
 //! | `service` | the keys of a service |
 //! | `networks` | its networks and addresses |
+//! | `volumes` | its volumes, configs and secrets |
 //! | `rights` | its groups, capabilities and limits |
 //! | `keys` | the keys that have no effect, and those that are refused |
 //! | `settings` | `x-tribunal` |
 
+mod files;
 mod keys;
 mod networks;
 mod rights;
@@ -19,15 +22,17 @@ mod settings;
 #[cfg(test)]
 mod tests;
 mod variables;
+mod volumes;
 mod yaml;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
 
+use self::files::Files;
 use self::keys::Keys;
 use self::variables::Variables;
-use self::yaml::{Value, Yaml};
+use self::yaml::Yaml;
 use super::environment::is_recorded;
 use super::error::{ConfigError, Source};
 use super::group::Group;
@@ -53,7 +58,7 @@ pub(super) struct Composed {
 /// The parts of a file that its services need.
 struct Project<'a> {
     name: String,
-    here: &'a Path,
+    files: &'a Files,
     top: &'a Yaml,
     keys: Keys,
     /// The addresses that services have so far.
@@ -71,32 +76,56 @@ fn plain(text: &str) -> String {
     text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
 }
 
-/// Reads a file that is in the folder `here`. The position of an error is the number of lines before it.
+/// Reads the file at `path`, which is in the folder `here`.
 pub(super) fn read(
     text: &str,
+    path: &Path,
+    here: &Path,
+    given: BTreeMap<String, String>,
+) -> Result<Composed, String> {
+    let mut files = Files::default();
+    let composed = files
+        .parse(text, path, here)
+        .and_then(|top| compose(top, &mut files, here, given));
+    let files = files
+        .all
+        .into_iter()
+        .map(|it| (it.start, it.path))
+        .collect();
+    match composed {
+        Ok(mut composed) => {
+            composed.source.files = files;
+            Ok(composed)
+        }
+        Err(error) => Err(Source {
+            files,
+            ..Source::default()
+        }
+        .located(path, error)),
+    }
+}
+
+/// Reads the tree of the first file. The position of an error is the number of lines before it.
+fn compose(
+    mut top: Yaml,
+    files: &mut Files,
     here: &Path,
     given: BTreeMap<String, String>,
 ) -> Result<Composed, ConfigError> {
-    let mut top = yaml::parse(&plain(text))?;
     let mut variables = Variables {
         given,
         ..Variables::default()
     };
     let defaults = here.join(".env");
     if defaults.is_file() {
-        let read = variables.read(&defaults, false).map_err(|why| (0, why))?;
-        variables.defaults = read
-            .into_iter()
-            .filter_map(|(name, value)| Some((name, value?)))
-            .collect();
+        variables
+            .add_defaults(&[defaults])
+            .map_err(|why| (0, why))?;
     }
 
     let name = project_name(&mut top, here, &mut variables)?;
-    if let Value::Map(entries) = &mut top.value {
-        // Other extensions only hold anchors, which were copied.
-        entries.retain(|(key, _)| key == OURS || !key.starts_with("x-"));
-    }
-    variables.fill(&mut top)?;
+    files.fill(&mut top, &mut variables)?;
+    files.resolve(&mut top, &mut variables, 0)?;
 
     let ours = top.get(OURS).cloned().unwrap_or_default();
     let ignored = ours
@@ -105,7 +134,7 @@ pub(super) fn read(
         .transpose()?;
     let mut project = Project {
         name,
-        here,
+        files,
         top: &top,
         addresses: Vec::new(),
         keys: Keys::new(ignored.unwrap_or_default()),
@@ -142,7 +171,7 @@ pub(super) fn read(
     Ok(Composed {
         project: name,
         groups,
-        source: settings::as_toml(&tables, text.lines().count() + 1),
+        source: settings::as_toml(&tables, files.lines),
         variables: given,
         omitted,
         warnings,

@@ -9,7 +9,7 @@ use toml::Spanned;
 use super::yaml::{Value, Yaml};
 use super::{OURS, Project};
 use crate::config::error::{ConfigError, Text, literal};
-use crate::config::group::container::{ContainerSpec, Volume, VolumeSource};
+use crate::config::group::container::ContainerSpec;
 use crate::config::group::{Condition, Dependency, Group, Health, Probe, Restart, signal_named};
 use crate::config::image::HealthCheckConfig;
 use crate::config::tables::UpgradeTable;
@@ -32,7 +32,7 @@ pub(super) fn items<'a>(yaml: &'a Yaml, key: &str) -> &'a [Yaml] {
 }
 
 /// Fails if the mapping called `name` has another key than the `known` ones.
-fn only_known(yaml: &Yaml, name: &str, known: &[&str]) -> Read<()> {
+pub(super) fn only_known(yaml: &Yaml, name: &str, known: &[&str]) -> Read<()> {
     let unknown = yaml
         .entries(name)?
         .iter()
@@ -157,6 +157,9 @@ impl Project<'_> {
     /// Reads a service.
     pub(super) fn service(&mut self, name: &str, service: &Yaml) -> Read<Group> {
         self.keys.check_service(service)?;
+        self.variables
+            .defaults
+            .clone_from(&self.files.of(service).defaults);
         let mut group = Group::new(name, service.place, self.replicas(service)?);
         (group.is_service, group.may_be_job) = (true, true);
         group.command = words(service, "command")?;
@@ -223,7 +226,7 @@ impl Project<'_> {
         group.set_upgrade(&table, place)
     }
 
-    fn container(&self, name: &str, service: &Yaml) -> Read<ContainerSpec> {
+    fn container(&mut self, name: &str, service: &Yaml) -> Read<ContainerSpec> {
         if let Some(platform) = service.get("platform")
             && !["linux", "linux/amd64", "linux/x86_64"].contains(&platform.text("platform")?)
         {
@@ -238,20 +241,24 @@ impl Project<'_> {
             .or(built);
         let image = image.ok_or_else(|| service.wrong("`image` is missing"))?;
 
-        let volumes = items(service, "volumes")
-            .iter()
-            .map(|volume| self.volume(volume));
-        let memory = items(service, "tmpfs").iter().map(|yaml| {
-            let target = yaml.text("tmpfs")?.split(':').next().unwrap_or_default();
-            Volume::new(VolumeSource::Memory, target).map_err(|why| yaml.wrong(why))
-        });
+        let folder = &self
+            .files
+            .of(service.get("image").unwrap_or(service))
+            .folder;
+        let is_elsewhere = image.starts_with('.') && *folder != self.files.all[0].folder;
+        let image = if is_elsewhere {
+            folder.join(image).display().to_string()
+        } else {
+            image
+        };
+
         Ok(ContainerSpec {
             is_built: service.get("build").is_some(),
             entrypoint: words(service, "entrypoint")?,
             user: text(service, "user")?.filter(|it| !it.is_empty()),
             working_dir: text(service, "working_dir")?,
             hostname: text(service, "hostname")?,
-            volumes: volumes.chain(memory).collect::<Read<_>>()?,
+            volumes: self.volumes(service)?,
             extra_hosts: extra_hosts(service)?,
             ..ContainerSpec::new(literal(
                 service.get("image").unwrap_or(service).place,
@@ -293,8 +300,8 @@ impl Project<'_> {
         let mut all = Vec::new();
         for file in items(service, "env_file") {
             let path = self
-                .here
-                .join(file.get("path").unwrap_or(file).text("env_file")?);
+                .files
+                .path(file.get("path").unwrap_or(file), "env_file")?;
             if let Value::Map(_) = file.value {
                 self.keys.only("env_file", file, "format path required")?;
             }
@@ -422,65 +429,5 @@ impl Project<'_> {
     pub(super) fn declared(&self, kind: &str, name: &str) -> Option<&Yaml> {
         let entries = self.top.get(kind)?.entries(kind).ok()?;
         Some(&entries.iter().find(|it| it.0 == name)?.1)
-    }
-
-    fn volume(&self, yaml: &Yaml) -> Read<Volume> {
-        let volume = match &yaml.value {
-            Value::Scalar(text, _) => {
-                Volume::parse(text, self.here).map_err(|why| yaml.wrong(why))?
-            }
-            _ => self.long_volume(yaml)?,
-        };
-        match &volume.source {
-            VolumeSource::Named(name) if self.declared("volumes", name).is_none() => Err(yaml.wrong(format!(
-                "unknown volume `{name}`; add it to the top-level `volumes`, or write ./{name} for a path"
-            ))),
-            _ => Ok(volume),
-        }
-    }
-
-    fn long_volume(&self, yaml: &Yaml) -> Read<Volume> {
-        self.keys.only(
-            "volumes",
-            yaml,
-            "bind consistency read_only source target tmpfs type volume",
-        )?;
-        let [bind, volume] =
-            ["bind", "volume"].map(|key| yaml.get(key).cloned().unwrap_or_default());
-        self.keys.only(
-            "volumes.bind",
-            &bind,
-            "create_host_path propagation selinux",
-        )?;
-        self.keys.only("volumes.volume", &volume, "nocopy")?;
-
-        let source =
-            match (text(yaml, "type")?.as_deref(), text(yaml, "source")?) {
-                (Some("volume"), Some(name)) => VolumeSource::Named(name),
-                (Some("volume"), None) => VolumeSource::Anonymous,
-                (Some("tmpfs"), None) => VolumeSource::Memory,
-                (Some("bind"), Some(path)) => VolumeSource::of_path(&path, self.here),
-                (Some(other @ ("image" | "npipe" | "cluster")), _) => {
-                    return Err(yaml.wrong(format!(
-                        "volumes of `type: {other}` are not supported; use bind, volume or tmpfs"
-                    )));
-                }
-                _ => return Err(yaml.wrong(
-                    "a volume needs `type: volume`, `type: tmpfs`, or `type: bind` with a `source`",
-                )),
-            };
-        if let VolumeSource::Host(path) = &source
-            && !path.exists()
-            && flag(&bind, "create_host_path")? == Some(false)
-        {
-            return Err(yaml.wrong(format!("{} does not exist", path.display())));
-        }
-
-        let target = text(yaml, "target")?.unwrap_or_default();
-        Ok(Volume {
-            is_read_only: flag(yaml, "read_only")?.unwrap_or(false),
-            copies: flag(&volume, "nocopy")? != Some(true),
-            ..Volume::new(source, &target).map_err(|why| yaml.wrong(why))?
-        })
     }
 }

@@ -29,6 +29,7 @@ pub(super) fn as_toml(entries: &[(String, Yaml)], lines: usize) -> Source {
     let mut source = Source {
         text: "\n".repeat(lines),
         lines: (1..=lines).collect(),
+        files: Vec::new(),
     };
     table(&mut source, "", entries, false);
     source

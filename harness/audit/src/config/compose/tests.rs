@@ -104,7 +104,7 @@ fn errors_name_the_key_and_its_line() {
     compose.yaml, line 4: the variable STORE_USER is required (who); set it, or pass `--set STORE_USER=VALUE`
     compose.yaml, line 4: `image` occurs twice; remove one of them
     compose.yaml, line 5: invalid YAML: while parsing a flow sequence, expected ',' or ']'
-    compose.yaml, line 4: `include` is not supported; write the merged file with `docker compose config`
+    compose.yaml, line 4: cannot read other.yaml: No such file or directory (os error 2)
     compose.yaml, line 6: expected [MIN, MAX] in milliseconds, with MIN <= MAX and MAX > 0
     compose.yaml, line 6: x-tribunal: unknown field `comand`, expected one of `command`, `http`, `redis`, `built_in`, `headers`, `definite`, `environment`, `timeout_ms`, `workloads`, `cut`, `on`
     "#);
@@ -123,4 +123,61 @@ fn aliases_cannot_multiply_without_end() {
     });
     let text = format!("x-0: &a0 [a]\n{}", levels.collect::<String>());
     assert!(read(&text).unwrap_err().contains("too large"));
+}
+
+#[test]
+fn included_and_extended_files_have_their_own_folders_and_lines() {
+    let folder = tempfile::tempdir().unwrap();
+    let here = folder.path().canonicalize().unwrap();
+    fs::create_dir(here.join("part")).unwrap();
+    let write = |name: &str, text: &str| fs::write(here.join(name), text).unwrap();
+    write(".env", "V_OUTER=main");
+    write("part/.env", "V_OUTER=part\nV_INNER=part");
+    write(
+        "base.yaml",
+        "services: {base: {image: a, command: [a], environment: [A=1, B=1], volumes: [./a:/a, ./b:/b]}}",
+    );
+    let read = |part: &str| {
+        write("part/db.yaml", part);
+        Settings::parse(
+            here.join("compose.yaml"),
+            "include: [part/db.yaml, {path: part/db.yaml}]\nservices: {app: {image: b}}".to_owned(),
+        )
+    };
+
+    let settings = read(
+        "services:
+  db:
+    extends: {file: ../base.yaml, service: base}
+    command: [$V_OUTER, $V_INNER]
+    environment: {B: 2}
+    volumes: [./b:/b]",
+    )
+    .unwrap();
+    let db = &settings.groups[1];
+    assert_eq!(
+        db.texts().map(|it| it.get_ref()).collect::<Vec<_>>(),
+        ["main", "part", "1", "2"]
+    );
+    let located = ["/a", "/b"].map(|path| db.container.as_ref().unwrap().locate(path.as_ref()));
+    assert_eq!(located, [here.join("a"), here.join("part/b")]);
+
+    for (part, why) in [
+        (
+            "services:\n  db: {image: a, depends_on: [x]}",
+            "db.yaml, line 2: unknown service",
+        ),
+        (
+            "services: {app: {image: a}}",
+            "compose.yaml, line 2: the service `app` is also defined",
+        ),
+        (
+            "include: [db.yaml]",
+            "db.yaml, line 1: `include` forms a cycle",
+        ),
+        ("services: {db: {extends: db}}", "`extends` forms a cycle"),
+    ] {
+        let error = read(part).unwrap_err();
+        assert!(error.contains(why), "{error}");
+    }
 }

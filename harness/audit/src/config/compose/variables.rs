@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::yaml::{Value, Yaml};
 use crate::config::error::ConfigError;
@@ -179,6 +179,20 @@ impl Variables {
             }
             _ => Err(invalid()),
         }
+    }
+
+    /// Reads files such as `.env`. Later files override earlier ones, but none overrides the defaults so far.
+    pub(super) fn add_defaults(&mut self, paths: &[PathBuf]) -> Result<(), String> {
+        let outer = self.defaults.clone();
+        for path in paths {
+            let read = self
+                .read(path, false)?
+                .into_iter()
+                .filter(|it| !outer.contains_key(&it.0));
+            self.defaults
+                .extend(read.filter_map(|(name, value)| Some((name, value?))));
+        }
+        Ok(())
     }
 
     /// Reads a file of variables. If it `is_raw`, quotes and `$` have no meaning.

@@ -19,7 +19,14 @@ pub(super) struct Yaml {
     pub(super) value: Value,
 }
 
-#[derive(Clone, Debug, Default)]
+/// Compares the values, wherever they were written.
+impl PartialEq for Yaml {
+    fn eq(&self, other: &Self) -> bool {
+        self.value == other.value
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) enum Value {
     #[default]
     Null,
@@ -41,6 +48,22 @@ impl Yaml {
         };
         let (_, value) = entries.iter().find(|(name, _)| name == key)?;
         (!matches!(value.value, Value::Null)).then_some(value)
+    }
+
+    pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut Self> {
+        let Value::Map(entries) = &mut self.value else {
+            return None;
+        };
+        Some(&mut entries.iter_mut().find(|it| it.0 == key)?.1)
+    }
+
+    /// Removes a key, and returns its value unless that is null.
+    pub(super) fn remove(&mut self, key: &str) -> Option<Self> {
+        let Value::Map(entries) = &mut self.value else {
+            return None;
+        };
+        let (_, yaml) = entries.remove(entries.iter().position(|it| it.0 == key)?);
+        (yaml.value != Value::Null).then_some(yaml)
     }
 
     /// Returns a scalar. `key` names it in the error, here and below.
@@ -125,14 +148,16 @@ struct Reader<'a> {
     parser: Parser<'a, StrInput<'a>>,
     anchors: Vec<(usize, Yaml)>,
     nodes: usize,
+    start: usize,
 }
 
-/// Reads the only document of a text.
-pub(super) fn parse(text: &str) -> Result<Yaml, ConfigError> {
+/// Reads the only document of a text, whose first line has the position `start`.
+pub(super) fn parse(text: &str, start: usize) -> Result<Yaml, ConfigError> {
     let mut reader = Reader {
         parser: Parser::new_from_str(text),
         anchors: Vec::new(),
         nodes: 0,
+        start,
     };
     let mut document = None;
     loop {
@@ -153,9 +178,11 @@ pub(super) fn parse(text: &str) -> Result<Yaml, ConfigError> {
 impl<'a> Reader<'a> {
     fn event(&mut self) -> Result<(Event<'a>, usize), ConfigError> {
         match self.parser.next() {
-            Some(Ok((event, span))) => Ok((event, span.start.line().saturating_sub(1))),
+            Some(Ok((event, span))) => {
+                Ok((event, self.start + span.start.line().saturating_sub(1)))
+            }
             Some(Err(error)) => {
-                let place = error.marker().line().saturating_sub(1);
+                let place = self.start + error.marker().line().saturating_sub(1);
                 Err((place, format!("invalid YAML: {}", error.info())))
             }
             None => Ok((Event::StreamEnd, 0)),

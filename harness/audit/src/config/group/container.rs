@@ -70,6 +70,8 @@ pub(crate) enum VolumeSource {
     Anonymous,
     /// A file or folder of this machine. It is never changed.
     Host(PathBuf),
+    /// A read-only file with this content.
+    Text(String),
     /// It is empty whenever its node starts.
     Memory,
 }

@@ -113,13 +113,12 @@ impl Settings {
         let here = absolute.parent().unwrap_or(Path::new("/"));
         let mut composed = None;
         let source = if is_compose(path) {
-            let read = compose::read(&text, here, variables.iter().cloned().collect());
-            let read = read.map_err(|error| Source::default().located(path, error))?;
+            let read = compose::read(&text, path, here, variables.iter().cloned().collect())?;
             std::mem::take(&mut composed.insert(read).source)
         } else {
             Source {
                 text,
-                lines: Vec::new(),
+                ..Source::default()
             }
         };
 

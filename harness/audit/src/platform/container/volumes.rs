@@ -212,6 +212,12 @@ impl Builder<'_> {
     fn mount_store(&self, store: &Store<'_>) -> io::Result<PathBuf> {
         let (changes, at) = (self.folder.join(store.path()), mounted(store.path()));
         match store.key.0 {
+            // It may be a secret, so it stays out of the run's folder.
+            VolumeSource::Text(content) => {
+                create_place(&at, true)?;
+                fs::write(&at, content)?;
+                Ok(at)
+            }
             VolumeSource::Host(path) if path.is_file() && !store.is_written() => Ok(path.clone()),
             VolumeSource::Host(path) if path.is_file() => {
                 if !changes.exists() {
