@@ -12,29 +12,30 @@ use super::{IGNORE, OURS};
 use crate::config::error::ConfigError;
 
 /// The keys of a service that are read.
-const READ: &str = "build command container_name depends_on deploy entrypoint env_file environment expose extra_hosts \
-                    healthcheck hostname image links networks platform ports profiles restart scale stop_grace_period \
-                    stop_signal tmpfs user volumes working_dir cap_add group_add ulimits configs secrets";
+const READ: &str = "build cap_add command configs container_name depends_on deploy dns dns_opt dns_search \
+                    domainname entrypoint env_file environment expose extra_hosts group_add healthcheck hostname \
+                    image links network_mode networks platform ports profiles restart scale secrets \
+                    stop_grace_period stop_signal tmpfs ulimits user volumes working_dir";
 
 /// Those that concern only the engine. Orphans are collected as with `init`.
 const WITHOUT_EFFECT: &str =
     "annotations attach develop init label_file labels logging pull_policy";
 
 /// The other keys of the specification.
-const UNSUPPORTED: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
-                           cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec \
-                           device_cgroup_rules devices dns dns_opt dns_search domainname external_links gpus \
-                           ipc isolation mac_address mem_limit mem_reservation mem_swappiness \
-                           memswap_limit models network_mode oom_kill_disable oom_score_adj pid pids_limit post_start \
-                           pre_start pre_stop privileged provider read_only runtime security_opt shm_size \
-                           stdin_open storage_opt sysctls tty use_api_socket userns_mode uts volumes_from";
+const UNSUPPORTED: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
+                           cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec device_cgroup_rules \
+                           devices external_links gpus ipc isolation mac_address mem_limit mem_reservation \
+                           mem_swappiness memswap_limit models oom_kill_disable oom_score_adj pid pids_limit post_start \
+                           pre_start pre_stop privileged provider read_only runtime security_opt shm_size stdin_open \
+                           storage_opt sysctls tty use_api_socket userns_mode uts volumes_from";
 
 /// The unsupported keys that services can run without.
-const DISPENSABLE: &str = "blkio_config cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
-                           cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset deploy.resources mac_address mem_limit \
+const DISPENSABLE: &str = "blkio_config cap_drop cgroup cgroup_parent configs.mode cpu_count cpu_percent cpu_period \
+                           cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset deploy.resources \
+                           deploy.restart_policy.delay deploy.restart_policy.window mac_address mem_limit \
                            mem_reservation mem_swappiness memswap_limit networks.driver_opts networks.enable_ipv6 \
-                           oom_kill_disable oom_score_adj pids_limit privileged read_only security_opt shm_size \
-                           stdin_open storage_opt sysctls tty userns_mode configs.mode secrets.mode";
+                           oom_kill_disable oom_score_adj pids_limit privileged read_only secrets.mode security_opt \
+                           shm_size stdin_open storage_opt sysctls tty userns_mode";
 
 pub(super) struct Keys {
     ignored: Vec<String>,
@@ -114,21 +115,22 @@ impl Keys {
             &["configs name networks secrets services version volumes"],
         )?;
 
-        for (kind, accepted, driver) in [
+        for (kind, accepted, drivers) in [
             ("volumes", "driver driver_opts labels name", "local"),
             (
                 "networks",
                 "attachable driver external internal ipam labels name",
-                "bridge",
+                "bridge overlay",
             ),
         ] {
             let declared = top.get(kind).map(|it| it.entries(kind)).transpose()?;
             for (_, declared) in declared.unwrap_or_default() {
                 self.only(kind, declared, accepted)?;
-                if let Some(other) = declared
-                    .get("driver")
-                    .filter(|it| it.text("driver") != Ok(driver))
-                {
+                if let Some(other) = declared.get("driver").filter(|it| {
+                    !drivers
+                        .split(' ')
+                        .any(|driver| it.text("driver") == Ok(driver))
+                }) {
                     self.refuse(&format!("{kind}.driver"), other)?;
                 }
             }

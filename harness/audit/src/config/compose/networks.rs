@@ -1,6 +1,6 @@
 //! Reads the networks of a service, and chooses its addresses in those that have a subnet.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use super::Project;
 use super::service::{Read, items, text};
@@ -21,6 +21,12 @@ fn range(text: &str) -> Option<impl Iterator<Item = Ipv4Addr> + use<>> {
 impl Project<'_> {
     /// Returns the networks of a service with this many replicas.
     pub(super) fn networks(&mut self, service: &Yaml, replicas: usize) -> Read<Vec<Attachment>> {
+        if let Some(mode) = service
+            .get("network_mode")
+            .filter(|it| !matches!(it.text(""), Ok("bridge" | "default")))
+        {
+            self.keys.refuse("network_mode", mode)?;
+        }
         let mut named = service
             .get(KEY)
             .map(|it| it.named(KEY))
@@ -66,6 +72,52 @@ impl Project<'_> {
             });
         }
         Ok(attachments)
+    }
+
+    pub(super) fn extra_hosts(&self, service: &Yaml) -> Read<Vec<(String, IpAddr)>> {
+        const KEY: &str = "extra_hosts";
+        let mut hosts = Vec::new();
+        for (name, value) in service
+            .get(KEY)
+            .map(|it| it.named(KEY))
+            .transpose()?
+            .unwrap_or_default()
+        {
+            let (name, address) = match value.text(KEY) {
+                Ok(address) => (&*name, address),
+                Err(_) => name.split_once(['=', ':']).unwrap_or_default(),
+            };
+            match address.trim().trim_matches(['[', ']']).parse() {
+                Ok(address) => hosts.push((name.to_owned(), address)),
+                // No service can reach the machine that runs it.
+                Err(_) if address == "host-gateway" => self.keys.omit(&format!("{KEY}.{name}")),
+                Err(_) => return Err(value.wrong(format!("`{KEY}` needs NAME=ADDRESS"))),
+            }
+        }
+        Ok(hosts)
+    }
+
+    /// Returns the service's own lines for `/etc/resolv.conf`.
+    pub(super) fn resolver(&self, service: &Yaml) -> Read<String> {
+        // A private name server may be one of the services. A public one knows only names on the internet.
+        for server in items(service, "dns") {
+            if server
+                .text("dns")?
+                .parse()
+                .is_ok_and(|it: Ipv4Addr| it.is_private())
+            {
+                self.keys.refuse("dns", server)?;
+            }
+            self.keys.omit("dns");
+        }
+
+        let mut lines = String::new();
+        for (key, word) in [("dns_search", "search"), ("dns_opt", "options")] {
+            if let Some(yaml) = service.get(key) {
+                lines += &format!("{word} {}\n", yaml.texts(key)?.join(" "));
+            }
+        }
+        Ok(lines)
     }
 
     fn fixed_address(&self, yaml: &Yaml, replicas: usize) -> Read<Ipv4Addr> {

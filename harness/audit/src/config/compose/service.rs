@@ -1,7 +1,7 @@
 //! Reads a service of a Compose file as a group of nodes.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+
 use std::time::Duration;
 
 use toml::Spanned;
@@ -99,6 +99,22 @@ fn words(service: &Yaml, key: &str) -> Read<Option<Vec<Text>>> {
 }
 
 fn restart(service: &Yaml) -> Read<Restart> {
+    if let Some(policy) = service
+        .get("deploy")
+        .and_then(|it| it.get("restart_policy"))
+    {
+        let most = policy
+            .get("max_attempts")
+            .map(|it| it.number("max_attempts"))
+            .transpose()?;
+        return match text(policy, "condition")?.as_deref() {
+            Some("none" | "no") => Ok(Restart::Never),
+            Some("on-failure") => Ok(Restart::OnFailure(most.unwrap_or(u32::MAX))),
+            None | Some("any" | "always" | "unless-stopped") => Ok(Restart::Always),
+            Some(_) => Err(policy.wrong("`condition` must be none, on-failure or any")),
+        };
+    }
+
     let Some(yaml) = service.get("restart") else {
         return Ok(Restart::Never);
     };
@@ -128,29 +144,6 @@ fn port(service: &Yaml) -> Option<u16> {
             .parse()
             .ok()
     })
-}
-
-fn extra_hosts(service: &Yaml) -> Read<Vec<(String, IpAddr)>> {
-    const KEY: &str = "extra_hosts";
-    let entries = service.get(KEY).map(|it| it.named(KEY)).transpose()?;
-    let hosts = entries
-        .unwrap_or_default()
-        .into_iter()
-        .map(|(name, value)| {
-            let (name, address) = match value.text(KEY) {
-                Ok(address) => (&*name, address),
-                Err(_) => name.split_once(['=', ':']).unwrap_or_default(),
-            };
-            let why = format!(
-                "`{KEY}` needs NAME=ADDRESS, and no service can reach the machine that runs it"
-            );
-            let address = address
-                .trim_matches(['[', ']'])
-                .parse()
-                .map_err(|_| value.wrong(why))?;
-            Ok((name.to_owned(), address))
-        });
-    hosts.collect()
 }
 
 impl Project<'_> {
@@ -196,6 +189,10 @@ impl Project<'_> {
                 .push(Dependency::new(other, Condition::Started, link.place));
         }
 
+        if let Some(domain) = text(service, "domainname")? {
+            let host = container.hostname.as_deref().unwrap_or(name);
+            group.aliases.push(format!("{host}.{domain}"));
+        }
         self.rights(service, &mut container)?;
         container.networks = self.networks(service, group.nodes.len())?;
         group.container = Some(container);
@@ -259,7 +256,8 @@ impl Project<'_> {
             working_dir: text(service, "working_dir")?,
             hostname: text(service, "hostname")?,
             volumes: self.volumes(service)?,
-            extra_hosts: extra_hosts(service)?,
+            extra_hosts: self.extra_hosts(service)?,
+            resolver: self.resolver(service)?,
             ..ContainerSpec::new(literal(
                 service.get("image").unwrap_or(service).place,
                 &image,
@@ -272,11 +270,15 @@ impl Project<'_> {
         self.keys.only(
             "deploy",
             &deploy,
-            "labels mode placement replicas rollback_config update_config",
+            "labels mode placement replicas restart_policy rollback_config update_config",
         )?;
+        if let Some(policy) = deploy.get("restart_policy") {
+            self.keys
+                .only("deploy.restart_policy", policy, "condition max_attempts")?;
+        }
         if let Some(mode) = deploy
             .get("mode")
-            .filter(|it| it.text("mode") != Ok("replicated"))
+            .filter(|it| !matches!(it.text("mode"), Ok("replicated" | "global")))
         {
             self.keys.refuse("deploy.mode", mode)?;
         }

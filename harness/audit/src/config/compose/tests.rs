@@ -181,3 +181,26 @@ fn included_and_extended_files_have_their_own_folders_and_lines() {
         assert!(error.contains(why), "{error}");
     }
 }
+
+#[test]
+fn resolver_settings_and_restart_policies_are_read() {
+    let settings = read(
+        "services:
+  db:
+    image: a
+    domainname: test
+    dns_search: [a, b]
+    network_mode: bridge
+    extra_hosts: [outside:host-gateway]
+    deploy: {mode: global, restart_policy: {condition: on-failure, max_attempts: 2, delay: 1s}}",
+    )
+    .unwrap();
+    let db = &settings.groups[0];
+    assert_eq!(db.restart, crate::config::group::Restart::OnFailure(2));
+    assert_eq!(db.aliases, ["db.test"]);
+    assert_eq!(db.container.as_ref().unwrap().resolver, "search a b\n");
+    assert_eq!(
+        settings.omitted_keys,
+        ["deploy.restart_policy.delay", "extra_hosts.outside"]
+    );
+}
