@@ -26,6 +26,9 @@ pub(crate) const FIELDS: &[&str] = &["request", "response"];
 /// The field with a watch and its responses, in an event that belongs to no client.
 const WATCH: &str = "watch";
 
+/// The states for each event that are searched only to explain a violation that the watches have proved.
+const EXPLANATION_STATES: u64 = 100;
+
 /// Judges the requests and watches in a report.
 pub(crate) fn check(
     history: &History,
@@ -46,13 +49,7 @@ pub(crate) fn check(
         ));
     }
 
-    let model = model_of::<InformedEtcd>(request)?;
-    let describe = |operation: &Operation| describe(history, &whole, operation);
-    let verdict = linearizability::judge_described(&model, &whole, request, stop, &describe)?;
-    let mut verdict = match verdict.answer() {
-        Answer::Invalid => verdict,
-        Answer::Valid | Answer::Unknown => with_witnesses(history, &whole, verdict, request, stop)?,
-    };
+    let mut verdict = judge(history, &whole, request, stop)?;
 
     // For example, revision 5 was seen, but the reported requests can only have made three revisions. So reports of
     // other clients may be missing, and the store may not be to blame.
@@ -97,30 +94,30 @@ fn changes_of_others(whole: &History) -> i64 {
     last - 1 - changes
 }
 
-/// Adds the reads of earlier revisions and the watches to the verdict on the other operations.
-fn with_witnesses(
-    history: &History,
-    whole: &History,
-    verdict: Verdict,
-    request: &CheckRequest,
-    stop: Stop<'_>,
-) -> Result<Verdict, CheckError> {
-    let mut witnesses = Witnesses::default();
-    let mut names = Vec::new();
-    for position in
-        (0..history.len()).filter(|at| history.events()[*at].process() == Process::Nemesis)
-    {
-        let Some(watch) = history.other_field(position, WATCH) else {
-            continue;
-        };
+/// Collects the reads of earlier revisions and the watches, with the name of each watch.
+///
+/// # Errors
+/// The guarantee that a watch violates by itself.
+fn witnesses(history: &History, whole: &History) -> Result<(Witnesses, Vec<String>), String> {
+    let positions =
+        (0..history.len()).filter(|at| history.events()[*at].process() == Process::Nemesis);
+    let watches: Vec<_> = positions
+        .filter_map(|at| Some((at, history.other_field(at, WATCH)?)))
+        .collect();
+    let marks_creations = watches
+        .iter()
+        .any(|(_, watch)| Watch::marks_creations(watch));
+
+    let (mut witnesses, mut names) = (Witnesses::default(), Vec::new());
+    for (position, watch) in watches {
         let name = format!(
             "a watch of {}",
             short(&history.value(history.events()[position].value))
         );
-        match Watch::of(&watch) {
-            Ok(watch) => witnesses.watches.push(watch),
-            Err(violation) => return Ok(refuted(format!("{name} {violation}"), None, &verdict)),
-        }
+        witnesses.watches.push(
+            Watch::of(&watch, marks_creations)
+                .map_err(|violation| format!("{name} {violation}"))?,
+        );
         names.push(name);
     }
     for operation in whole.operations() {
@@ -128,52 +125,104 @@ fn with_witnesses(
             witnesses.add_read(operation.invoked, &op);
         }
     }
+    Ok((witnesses, names))
+}
 
-    let Judgement::Valid {
-        evidence: Evidence::Linearization { orders },
-    } = &verdict.judgement
-    else {
-        return Ok(verdict);
-    };
-    let order = orders.iter().flat_map(|order| &order.operations).copied();
-    let Some((headline, read)) = mismatch(whole, order, &witnesses, &names) else {
-        return Ok(verdict);
+/// Judges the requests together with their witnesses.
+fn judge(
+    history: &History,
+    whole: &History,
+    request: &CheckRequest,
+    stop: Stop<'_>,
+) -> Result<Verdict, CheckError> {
+    const UNMATCHED: &str =
+        "no linearization matches all watches and all reads of earlier revisions";
+
+    let model = model_of::<InformedEtcd>(request)?;
+    let (witnesses, names) = match witnesses(history, whole) {
+        Ok((witnesses, names)) => (Arc::new(witnesses), names),
+        Err(violation) => return Ok(refuted(violation, None)),
     };
 
-    // In another order, other lost requests may have made the revisions.
+    // The witnesses tell which lost requests have made the revisions, so the search begins with them.
     let has_lost = whole.operations().any(|one| one.outcome == Outcome::Info);
-    if has_lost && witnesses.wrong_read(&Etcd.initial()).is_none() {
-        let extended = reaching(whole, witnesses.last_event());
-        let model = AnyModel::new(InformedEtcd::with(Arc::new(witnesses)));
-        let mut informed = linearizability::judge(&model, &extended, request, stop)?;
-        if let Judgement::Valid {
-            evidence: Evidence::Linearization { orders },
-        } = &mut informed.judgement
-        {
-            for order in orders {
-                order
-                    .operations
-                    .retain(|position| (*position as usize) < whole.len());
-            }
-            return Ok(Verdict {
-                judgement: informed.judgement,
-                ..verdict
-            });
+    let is_informed =
+        has_lost && !witnesses.is_empty() && witnesses.wrong_read(&Etcd.initial()).is_none();
+    let mut request = request.clone();
+    let informed = is_informed
+        .then(|| judge_informed(whole, &witnesses, &request, stop))
+        .transpose()?;
+    match informed {
+        Some(verdict) if verdict.answer() == Answer::Valid => return Ok(verdict),
+        Some(ref verdict) if verdict.answer() == Answer::Invalid => {
+            request.limits.states_max = request
+                .limits
+                .states_max
+                .min(EXPLANATION_STATES * whole.len() as u64);
         }
-        if informed.answer() == Answer::Unknown {
-            return Ok(informed);
-        }
-        let mut verdict = refuted(
-            "no linearization matches all watches and all reads of earlier revisions".to_owned(),
-            read,
-            &verdict,
-        );
-        verdict.sentences.push(format!(
-            "In one that explains the other operations, {headline}."
-        ));
-        return Ok(verdict);
+        _ => {}
     }
-    Ok(refuted(headline, read, &verdict))
+
+    let describe = |operation: &Operation| describe(history, whole, operation);
+    let verdict = linearizability::judge_described(&model, whole, &request, stop, &describe)?;
+    let found = match &verdict.judgement {
+        Judgement::Valid {
+            evidence: Evidence::Linearization { orders },
+        } => {
+            let order = orders.iter().flat_map(|order| &order.operations).copied();
+            mismatch(whole, order, &witnesses, &names)
+        }
+        _ => None,
+    };
+
+    let refutation = match (informed, found) {
+        (None, Some((headline, read))) => refuted(headline, read),
+        (Some(informed), Some(_)) if informed.answer() == Answer::Unknown => return Ok(informed),
+        (Some(_), Some((headline, read))) => {
+            let mut refutation = refuted(UNMATCHED.to_owned(), read);
+            refutation.sentences.push(format!(
+                "In one that explains the other operations, {headline}."
+            ));
+            refutation
+        }
+        (Some(informed), None)
+            if (informed.answer(), verdict.answer()) == (Answer::Invalid, Answer::Unknown) =>
+        {
+            refuted(UNMATCHED.to_owned(), None)
+        }
+        (_, None) => return Ok(verdict),
+    };
+    Ok(refutation.with_statistics(verdict.statistics))
+}
+
+/// Searches for an order that matches all witnesses.
+fn judge_informed(
+    whole: &History,
+    witnesses: &Arc<Witnesses>,
+    request: &CheckRequest,
+    stop: Stop<'_>,
+) -> Result<Verdict, CheckError> {
+    let extended = reaching(whole, witnesses.last_event());
+    let model = AnyModel::new(InformedEtcd::with(Arc::clone(witnesses)));
+    let mut verdict = linearizability::judge(&model, &extended, request, stop)?;
+
+    // The operation that `reaching` has added is not a part of the report.
+    if let Judgement::Valid {
+        evidence: Evidence::Linearization { orders },
+    } = &mut verdict.judgement
+    {
+        for order in orders {
+            order
+                .operations
+                .retain(|position| (*position as usize) < whole.len());
+        }
+        verdict.statistics.operations -= 1;
+        verdict.sentences = vec![format!(
+            "linearizable: found and verified a linearization of {} that matches all watches and reads of earlier revisions",
+            counted(verdict.statistics.operations, "operation", "operations")
+        )];
+    }
+    Ok(verdict)
 }
 
 /// Repeats an order, and describes the first witness that it contradicts. Also returns its position if it is a read.
@@ -246,12 +295,12 @@ fn reaching(whole: &History, revision: i64) -> History {
     History::from_records(whole.records().chain(last), options).expect("it was a history before")
 }
 
-fn refuted(headline: String, read: Option<usize>, others: &Verdict) -> Verdict {
+fn refuted(headline: String, read: Option<usize>) -> Verdict {
     let counterexample = Counterexample::Contradiction {
         key: Value::Nil,
         operations: read.into_iter().collect(),
     };
-    Verdict::refuted(Etcd::NAME, counterexample, vec![headline]).with_statistics(others.statistics)
+    Verdict::refuted(Etcd::NAME, counterexample, vec![headline])
 }
 
 /// Rewrites the history for the model: the values are full requests and responses, and there is only one object.

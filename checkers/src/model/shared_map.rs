@@ -83,12 +83,21 @@ impl<V> SharedMap<V> {
 
     /// Iterates over the entries in the order of their keys.
     pub fn iter(&self) -> impl Iterator<Item = (&Value, &V)> {
+        self.iter_from(None)
+    }
+
+    /// Iterates over the entries whose keys are at least `first`.
+    pub(super) fn iter_from(&self, first: Option<Value>) -> impl Iterator<Item = (&Value, &V)> {
         let mut above: Vec<&TreeNode<V>> = Vec::new();
         let mut map = self;
         std::iter::from_fn(move || {
             while let Some(node) = &map.0 {
-                above.push(node);
-                map = &node.less;
+                if first.as_ref().is_some_and(|first| node.key < *first) {
+                    map = &node.greater;
+                } else {
+                    above.push(node);
+                    map = &node.less;
+                }
             }
             let node = above.pop()?;
             map = &node.greater;
@@ -108,7 +117,7 @@ impl<V> SharedMap<V> {
     }
 }
 
-impl<V: Copy + Hash> SharedMap<V> {
+impl<V: Clone + Hash> SharedMap<V> {
     /// Returns the map with this entry.
     #[must_use]
     pub fn with(&self, key: &Value, value: V) -> Self {
@@ -129,13 +138,41 @@ impl<V: Copy + Hash> SharedMap<V> {
             }
             Ordering::Less => {
                 let less = node.less.insert(key, value, priority);
-                node.between(less, node.greater.clone(), node.value)
+                node.between(less, node.greater.clone(), node.value.clone())
             }
             Ordering::Greater => {
                 let greater = node.greater.insert(key, value, priority);
-                node.between(node.less.clone(), greater, node.value)
+                node.between(node.less.clone(), greater, node.value.clone())
             }
         }
+    }
+
+    /// Collects the keys at which two maps differ, without visiting the subtrees that they share.
+    pub(super) fn differences(&self, other: &Self, keys: &mut Vec<Value>)
+    where
+        V: PartialEq,
+    {
+        let (Some(one), Some(two)) = (&self.0, &other.0) else {
+            return keys.extend(self.iter().chain(other.iter()).map(|(key, _)| key.clone()));
+        };
+        if Arc::ptr_eq(one, two) {
+            return;
+        }
+        if (one.priority, &one.key) < (two.priority, &two.key) {
+            return other.differences(self, keys);
+        }
+
+        // If the other map had this key, it would be its root too.
+        let (less, greater) = if one.key == two.key {
+            (two.less.clone(), two.greater.clone())
+        } else {
+            other.split(&one.key)
+        };
+        if one.key != two.key || one.value != two.value {
+            keys.push(one.key.clone());
+        }
+        one.less.differences(&less, keys);
+        one.greater.differences(&greater, keys);
     }
 
     /// Splits the map at a key that it does not have.
@@ -147,12 +184,12 @@ impl<V: Copy + Hash> SharedMap<V> {
             let (less, between) = node.less.split(key);
             (
                 less,
-                node.between(between, node.greater.clone(), node.value),
+                node.between(between, node.greater.clone(), node.value.clone()),
             )
         } else {
             let (between, greater) = node.greater.split(key);
             (
-                node.between(node.less.clone(), between, node.value),
+                node.between(node.less.clone(), between, node.value.clone()),
                 greater,
             )
         }
@@ -166,12 +203,16 @@ impl<V: Copy + Hash> SharedMap<V> {
         };
         match key.cmp(&node.key) {
             Ordering::Equal => Self::join(&node.less, &node.greater),
-            Ordering::Less => {
-                node.between(node.less.without(key), node.greater.clone(), node.value)
-            }
-            Ordering::Greater => {
-                node.between(node.less.clone(), node.greater.without(key), node.value)
-            }
+            Ordering::Less => node.between(
+                node.less.without(key),
+                node.greater.clone(),
+                node.value.clone(),
+            ),
+            Ordering::Greater => node.between(
+                node.less.clone(),
+                node.greater.without(key),
+                node.value.clone(),
+            ),
         }
     }
 
@@ -184,19 +225,19 @@ impl<V: Copy + Hash> SharedMap<V> {
             one.between(
                 one.less.clone(),
                 Self::join(&one.greater, greater),
-                one.value,
+                one.value.clone(),
             )
         } else {
             other.between(
                 Self::join(less, &other.less),
                 other.greater.clone(),
-                other.value,
+                other.value.clone(),
             )
         }
     }
 
     fn node(key: &Value, value: V, priority: u64, less: Self, greater: Self) -> Self {
-        let own = hash((key, value));
+        let own = hash((key, &value));
         Self(Some(Arc::new(TreeNode {
             key: key.clone(),
             value,
@@ -211,7 +252,7 @@ impl<V: Copy + Hash> SharedMap<V> {
     }
 }
 
-impl<V: Copy + Hash> TreeNode<V> {
+impl<V: Clone + Hash> TreeNode<V> {
     /// Makes a tree of two maps with the key of this node between them, and a new value.
     fn between(&self, less: SharedMap<V>, greater: SharedMap<V>, value: V) -> SharedMap<V> {
         SharedMap::node(&self.key, value, self.priority, less, greater)

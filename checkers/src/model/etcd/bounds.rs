@@ -222,8 +222,8 @@ impl<'a> Store<'a> {
             "" => vec![&*range.start],
             _ => self.keys.iter().map(|key| key.name).collect(),
         };
-        absent
-            .retain(|key| range.contains(key) && found.keys.iter().all(|entry| entry.key != *key));
+        let present: FxHashSet<_> = found.keys.iter().map(|entry| &*entry.key).collect();
+        absent.retain(|key| range.contains(key) && !present.contains(key));
         absent
             .into_iter()
             .all(|key| self.hold(key, Span::of(0, revision)))

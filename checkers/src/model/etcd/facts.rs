@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::requests::{Content, EtcdRequest, EtcdResponse, EtcdResult, EtcdStep, KeyRange};
-use super::store::EtcdState;
+use super::store::{EtcdKey, EtcdState};
 use super::{EtcdOp, Witnesses};
 use crate::model::Calls;
 
@@ -21,6 +21,8 @@ pub(super) struct Facts {
     taken: BTreeSet<i64>,
     /// For a revision, a key that it put, with the value if that is known.
     puts: BTreeMap<i64, (String, Option<Content>)>,
+    /// For a revision, a change that a watch has delivered: the key, and its value unless it was deleted.
+    watched: BTreeMap<i64, (String, Option<Content>)>,
     /// For each key and each revision that changed it, up to which revision it certainly stayed like that.
     stable: BTreeMap<String, BTreeMap<i64, i64>>,
     /// For each key, the revisions of its entries that some operation can tell from others.
@@ -45,6 +47,10 @@ impl Facts {
         }
         for event in witnesses.watches.iter().flat_map(|watch| &watch.events) {
             facts.last = facts.last.max(event.revision);
+            facts
+                .watched
+                .entry(event.revision)
+                .or_insert_with(|| (event.key.clone(), event.content.clone()));
             let previous = event.previous.as_ref().map(|(_, revision, _)| *revision);
             facts
                 .observed
@@ -141,10 +147,7 @@ impl Facts {
     pub(super) fn allow(&self, before: &EtcdState, after: &EtcdState) -> bool {
         let revision = after.revision;
         let has_put = |(key, content): &(String, Option<Content>)| {
-            let entry = after
-                .keys
-                .get(key)
-                .filter(|entry| entry.revision == revision);
+            let entry = after.get(key).filter(|entry| entry.revision == revision);
             entry.is_some_and(|entry| {
                 content
                     .as_ref()
@@ -161,24 +164,71 @@ impl Facts {
         revision <= self.last
             && !self.taken.contains(&revision)
             && self.puts.get(&revision).is_none_or(has_put)
-            && !after.changes(before).any(|(key, _)| is_stable(key))
+            && !after.changes(before).iter().any(|(key, _)| is_stable(key))
     }
 
     /// Erases the new entries that nobody observes, so that the order of such puts makes no difference.
-    pub(super) fn erase_unobserved(&self, state: &mut EtcdState) {
-        let revision = state.revision;
-        for (key, entry) in state
-            .keys
-            .iter_mut()
-            .filter(|(_, entry)| entry.revision == revision)
-        {
-            if !self
+    pub(super) fn erase_unobserved(&self, before: &EtcdState, after: &EtcdState) -> EtcdState {
+        let mut erased = after.clone();
+        for (key, entry) in after.changes(before) {
+            let is_observed = self
                 .observed
-                .get(key)
-                .is_some_and(|observed| observed.contains(&revision))
-            {
-                (entry.content, entry.revision) = (Content::default(), UNOBSERVED);
+                .get(&key)
+                .is_some_and(|observed| observed.contains(&after.revision));
+            if let Some(entry) = entry.filter(|_| !is_observed) {
+                erased.put(
+                    &key,
+                    EtcdKey {
+                        content: Content::default(),
+                        revision: UNOBSERVED,
+                        ..*entry
+                    },
+                );
             }
         }
+        erased
     }
+
+    /// Returns whether the watches show that another request than this lost one has made a revision.
+    pub(super) fn excludes(&self, op: &EtcdOp, revision: i64) -> bool {
+        lost_changes(op)
+            .zip(self.watched.get(&revision))
+            .is_some_and(|(mut changes, (key, content))| {
+                self.taken.contains(&revision)
+                    || !changes.any(|change| change == (key, content.as_ref()))
+            })
+    }
+
+    /// Removes the lost transactions that no watch has seen, if every revision is accounted for.
+    pub(super) fn settle(&self, calls: &mut Calls<EtcdOp>) {
+        let open = (2..=self.last).filter(|revision| !self.taken.contains(revision));
+        let seen = open.map(|revision| {
+            self.watched
+                .get(&revision)
+                .map(|(key, content)| (key, content.as_ref()))
+        });
+        if let Some(seen) = seen
+            .collect::<Option<BTreeSet<_>>>()
+            .filter(|_| !self.watched.is_empty())
+        {
+            calls.retain(|op, call| {
+                call.required
+                    || lost_changes(op)
+                        .is_none_or(|mut changes| changes.any(|change| seen.contains(&change)))
+            });
+        }
+    }
+}
+
+/// Returns the changes that an operation may have made, if it is a transaction without a response.
+fn lost_changes(op: &EtcdOp) -> Option<impl Iterator<Item = (&String, Option<&Content>)>> {
+    let (EtcdRequest::Txn(_, succeeds, fails), EtcdResponse::Lost) = (&op.request, &op.response)
+    else {
+        return None;
+    };
+    Some(succeeds.iter().chain(fails).filter_map(|step| match step {
+        EtcdStep::Put(key, content, _) => Some((key, Some(content))),
+        EtcdStep::Delete(key) => Some((key, None)),
+        EtcdStep::Range(_) => None,
+    }))
 }

@@ -116,7 +116,14 @@ impl Model for InformedEtcd {
     }
 
     fn step(&self, before: &EtcdState, op: &EtcdOp) -> Option<EtcdState> {
-        let mut after = Etcd.step(before, op)?;
+        if self
+            .facts
+            .as_ref()
+            .is_some_and(|facts| facts.excludes(op, before.revision + 1))
+        {
+            return None;
+        }
+        let after = Etcd.step(before, op)?;
         if after.revision == before.revision {
             return Some(after);
         }
@@ -129,7 +136,7 @@ impl Model for InformedEtcd {
             if op.response == EtcdResponse::Lost && !facts.allow(before, &after) {
                 return None;
             }
-            facts.erase_unobserved(&mut after);
+            return Some(facts.erase_unobserved(before, &after));
         }
         Some(after)
     }
@@ -147,9 +154,11 @@ impl Model for InformedEtcd {
     }
 
     fn reduce(&self, calls: &mut Calls<EtcdOp>) -> Self {
+        let facts = Facts::of(calls, &self.witnesses);
+        facts.settle(calls);
         Self {
             witnesses: Arc::clone(&self.witnesses),
-            facts: Some(Arc::new(Facts::of(calls, &self.witnesses))),
+            facts: Some(Arc::new(facts)),
         }
     }
 }

@@ -169,6 +169,6 @@ impl Model for Etcd {
     }
 
     fn bytes(&self, state: &EtcdState) -> usize {
-        size_of_val(state) + state.keys.len() * (size_of::<(String, EtcdKey)>() + 32)
+        size_of_val(state) + state.keys.own_bytes() + size_of::<EtcdKey>()
     }
 }

@@ -1,10 +1,13 @@
 //! The state of etcd, and how requests change it.
 
-use tribunal_histories::{SortedMap, SortedSet};
+use std::sync::Arc;
+
+use tribunal_histories::Value;
 
 use super::requests::{
     Content, EtcdCondition, EtcdRequest, EtcdResult, EtcdStep, KeyRange, Rejection, ReturnedKey,
 };
+use crate::model::{SharedMap, SharedSet};
 
 /// A key in the store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -16,14 +19,18 @@ pub(super) struct EtcdKey {
     pub(super) lease: i64,
 }
 
-/// The state of the store. The search copies and hashes it at each step, so its maps are flat.
+/// The state of the store. States share the entries that they have in common.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EtcdState {
     pub(super) revision: i64,
     /// The revision of the last compaction. At first it is -1, because etcd accepts a compaction to 0.
     compacted: i64,
-    pub(super) keys: SortedMap<String, EtcdKey>,
-    leases: SortedSet<i64>,
+    pub(super) keys: SharedMap<Arc<EtcdKey>>,
+    leases: SharedSet,
+}
+
+fn name(key: &Value) -> &str {
+    key.as_name().unwrap_or_default()
 }
 
 impl EtcdState {
@@ -31,8 +38,8 @@ impl EtcdState {
         Self {
             revision: 1,
             compacted: -1,
-            keys: SortedMap::new(),
-            leases: SortedSet::new(),
+            keys: SharedMap::new(),
+            leases: SharedSet::new(),
         }
     }
 
@@ -58,25 +65,25 @@ impl EtcdState {
     }
 
     /// Lists the keys that the last revision has changed, given the state before it. A deleted key has no entry.
-    pub(super) fn changes<'a>(
-        &'a self,
-        before: &'a Self,
-    ) -> impl Iterator<Item = (&'a String, Option<&'a EtcdKey>)> {
-        let put = self
-            .keys
-            .iter()
-            .filter(|(_, entry)| entry.revision == self.revision);
-        let deleted = before
-            .keys
-            .keys()
-            .filter(|key| !self.keys.contains_key(*key));
-        put.map(|(key, entry)| (key, Some(entry)))
-            .chain(deleted.map(|key| (key, None)))
+    pub(super) fn changes(&self, before: &Self) -> Vec<(String, Option<&EtcdKey>)> {
+        let mut keys = Vec::new();
+        self.keys.differences(&before.keys, &mut keys);
+        keys.iter()
+            .map(|key| (name(key).to_owned(), self.keys.get(key).map(Arc::as_ref)))
+            .collect()
+    }
+
+    pub(super) fn get(&self, key: &str) -> Option<&EtcdKey> {
+        self.keys.get(&key.into()).map(Arc::as_ref)
+    }
+
+    pub(super) fn put(&mut self, key: &str, entry: EtcdKey) {
+        self.keys = self.keys.with(&key.into(), Arc::new(entry));
     }
 
     pub(super) fn range(&self, range: &KeyRange) -> EtcdResult {
-        let returned = |(key, entry): (&String, &EtcdKey)| ReturnedKey {
-            key: key.clone(),
+        let returned = |(key, entry): (&Value, &Arc<EtcdKey>)| ReturnedKey {
+            key: name(key).to_owned(),
             content: if range.keys_only {
                 Content::default()
             } else {
@@ -85,15 +92,17 @@ impl EtcdState {
             revision: entry.revision,
             version: entry.version,
         };
-        let is_asked = |(key, _): &(&String, &EtcdKey)| range.contains(key);
-        let mut keys: Vec<_> = self.keys.iter().filter(is_asked).map(returned).collect();
+        let from_start = self.keys.iter_from(Some(Value::text(&range.start)));
+        let mut asked = from_start.take_while(|(key, _)| range.contains(name(key)));
+        let limit = usize::try_from(range.limit).ok().filter(|limit| *limit > 0);
+        let keys: Vec<_> = asked
+            .by_ref()
+            .take(limit.unwrap_or(usize::MAX))
+            .map(returned)
+            .collect();
 
         // etcd counts all keys in the range, including those beyond the limit.
-        let count = i64::try_from(keys.len()).unwrap_or(i64::MAX);
-        if range.limit > 0 {
-            keys.truncate(usize::try_from(range.limit).unwrap_or(usize::MAX));
-        }
-
+        let count = i64::try_from(keys.len() + asked.count()).unwrap_or(i64::MAX);
         EtcdResult {
             keys,
             count,
@@ -108,23 +117,24 @@ impl EtcdState {
             EtcdStep::Range(range) => return self.range(range),
             EtcdStep::Put(key, content, lease) => {
                 // etcd rejects a put with an expired lease, and continues with the next step.
-                if *lease != 0 && !self.leases.contains(lease) {
+                if *lease != 0 && !self.leases.contains(&Value::Int(*lease)) {
                     return EtcdResult::default();
                 }
                 // The version counts the changes of this key since it was created, and the revision those of the whole
                 // store.
-                let version = self.keys.get(key).map_or(0, |entry| entry.version);
+                let version = self.get(key).map_or(0, |entry| entry.version);
                 let entry = EtcdKey {
                     content: content.clone(),
                     revision: next,
                     version: version + 1,
                     lease: *lease,
                 };
-                self.keys.insert(key.clone(), entry);
+                self.put(key, entry);
                 *changes = true;
             }
             EtcdStep::Delete(key) => {
-                if self.keys.remove(key).is_some() {
+                if self.get(key).is_some() {
+                    self.keys = self.keys.without(&Value::text(key));
                     *changes = true;
                     return EtcdResult {
                         deleted: 1,
@@ -137,7 +147,7 @@ impl EtcdState {
     }
 
     pub(super) fn holds(&self, condition: &EtcdCondition) -> bool {
-        let entry = self.keys.get(&condition.key);
+        let entry = self.get(&condition.key);
         match condition.version {
             0 => entry.map_or(0, |entry| entry.revision) == condition.revision,
             version => entry.map_or(0, |entry| entry.version) == version,
@@ -156,15 +166,19 @@ impl EtcdState {
                 (failure, results.collect())
             }
             EtcdRequest::Grant(lease) => {
-                self.leases.insert(*lease);
+                self.leases = self.leases.and(&Value::Int(*lease));
                 (false, Vec::new())
             }
             EtcdRequest::Revoke(lease) => {
-                let before = self.keys.len();
-                self.keys
-                    .retain(|_, entry| entry.lease == 0 || entry.lease != *lease);
-                self.leases.remove(lease);
-                changes = self.keys.len() < before;
+                let before = self.keys.clone();
+                for (key, _) in before
+                    .iter()
+                    .filter(|(_, entry)| entry.lease != 0 && entry.lease == *lease)
+                {
+                    self.keys = self.keys.without(key);
+                    changes = true;
+                }
+                self.leases = self.leases.without(&Value::Int(*lease));
                 (false, Vec::new())
             }
             EtcdRequest::Compact(revision) => {

@@ -19,20 +19,21 @@ pub(super) struct WatchEvent {
     pub(super) key: String,
     /// The new value; `None` if the key was deleted.
     pub(super) content: Option<Content>,
-    is_create: bool,
+    /// `None` in older reports, which do not record it.
+    is_create: Option<bool>,
     /// The value, the revision and the version before the change, if they were delivered.
     pub(super) previous: Option<(Content, i64, i64)>,
 }
 
 impl WatchEvent {
-    fn of(event: &Value) -> Self {
+    fn of(event: &Value, marks_creations: bool) -> Self {
         let is_delete = text(event, "Type") == "delete-operation";
         let previous = Some(field(event, "PrevValue")).filter(|previous| !previous.is_nil());
         Self {
             revision: number(event, "Revision"),
             key: text(event, "Key"),
             content: (!is_delete).then(|| content(field(event, "Value"))),
-            is_create: is_set(event, "IsCreate"),
+            is_create: marks_creations.then(|| is_set(event, "IsCreate")),
             previous: previous.map(|it| {
                 (
                     content(field(it, "Value")),
@@ -53,7 +54,9 @@ impl WatchEvent {
             })
         };
         self.content.as_ref() == after.map(|entry| &entry.content)
-            && self.is_create == before.is_none()
+            && self
+                .is_create
+                .is_none_or(|is_create| is_create == before.is_none())
             && self.previous.as_ref().is_none_or(has_previous)
     }
 }
@@ -69,11 +72,19 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
+    /// Returns whether a watch has the field `IsCreate`. If one in a report does, a missing field means false.
+    pub(crate) fn marks_creations(watch: &Value) -> bool {
+        let mut events = items(watch, "Responses")
+            .iter()
+            .flat_map(|response| items(response, "Events"));
+        events.any(|event| !field(event, "IsCreate").is_nil())
+    }
+
     /// Parses a watch of a report.
     ///
     /// # Errors
     /// The guarantee that its responses violate by themselves, and how.
-    pub(crate) fn of(watch: &Value) -> Result<Self, String> {
+    pub(crate) fn of(watch: &Value, marks_creations: bool) -> Result<Self, String> {
         let request = field(watch, "Request");
         let mut parsed = Self {
             key: text(request, "Key"),
@@ -87,7 +98,8 @@ impl Watch {
 
         for response in items(watch, "Responses") {
             let before = parsed.events.last().map(|event| event.revision);
-            for event in items(response, "Events").iter().map(WatchEvent::of) {
+            for event in items(response, "Events") {
+                let event = WatchEvent::of(event, marks_creations);
                 let (key, revision) = (&event.key, event.revision);
                 let last = parsed.last_event();
                 let first = *first.get_or_insert(revision);
@@ -166,14 +178,17 @@ impl Watch {
         let events = self.events[start..]
             .iter()
             .take_while(|event| event.revision == after.revision);
-        let mut changes = after.changes(before).filter(|(key, _)| self.matches(key));
+        let mut changes = after
+            .changes(before)
+            .into_iter()
+            .filter(|(key, _)| self.matches(key));
 
         let mut count = 0;
         let are_delivered = changes.all(|(key, entry)| {
             count += 1;
             events
                 .clone()
-                .any(|event| event.key == *key && event.is_of(before.keys.get(key), entry))
+                .any(|event| event.key == key && event.is_of(before.get(&key), entry))
         });
         are_delivered && count == events.count()
     }
