@@ -7,8 +7,8 @@ use tribunal_histories::Value;
 use super::cas_register::{CAS, from_and_to};
 use super::prefixes::Prefixes;
 use super::{
-    Calls, CompactOp, FailedCas, Misfit, Model, ObjectKind, OpKind, Recorded, Semantics, Shape,
-    value_bytes,
+    Calls, CompactOp, FailedCas, Misfit, Model, NilRead, ObjectKind, OpKind, Recorded, Semantics,
+    Shape, value_bytes,
 };
 
 /// What a key holds.
@@ -50,6 +50,8 @@ pub enum KvOp {
 #[derive(Clone, Debug)]
 pub struct Kv {
     initial: Value,
+    /// The value of a key after a delete.
+    deleted: Value,
     semantics: Semantics,
     observed: Option<Prefixes>,
 }
@@ -97,9 +99,12 @@ impl Model for Kv {
     type Op = KvOp;
 
     fn new(initial: &Value, semantics: Semantics) -> Result<Self, &'static str> {
-        let initial = initial.clone();
+        // If nil is declared to mean "absent", an initial value is data, unless it is a zero value.
+        let is_data = semantics.nil_read == NilRead::Absent
+            && ![Value::Int(0), Value::text("")].contains(initial);
         Ok(Self {
-            initial,
+            initial: initial.clone(),
+            deleted: if is_data { Value::Nil } else { initial.clone() },
             semantics,
             observed: None,
         })
@@ -128,7 +133,11 @@ impl Model for Kv {
             }
             "delete" | "del" => {
                 recorded.done()?;
-                Some(KvOp::Delete)
+                Some(if self.deleted.is_nil() {
+                    KvOp::Delete
+                } else {
+                    KvOp::Put(self.deleted.clone())
+                })
             }
             _ => return Err(Misfit::Function),
         })
