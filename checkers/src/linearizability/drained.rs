@@ -6,8 +6,9 @@
 //! A drain is not atomic: if two overlap, each may get some of the elements. It is unknown when each dequeue took
 //! effect, so the dequeues are placed where they exclude no legal order:
 //!
-//! - In an unordered queue, an element is removed as soon as its enqueue has begun, where it hinders no other
-//!   operation. If several operations enqueued the same value, its dequeue can be at any time during the drain.
+//! - In an unordered queue, an element is removed as soon as its enqueue and all peeks of it have begun, where it
+//!   hinders no other operation. If several operations enqueued the same value, its dequeue can be at any time during
+//!   the drain.
 //! - In a FIFO queue, all elements are removed together, as soon as the last of their enqueues has begun. If no other
 //!   client dequeues during the drain, this excludes no order. If one does, and no order is left, the answer is
 //!   Unknown.
@@ -115,9 +116,13 @@ struct Drain {
 /// The positions at which each value was enqueued, by key.
 type Puts = FxHashMap<(Value, Value), Vec<usize>>;
 
+/// The position at which the last peek of each value began, by key.
+type Peeks = FxHashMap<(Value, Value), usize>;
+
 impl WrittenOut {
     fn of(history: &History, is_fifo: bool) -> Result<Self, Unclear> {
         let mut puts = Puts::default();
+        let mut peeks = Peeks::default();
         let mut drains = Vec::new();
         let mut takes = Vec::new();
         for operation in history.operations() {
@@ -128,6 +133,13 @@ impl WrittenOut {
                 puts.entry(value).or_default().push(operation.invoked);
             } else if operation.outcome != Outcome::Fail {
                 takes.push(operation);
+            }
+            if name == "peek" && operation.outcome == Outcome::Ok {
+                let value = (
+                    history.value(operation.key),
+                    history.value(operation.output),
+                );
+                peeks.insert(value, operation.invoked);
             }
             match (is_drain, operation.outcome, operation.returned) {
                 (true, Outcome::Ok, Some(returned)) => {
@@ -162,7 +174,7 @@ impl WrittenOut {
         for drain in &drains {
             // Another client dequeues meanwhile, so the elements of this drain may have come out between the others.
             is_narrowed |= is_fifo && overlaps(drain);
-            is_narrowed |= writer.write_out(drain, &puts, is_fifo);
+            is_narrowed |= writer.write_out(drain, &puts, &peeks, is_fifo);
         }
 
         let (records, places) = writer.finish();
@@ -270,7 +282,7 @@ impl<'a> DrainedHistory<'a> {
     }
 
     /// Replaces a drain by dequeues. Returns whether this may exclude a legal order.
-    fn write_out(&mut self, drain: &Drain, puts: &Puts, is_fifo: bool) -> bool {
+    fn write_out(&mut self, drain: &Drain, puts: &Puts, peeks: &Peeks, is_fifo: bool) -> bool {
         let Drain {
             operation,
             returned,
@@ -298,7 +310,9 @@ impl<'a> DrainedHistory<'a> {
                 let puts = puts.get(&(key.clone(), element.clone()));
                 let put = puts.and_then(|puts| puts.get(*times - 1)).copied();
                 let is_sure = puts.is_none_or(|puts| puts.len() == 1);
-                let earliest = put.unwrap_or(0).clamp(operation.invoked, returned - 1);
+                let peek = peeks.get(&(key.clone(), element.clone())).copied();
+                let needed = put.max(peek.filter(|_| is_sure));
+                let earliest = needed.unwrap_or(0).clamp(operation.invoked, returned - 1);
                 (earliest, is_sure)
             })
             .collect();
