@@ -322,6 +322,9 @@ fn nonmonotonic_send(logs: &LogHistory, inside: bool) -> Option<LogAnomaly> {
 
 /// Finds an acknowledged message that nobody has ever received, although a later poll said that there was nothing more.
 fn unseen(logs: &LogHistory) -> Option<LogAnomaly> {
+    if logs.lacks_final_polls() {
+        return None;
+    }
     let is_final = |op: &KafkaOp| {
         let exchange = op.exchange();
         exchange.is_some_and(|exchange| exchange.polls && exchange.is_final)

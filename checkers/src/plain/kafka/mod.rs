@@ -148,6 +148,15 @@ impl LogHistory {
         }
     }
 
+    /// Returns whether the last successful poll has no result, as in Maelstrom's `history.edn`.
+    fn lacks_final_polls(&self) -> bool {
+        let exchanges = self.ops.iter().rev().filter(|op| op.outcome == Outcome::Ok);
+        exchanges
+            .filter_map(KafkaOp::exchange)
+            .find(|it| it.polls)
+            .is_some_and(|it| it.lacks_result)
+    }
+
     /// Returns a known message between two offsets.
     fn between(&self, key: &Value, after: i64, before: i64) -> Option<(i64, &Value)> {
         let log = self.placed.get(key).filter(|_| after < before)?;
@@ -176,6 +185,9 @@ fn check(
         .collect();
     let verdict = if let Some(((name, first), others)) = found.split_first() {
         refuted(name, first, others)
+    } else if logs.lacks_final_polls() {
+        let why = "the results of the final polls are missing (Maelstrom writes them to history.txt; keep it beside history.edn)";
+        Verdict::unknown(NAME, why, vec!["lost messages".to_owned()])
     } else {
         let (sent, polled) = (logs.committed().count(), logs.polled.len());
         match polled {

@@ -66,6 +66,8 @@ pub(super) struct Exchange {
     pub(super) rebalanced: BTreeSet<Value>,
     /// True if it is one of the final polls.
     pub(super) is_final: bool,
+    /// True if the completion of a poll only repeats its invocation.
+    pub(super) lacks_result: bool,
 }
 
 /// A message that was sent to a log, and its offset, if that is known.
@@ -206,7 +208,7 @@ impl Exchange {
                         _ => None,
                     };
                 }
-                [name] if name.as_name() == Some("poll") => {}
+                [name] if name.as_name() == Some("poll") => self.lacks_result = true,
                 [name, found] if name.as_name() == Some("poll") => {
                     for (key, messages) in messages(found)? {
                         self.found.entry(key).or_default().extend(messages);
