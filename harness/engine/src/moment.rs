@@ -12,16 +12,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-/// The units of a time, with their nanoseconds. A unit comes before those that it ends with.
-const UNITS: [(&str, f64); 7] = [
-    ("ns", 1.0),
-    ("us", 1e3),
-    ("µs", 1e3),
-    ("ms", 1e6),
-    ("s", 1e9),
-    ("m", 60e9),
-    ("h", 3600e9),
-];
+use crate::quantity::duration_with_unit;
 
 /// See the [module](self).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,14 +36,6 @@ fn is_decimal(text: &str) -> bool {
     text.bytes().all(|it| it.is_ascii_digit() || it == b'.') && text.parse::<f64>().is_ok()
 }
 
-fn time(text: &str) -> Option<Duration> {
-    let (number, scale) = UNITS
-        .iter()
-        .find_map(|(unit, scale)| Some((text.strip_suffix(unit)?.trim_end(), scale)))?;
-    let number: f64 = number.parse().ok().filter(|_| is_decimal(number))?;
-    Some(Duration::from_nanos((number * scale).round() as u64))
-}
-
 impl FromStr for Moment {
     type Err = String;
 
@@ -60,7 +43,7 @@ impl FromStr for Moment {
         if text == "failure" {
             return Ok(Self::Failure);
         }
-        if let Some(time) = time(text) {
+        if let Some(time) = duration_with_unit(text) {
             return Ok(Self::Time(time));
         }
         if is_decimal(text) {

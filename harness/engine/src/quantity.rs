@@ -7,10 +7,48 @@ use std::time::Duration;
 #[error("{0}")]
 pub struct NotAQuantity(String);
 
-/// Parses a duration: `500ms`, `60s`, `10m`, `5h`.
+/// The units of a duration, with their nanoseconds.
+const TIME_UNITS: [(&str, f64); 7] = [
+    ("ns", 1.0),
+    ("us", 1e3),
+    ("µs", 1e3),
+    ("ms", 1e6),
+    ("s", 1e9),
+    ("m", 60e9),
+    ("h", 3600e9),
+];
+
+/// Parses a duration: `500ms`, `0.5s`, `1m30s`, `5h`. A bare number is seconds.
 pub fn duration(text: &str) -> Result<Duration, NotAQuantity> {
-    let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
-    scaled(text, &units, "a duration", "60s").map(Duration::from_millis)
+    let bare = text
+        .parse()
+        .ok()
+        .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    bare.or_else(|| duration_with_unit(text)).ok_or_else(|| {
+        NotAQuantity("expected a duration such as 30 (seconds), 500ms, 10m or 2h".to_owned())
+    })
+}
+
+/// Parses a duration where a bare number means something else.
+pub fn duration_with_unit(text: &str) -> Option<Duration> {
+    let (mut rest, mut total) = (text, Duration::ZERO);
+    loop {
+        let (number, more) =
+            rest.split_at(rest.find(|it: char| !it.is_ascii_digit() && it != '.')?);
+        let more = more.trim_start();
+        let (unit, more) = more.split_at(
+            more.find(|it: char| !it.is_alphabetic())
+                .unwrap_or(more.len()),
+        );
+        let (_, scale) = TIME_UNITS.iter().find(|(name, _)| *name == unit)?;
+        let seconds = number.parse::<f64>().ok()? * scale / 1e9;
+        total = total.checked_add(Duration::try_from_secs_f64(seconds).ok()?)?;
+
+        rest = more;
+        if rest.is_empty() {
+            return Some(total);
+        }
+    }
 }
 
 /// Parses a size in memory: `64KiB`, `512MiB`, `2GiB`.
@@ -76,7 +114,10 @@ mod tests {
         assert_eq!(bytes("2GiB"), Ok(2 << 30));
         assert_eq!(bytes("64KiB"), Ok(65_536));
         let too_much = "99999999999999999999s";
-        for text in ["", "s", "60", "1.5s", "-1s", "60 s", too_much] {
+        for text in ["90", "1.5m", "1m30s", "90 s", "90000000us"] {
+            assert_eq!(duration(text), Ok(Duration::from_secs(90)), "{text}");
+        }
+        for text in ["", "s", "1m30", "1..5s", "-1s", "5d", too_much] {
             assert!(duration(text).is_err(), "{text}");
         }
         assert_eq!(

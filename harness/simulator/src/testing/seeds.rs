@@ -148,10 +148,7 @@ pub fn seeds(text: &str) -> Result<Range<u64>, String> {
 
 /// Parses a duration such as `500ms` or `10m`. A bare number is seconds.
 pub fn seconds(text: &str) -> Result<Duration, String> {
-    let number = text.parse().ok();
-    let bare = number.and_then(|number| Duration::try_from_secs_f64(number).ok());
-    bare.or_else(|| quantity::duration(text).ok())
-        .ok_or_else(|| "expected a duration such as 30 (seconds), 500ms, 10m or 2h".to_owned())
+    quantity::duration(text).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
