@@ -50,28 +50,10 @@ fn duration(yaml: &Yaml, key: &str) -> Read<Option<Duration>> {
     let Some(yaml) = yaml.get(key) else {
         return Ok(None);
     };
-    let parse = |mut rest: &str| {
-        let mut seconds = 0.0;
-        while !rest.is_empty() && rest != "0" {
-            let (number, more) = rest.split_at(rest.find(char::is_alphabetic)?);
-            let (unit, more) = more.split_at(
-                more.find(|it: char| !it.is_alphabetic())
-                    .unwrap_or(more.len()),
-            );
-            let units = [
-                ("ns", 1e-9),
-                ("us", 1e-6),
-                ("ms", 1e-3),
-                ("s", 1.0),
-                ("m", 60.0),
-                ("h", 3600.0),
-            ];
-            seconds += number.parse::<f64>().ok()? * units.iter().find(|it| it.0 == unit)?.1;
-            rest = more;
-        }
-        Duration::try_from_secs_f64(seconds)
-            .ok()
-            .filter(|_| seconds < 1e7)
+    let parse = |text: &str| match text {
+        "" | "0" => Some(Duration::ZERO),
+        _ => tribunal_engine::quantity::duration_with_unit(text)
+            .filter(|it| it.as_secs() < 10_000_000),
     };
     let why = format!("`{key}` must be a duration such as 500ms, 10s or 1m30s");
     parse(yaml.text(key)?)
