@@ -146,6 +146,14 @@ fn faults_come_when_the_file_wants_them() {
     says(&ended.with(0).out, &["faults none"]);
 }
 
+#[needs(shell)]
+#[test]
+fn a_fault_beyond_the_time_limit_gets_a_warning() {
+    let schedule = "\n[[schedule]]\nat = '1.5s'\nfault = 'kill'\nfor = '0.5s'\n";
+    let ended = audit(&Place::new(), &(file("", "") + schedule), "--time-limit 1");
+    says(&ended.err, &["scheduled at 1.5s, but the run ends at 1s"]);
+}
+
 #[test]
 fn what_is_wrong_with_them_is_said_with_its_line() {
     let wrong = |table: &str| {

@@ -219,6 +219,7 @@ impl Args {
         self.check_installed()?;
         if inside().is_none() {
             audit.settings.warnings.iter().for_each(|it| note(it));
+            self.warn_of_late_faults(&audit);
         }
         let name = format!("file-{}", audit.settings.name);
         let mut clock = self.clock(&audit)?;

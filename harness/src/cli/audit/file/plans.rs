@@ -359,6 +359,19 @@ impl Args {
         self.time_limit.unwrap_or(usual)
     }
 
+    /// Warns about the scheduled faults that the run does not reach.
+    pub(super) fn warn_of_late_faults(&self, audit: &Audit) {
+        let limit = self.time_limit(audit);
+        for round in audit.faults.schedule.iter().filter(|_| !self.self_test) {
+            let (name, at) = (round.family.name, Duration::from_micros(round.at_us));
+            if at >= limit {
+                note(&format!(
+                    "warning: the fault `{name}` is scheduled at {at:?}, but the run ends at {limit:?}; raise or remove --time-limit"
+                ));
+            }
+        }
+    }
+
     /// Returns the plan for each workload. `directory` will contain a folder for each seed.
     pub(super) fn plans(
         &self,
