@@ -138,9 +138,27 @@ impl From<LoadError> for Failure {
     }
 }
 
+/// Cuts the middle out of a line that quotes a long input. Its place and its advice are at the ends.
+fn excerpt(line: &str) -> String {
+    const LINE_MAX: usize = 800;
+    const KEPT: usize = 160;
+
+    // An option that the user can copy has to be complete.
+    let length = line.chars().count();
+    if length <= LINE_MAX || line.starts_with("  --") {
+        return line.to_owned();
+    }
+    let (start, end) = (line.chars().take(KEPT), line.chars().skip(length - KEPT));
+    start.chain(['…']).chain(end).collect()
+}
+
 impl Failure {
     fn new(exit: Exit, message: impl ToString) -> Self {
-        let message = message.to_string();
+        let message = message
+            .to_string()
+            .split_inclusive('\n')
+            .map(excerpt)
+            .collect();
         Self { exit, message }
     }
 
