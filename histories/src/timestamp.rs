@@ -47,9 +47,17 @@ pub(crate) fn read(value: &Value) -> Result<Option<u64>, ()> {
                 .ok_or(())
                 .and_then(|number| read(&number))
         }
+        Value::Text(text) if let Some(number) = small_number(text) => read(&number),
         Value::Text(text) => date(text).map(Some).ok_or(()),
         _ => Err(()),
     }
+}
+
+/// Reads a number with a negative exponent, as Python prints small times. A positive exponent means that a spreadsheet
+/// has rounded the digits away.
+fn small_number(text: &str) -> Option<Value> {
+    let (_, exponent) = text.split_once(['e', 'E'])?;
+    Value::number(text).filter(|_| exponent.starts_with('-'))
 }
 
 /// Reads a number in a unit of so many nanoseconds.
@@ -61,6 +69,9 @@ pub(crate) fn read_in(value: &Value, unit: u64) -> Result<Option<u64>, ()> {
     let digits = match value {
         Value::Nil | Value::Int(-1) => return Ok(None),
         Value::Int(number) => &number.to_string(),
+        Value::Text(text) if let Some(number) = small_number(text) => {
+            return read_in(&number, unit);
+        }
         Value::Number(digits) | Value::Text(digits) => &**digits,
         _ => return Err(()),
     };
@@ -185,6 +196,7 @@ mod tests {
         assert_eq!(moment("\"12\""), Ok(Some(12)));
         assert_eq!(moment("\"1.5\""), moment("1.5"));
         assert_eq!(moment("\"\""), Err(()));
+        assert_eq!(moment("\"2.5e-06\""), moment("0.0000025"));
         assert_eq!(moment("null"), Ok(None));
         assert_eq!(moment("-1"), Ok(None));
         assert_eq!(moment("-2"), Err(()));
