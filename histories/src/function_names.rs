@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use crate::event::EventRecord;
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::value::ValueId;
 
 /// Operations that take no argument, so a value next to one is its result.
@@ -45,7 +45,7 @@ impl fmt::Display for FunctionNames {
 
 impl FunctionNames {
     /// Returns the new name of an operation, if it has one.
-    fn of(&self, function: &str) -> Option<&Arc<str>> {
+    pub(crate) fn of(&self, function: &str) -> Option<&Arc<str>> {
         let mut names = self.0.iter();
         let found = names.find(|(old, _)| old.eq_ignore_ascii_case(function));
         found.map(|(_, new)| new)
@@ -60,6 +60,18 @@ impl FunctionNames {
 }
 
 impl History {
+    /// Returns whether an operation has a name such as `read` or `dequeue`.
+    #[doc(hidden)]
+    pub fn is_read(&self, operation: &Operation) -> bool {
+        READS.contains(&self.function(operation.function))
+    }
+
+    /// Returns whether any operation has such a name.
+    #[doc(hidden)]
+    pub fn has_reads(&self) -> bool {
+        self.functions.iter().any(|name| READS.contains(&&**name))
+    }
+
     /// Renames operations. Returns the history, and how many operation names were changed.
     #[must_use]
     pub fn with_names(mut self, names: &FunctionNames) -> (Self, usize) {

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use rustc_hash::FxHashMap;
 
 /// What a field of an operation means.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum FieldRole {
     /// The client.
     Process,
@@ -38,6 +38,20 @@ pub(crate) enum FieldRole {
     Time,
     /// How long the operation took.
     Duration,
+    /// A flag that is set if the outcome is unknown.
+    Unknown,
+    /// A flag that is set if the operation had no effect.
+    Failed,
+    /// A flag that is set if a read found a value.
+    Found,
+    /// A flag that is set if a compare-and-set succeeded.
+    Swapped,
+    /// The number that a call shares with its return.
+    Id,
+    /// The list of all records.
+    Records,
+    /// Nothing that matters.
+    Ignore,
 }
 
 /// The names of each role, in lower case and without separators between words. If several fields have the same role,
@@ -127,12 +141,16 @@ impl FieldRole {
         Self::with_unit(name)?.1
     }
 
-    /// Returns whether fields with these names are times in different units.
-    pub(crate) fn units_differ<'a>(names: impl Iterator<Item = &'a str>) -> bool {
-        let mut units = names.filter_map(Self::unit);
-        units
-            .next()
-            .is_some_and(|first| units.any(|unit| unit != first))
+    pub(crate) fn is_time(self) -> bool {
+        matches!(self, Self::Start | Self::End | Self::Time | Self::Duration)
+    }
+
+    /// Returns whether the role says how an operation ended.
+    pub(crate) fn is_flag(self) -> bool {
+        matches!(
+            self,
+            Self::Outcome | Self::Unknown | Self::Failed | Self::Found | Self::Swapped
+        )
     }
 
     fn with_unit(name: &str) -> Option<((Self, usize), Option<u64>)> {
@@ -145,9 +163,7 @@ impl FieldRole {
         let of_time = |name: &str| {
             let names = [Some(name), without(name, TIMES)].into_iter().flatten();
             let mut roles = names.filter_map(|name| ROLES.get(name).copied());
-            roles.find(|(role, _)| {
-                matches!(role, Self::Start | Self::End | Self::Time | Self::Duration)
-            })
+            roles.find(|(role, _)| role.is_time())
         };
         let with_unit = UNITS.iter().find_map(|(endings, nanoseconds)| {
             Some((of_time(without(&name, endings)?)?, Some(*nanoseconds)))
@@ -156,10 +172,10 @@ impl FieldRole {
     }
 
     /// Returns the name that wins over all others with this role.
-    pub(crate) fn best_name(self) -> &'static str {
+    pub(crate) fn best_name(self) -> Option<&'static str> {
         let names = NAMES.iter().filter(|(role, _)| *role == self);
         let mut names = names.flat_map(|(_, names)| names.split(' '));
-        names.next().expect("every role has names")
+        names.next()
     }
 }
 

@@ -188,3 +188,43 @@ fn many_lost_requests_do_not_stop_the_search() {
     ]);
     assert_eq!(verdict(&all, &[]).0, Valid);
 }
+
+/// Returns the response of a watch in an older report, which has no `IsCreate`.
+fn delivered(key: &str, revision: i64) -> Value {
+    json!({"Events": [{"Type": "put-operation", "Key": key, "Value": {"Value": "x"}, "Revision": revision}]})
+}
+
+#[test]
+fn a_missing_mark_of_creation_counts_only_in_reports_that_have_such_marks() {
+    let puts = [put("a", "x", 2), put("b", "x", 3)];
+    let mut responses = [delivered("a", 2), delivered("b", 3)];
+    assert_eq!(verdict(&puts, &responses).0, Valid);
+    responses[0]["Events"][0]["IsCreate"] = json!(true);
+    assert_eq!(verdict(&puts, &responses).0, Invalid);
+}
+
+#[test]
+fn watches_settle_lost_requests() {
+    let mut all: Vec<_> = (0..60)
+        .map(|n| lost(put(&format!("k{n}"), "x", 0)))
+        .collect();
+    all.push(put("last", "x", 32));
+    let mut responses: Vec<_> = (0..30)
+        .map(|n| delivered(&format!("k{}", n * 7 % 60), n + 2))
+        .collect();
+    assert_eq!(verdict(&all, &responses).0, Valid);
+    responses[20] = delivered("other", 22);
+    assert_eq!(verdict(&all, &responses).0, Invalid);
+}
+
+#[test]
+fn a_report_may_begin_with_a_long_watch_of_many_keys() {
+    let responses: Vec<_> = (2..2_000).map(|n| delivered(&format!("k{n}"), n)).collect();
+    let mut text =
+        json!({"Request": {"Key": "", "WithPrefix": true}, "Responses": responses}).to_string();
+    for n in 2..2_000 {
+        let (request, response) = put(&format!("k{n}"), "x", n);
+        text += &json!({"ClientId": 0, "Call": 2 * n, "Return": 2 * n + 1, "Input": request, "Output": response}).to_string();
+    }
+    assert_eq!(judge_file("etcd", &text).unwrap().answer(), Valid);
+}

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use tribunal_engine::quantity::counted;
-use tribunal_histories::format::{CannotWrite, Column};
+use tribunal_histories::format::{CannotWrite, Column, Hints, Reading};
 use tribunal_histories::{BuildOptions, EventRecord, Format, Kind, Order, ProcessReuse};
 use tribunal_report::progress::note;
 
@@ -80,8 +80,13 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         message: format!("{}: {failure}", args.input.display()),
         ..failure
     };
-    let loaded =
-        histories::load(&args.input, args.format, options, args.torn, &args.column).map_err(at)?;
+    let hints = Hints {
+        columns: args.column.clone(),
+        ..Hints::default()
+    };
+    let (Reading { loaded, mapping }, alternatives) =
+        histories::load(&args.input, args.format, options, args.torn, &hints).map_err(at)?;
+    alternatives.dismiss().map_err(|error| at(error.into()))?;
     if let (None, Some(named)) = (args.to, format_of_name(&args.output))
         && !named.is_written()
     {
@@ -115,6 +120,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
         return Ok(Exit::Valid);
     }
 
+    if !mapping.0.is_empty() {
+        note(&format!("read as {mapping}"));
+    }
     if let Some(disorder) = loaded.disorder {
         note(&out_of_order(disorder));
     }

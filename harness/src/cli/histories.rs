@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-use tribunal_histories::format::{self, Column};
-use tribunal_histories::{BuildOptions, EventWriter, Format, LoadError, Loaded};
+use tribunal_histories::format::{self, Alternatives, Hints, Reading};
+use tribunal_histories::{BuildOptions, EventWriter, Format, Loaded};
 use tribunal_report::directory::write_whole;
 use tribunal_report::progress::note;
 
@@ -23,29 +23,64 @@ pub(crate) enum Torn {
     Reject,
 }
 
-/// Loads a history from a file, or from standard input for `-`. `columns` give roles to some fields.
+/// Loads a history from a file, or from standard input for `-`.
 pub(crate) fn load(
     path: &Path,
     from: Option<Format>,
     options: BuildOptions,
     torn: Torn,
-    columns: &[Column],
-) -> Result<Loaded, Failure> {
+    hints: &Hints,
+) -> Result<(Reading, Alternatives), Failure> {
     let mut input = BufReader::with_capacity(BUFFER_BYTES, open(path)?);
-    let loaded = if columns.is_empty() {
-        format::read_history(input, from, options)?
-    } else {
-        let text = format::with_columns(&mut input, columns).map_err(LoadError::from)?;
-        format::read_history(&text[..], from, options)?
-    };
+    let (mut reading, alternatives) = format::read_with_hints(&mut input, from, options, hints)?;
+    add_final_polls(path, &mut reading.loaded, options)?;
 
-    match (loaded.truncated, torn) {
+    match (reading.loaded.truncated, torn) {
         (Some(truncation), Torn::Reject) => {
             let why = format!("{truncation}; use `--torn allow` to check them");
             Err(Failure::usage(why))
         }
-        _ => Ok(loaded),
+        _ => Ok((reading, alternatives)),
     }
+}
+
+/// Completes the `history.edn` of a Kafka test of Maelstrom. Only `history.txt` has the results of its final polls.
+fn add_final_polls(path: &Path, loaded: &mut Loaded, options: BuildOptions) -> Result<(), Failure> {
+    let Some(file) = text_beside(path)
+        .filter(|_| loaded.format == Format::Edn && loaded.history.has_blank_polls())
+    else {
+        return Ok(());
+    };
+    let wrong = |why: String| {
+        Failure::usage(format!(
+            "cannot take the final polls from {}: {why}",
+            file.display()
+        ))
+    };
+
+    let text = format::load(&file, Some(Format::JepsenLog), options)
+        .map_err(|error| wrong(error.to_string()))?;
+    if !loaded.history.take_polls_from(&text.history) {
+        return Err(wrong(
+            "it has other events than history.edn; use the files of one run".to_owned(),
+        ));
+    }
+    note(&format!(
+        "{}: taking the final polls from {}",
+        path.display(),
+        file.display()
+    ));
+    Ok(())
+}
+
+/// Returns the `history.txt` of the test whose `history.edn` a path stands for.
+pub(crate) fn text_beside(path: &Path) -> Option<PathBuf> {
+    let is_of_test = BESIDE
+        .iter()
+        .chain(&HISTORIES[..1])
+        .any(|name| path.ends_with(name));
+    let folder = if is_of_test { path.parent()? } else { path };
+    Some(folder.join(HISTORIES[1])).filter(|file| file.is_file())
 }
 
 /// Opens the files that a path stands for, one after another.

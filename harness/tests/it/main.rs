@@ -27,6 +27,7 @@ mod hosts;
 mod init;
 mod invocation;
 mod junit;
+mod layouts;
 mod list;
 mod live;
 mod matrix;

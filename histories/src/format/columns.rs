@@ -1,68 +1,34 @@
-//! Applies `--column NAME=ROLE`: gives a field the name that the readers know for a role.
+//! Applies `--column NAME=ROLE` to events in Jepsen's style, whose readers know fields by their names.
 //!
-//! For example, with `who=client` and `took=duration_us`, the header `who,op,start_ns,took` becomes
-//! `process,op,start_ns,duration_us`. In JSON and EDN, the field is renamed in every record.
+//! For example, with `who=client`, the header `who,type,f` becomes `process,type,f`. In JSON and EDN, the field is
+//! renamed in every record.
 
-use std::io::{BufRead, Read};
-use std::str::FromStr;
+use std::io::BufRead;
 
-use super::decode::Utf8;
 use super::error::ReadError;
-use crate::outcome_flags::IGNORED;
-use crate::role::FieldRole;
-
-/// A field with the role that the user has given to it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Column {
-    name: String,
-    /// A name that has the role.
-    new_name: String,
-}
-
-impl FromStr for Column {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let (name, role) = text
-            .rsplit_once('=')
-            .filter(|(name, _)| !name.is_empty())
-            .ok_or("expected NAME=ROLE, as in took=duration_us")?;
-        let new_name = match (role, FieldRole::of(role)) {
-            ("ignore", _) => format!("{IGNORED}{name}"),
-            ("unknown" | "failed", _) => role.to_owned(),
-            _ if FieldRole::unit(role).is_some() => role.to_owned(),
-            (_, Some((role, _))) => role.best_name().to_owned(),
-            (_, None) => {
-                return Err(format!(
-                    "unknown role `{role}`; the roles are client, op, key, value, input, output, old, new, start, end, \
-                     duration, time (these four with an optional unit, as in start_ms), type, status, ok, error, \
-                     unknown, failed and ignore"
-                ));
-            }
-        };
-        let name = name.to_owned();
-        Ok(Self { name, new_name })
-    }
-}
+use super::layout::Column;
 
 /// Returns the text of a history with these fields renamed.
 ///
 /// # Errors
 /// If the input cannot be read, or has no such field.
-pub fn with_columns(input: impl BufRead, columns: &[Column]) -> Result<Vec<u8>, ReadError> {
+pub(super) fn with_columns(
+    mut input: impl BufRead,
+    columns: &[Column],
+) -> Result<Vec<u8>, ReadError> {
     let failed = |source| ReadError::Io { line: 1, source };
     let mut text = String::new();
-    Utf8::new(input)
-        .map_err(failed)?
-        .read_to_string(&mut text)
-        .map_err(failed)?;
+    input.read_to_string(&mut text).map_err(failed)?;
 
     // All fields are found before any is renamed, so that two can swap their roles.
     let is_table =
         !text.trim_start().starts_with(['{', '[', '(', ';']) && !text.starts_with("#jepsen");
     let mut places = Vec::new();
     for column in columns {
-        let name = &column.name;
+        let name = &column.path;
+        let new_name = column.event_name().ok_or_else(|| ReadError::NotAnOperation { line: 1,
+problem: format!("`--column {column}` needs JSON or a table that begins with a call; this file's fields can only be renamed"),
+})?;
         let all = text
             .match_indices(name)
             .map(|(start, _)| (start, start + name.len()));
@@ -79,7 +45,7 @@ pub fn with_columns(input: impl BufRead, columns: &[Column]) -> Result<Vec<u8>, 
             .filter(is_field)
             .take(if is_table { 1 } else { usize::MAX });
         let known = places.len();
-        places.extend(found.map(|(start, end)| (start, end, &column.new_name)));
+        places.extend(found.map(|(start, end)| (start, end, new_name.clone())));
         if places.len() == known {
             let problem = format!("there is no field `{name}`; check the name in `--column`");
             return Err(ReadError::NotAnOperation { line: 1, problem });
@@ -96,7 +62,7 @@ pub fn with_columns(input: impl BufRead, columns: &[Column]) -> Result<Vec<u8>, 
             );
             return Err(ReadError::NotAnOperation { line: 1, problem });
         };
-        renamed.extend([between, new_name]);
+        renamed.extend([between, &new_name]);
         copied = end;
     }
     renamed.push_str(&text[copied..]);

@@ -2,7 +2,7 @@
 
 use super::error::NotGuessed;
 use super::operations::{self, table};
-use super::{Format, dbcop, jepsen_log, transactions};
+use super::{Format, Hints, dbcop, jepsen_log, transactions};
 use crate::value::Value;
 
 /// How many bytes of a file are looked at. A log may begin with pages of other messages.
@@ -24,7 +24,9 @@ impl Format {
             return Ok(Self::Dbcop);
         }
 
-        if first_object(text).is_some_and(|object| operations::is_operation(&object)) {
+        if first_object(text)
+            .is_some_and(|object| operations::is_operation(&object, &Hints::default()))
+        {
             return Ok(Self::Operations);
         }
         let mut characters = text.trim_start().chars();

@@ -28,35 +28,40 @@ mod guess;
 pub mod jepsen_json;
 pub mod jepsen_log;
 pub mod jsonl;
+mod layout;
 mod limits;
 mod names;
 pub mod operations;
 mod origin;
 #[cfg(feature = "columnar")]
 pub mod parquet;
+mod readings;
 mod scan;
 mod source;
 pub mod transactions;
+mod wrapper;
 mod write;
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
-#[doc(hidden)]
-pub use columns::{Column, with_columns};
 use decode::Utf8;
 use decorated::{Decoration, Undecorated};
 pub use error::{LoadError, NotGuessed, ReadError, Truncation};
+#[doc(hidden)]
+pub use layout::{Column, Hints, Mapping};
 pub use names::{Format, FormatInfo, UnknownFormat};
+#[doc(hidden)]
+pub use readings::{Alternatives, Reading};
 pub use source::{Batches, Events};
 pub use write::{CannotWrite, EventWriter};
 
 use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::EventRecord;
 use crate::history::History;
-use crate::order::{Disorder, LineKind, disorder, settle};
-use crate::{outcome_flags, timestamp};
+use crate::order::{Disorder, LineKind, disorder};
+use crate::timestamp;
 
 impl Format {
     /// Reads the events of a history in this format, as a stream: in the order of the file.
@@ -189,33 +194,45 @@ pub fn read_history(
     format: Option<Format>,
     options: BuildOptions,
 ) -> Result<Loaded, LoadError> {
-    read_erased(&mut input, format, options)
+    let (reading, alternatives) = read_with_hints(&mut input, format, options, &Hints::default())?;
+    alternatives.dismiss()?;
+    Ok(reading.loaded)
 }
 
-fn read_erased(
+/// Reads a history, and finds the other plausible meanings of its fields.
+///
+/// # Errors
+/// As [`read_history`].
+#[doc(hidden)]
+pub fn read_with_hints(
     input: &mut dyn BufRead,
     format: Option<Format>,
     options: BuildOptions,
-) -> Result<Loaded, LoadError> {
+    hints: &Hints,
+) -> Result<(Reading, Alternatives), LoadError> {
     let failed = |source| ReadError::Io { line: 1, source };
 
     // Binary data can look like carriage returns or a terminal's escape sequences.
     #[cfg(feature = "columnar")]
     if input.fill_buf().map_err(failed)?.starts_with(b"PAR1") {
-        return read_text(b"PAR1", input, format, options);
+        return readings::read(
+            Vec::new(),
+            input,
+            format.or(Some(Format::Parquet)),
+            options,
+            hints,
+        );
     }
 
     let mut input = Utf8::new(input).map_err(failed)?;
     let sample = sample_of(&mut input).map_err(failed)?;
-    let mut text = io::Cursor::new(&sample).chain(input);
     let Some(decoration) = Decoration::of(&sample) else {
-        return read_text(&sample, &mut text, format, options);
+        return readings::read(sample, &mut input, format, options, hints);
     };
 
-    let mut text = Undecorated::new(text, decoration);
+    let mut text = Undecorated::new(io::Cursor::new(sample).chain(input), decoration);
     let sample = sample_of(&mut text).map_err(failed)?;
-    let mut text = io::Cursor::new(&sample).chain(text);
-    read_text(&sample, &mut text, format, options)
+    readings::read(sample, &mut text, format, options, hints)
 }
 
 /// Consumes and returns the beginning of an input.
@@ -224,44 +241,6 @@ fn sample_of(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut limited = input.take(guess::SAMPLE_BYTES as u64);
     limited.read_to_end(&mut sample)?;
     Ok(sample)
-}
-
-/// Reads a history from an input whose beginning was already consumed.
-#[inline]
-fn read_text(
-    sample: &[u8],
-    input: &mut dyn BufRead,
-    format: Option<Format>,
-    options: BuildOptions,
-) -> Result<Loaded, LoadError> {
-    let format = match format {
-        Some(format) => format,
-        None => Format::guess(sample)?,
-    };
-    let mut builder = HistoryBuilder::patient(options);
-    let read = scan::read_all(format, input, &mut builder);
-    let scan::Read {
-        truncated,
-        lines,
-        form,
-    } = read.map_err(|error| first_of(error, &mut builder))?;
-    let (history, lines, disorder) = settle(builder, lines, options, form)?;
-    if history.is_empty() {
-        return Err(LoadError::NoEvents);
-    }
-    if let Some((position, problem)) = outcome_flags::contradiction(&history, form) {
-        let line = lines[position].into();
-        return Err(ReadError::NotAnOperation { line, problem }.into());
-    }
-
-    Ok(Loaded {
-        history,
-        format,
-        origin: format.origin(sample),
-        truncated,
-        disorder,
-        lines,
-    })
 }
 
 /// Returns the error that comes first in the file: the one that ended the reader, or a broken rule of histories before

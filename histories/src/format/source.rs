@@ -13,9 +13,9 @@ pub type Events<'a> = Box<dyn Iterator<Item = Result<EventRecord, ReadError>> + 
 pub type Batches<'a> = Box<dyn Iterator<Item = Result<Vec<EventRecord>, ReadError>> + 'a>;
 
 /// Returns the events that `next` reads, up to and including its first error.
-pub(super) fn until_error(
-    mut next: impl FnMut() -> Result<Option<EventRecord>, ReadError>,
-) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
+pub(super) fn until_error<T>(
+    mut next: impl FnMut() -> Result<Option<T>, ReadError>,
+) -> impl Iterator<Item = Result<T, ReadError>> {
     let mut ended = false;
     std::iter::from_fn(move || {
         if ended {
@@ -129,6 +129,11 @@ impl<R: BufRead> LineSource<R> {
             number: number - 1,
             bytes: Vec::new(),
         }
+    }
+
+    /// Returns the last line with its line end.
+    pub(super) fn untrimmed(&self) -> &[u8] {
+        &self.bytes
     }
 
     /// Reads the next line; `None` at the end.

@@ -1,7 +1,7 @@
 //! A field that may decide the verdict is understood, or ignored on request, or the file is refused.
 
 use tribunal_histories::BuildOptions;
-use tribunal_histories::format::{read_history, with_columns};
+use tribunal_histories::format::{Hints, read_with_hints};
 
 /// Reads a file with `--column` options, and shows its events: `10 invoke put 1`.
 fn events(text: &str, columns: &[&str]) -> Result<Vec<String>, String> {
@@ -9,8 +9,12 @@ fn events(text: &str, columns: &[&str]) -> Result<Vec<String>, String> {
         .iter()
         .map(|column| column.parse())
         .collect::<Result<_, _>>()?;
-    let text = with_columns(text.as_bytes(), &columns).map_err(|error| error.to_string())?;
-    let loaded = read_history(&text[..], None, BuildOptions::default())
+    let hints = Hints {
+        columns,
+        ..Hints::default()
+    };
+    let loaded = read_with_hints(&mut text.as_bytes(), None, BuildOptions::default(), &hints)
+        .and_then(|(reading, others)| others.dismiss().map(|()| reading.loaded))
         .map_err(|error| error.to_string())?;
     let events = loaded.history.records().map(|event| {
         format!(
@@ -117,7 +121,7 @@ fn a_flag_about_the_outcome_is_understood_or_refused() {
     }
 
     let cancelled = put(r#""cancelled":true"#);
-    assert!(completion(&cancelled, &[]).contains("--column cancelled=ROLE"));
+    assert!(completion(&cancelled, &[]).contains("cancelled=unknown"));
     assert_eq!(
         completion(&cancelled, &["cancelled=unknown"]),
         "2 info put 1"
@@ -126,7 +130,7 @@ fn a_flag_about_the_outcome_is_understood_or_refused() {
 
     let edn =
         "{:process 0, :type :invoke, :f :put}\n{:process 0, :type :ok, :f :put, :timed-out? true}";
-    assert!(completion(edn, &[]).starts_with("line 2: the operation counts as successful"));
+    assert_eq!(completion(edn, &[]), "0 ok put nil");
     assert_eq!(completion(edn, &["timed-out?=ignore"]), "0 ok put nil");
 }
 
@@ -156,4 +160,12 @@ fn events_of_porcupine_are_paired_by_their_ids() {
         completion(&text.replace("5,\"Id\":1", "5,\"Id\":7"), &[])
             .contains("line 3: the return with the id 7 has no call")
     );
+}
+
+#[test]
+fn a_quoted_cell_may_have_line_breaks() {
+    let table = "op,value,start,end\nput,\"a \n\n\"\"b\",1,2\n";
+    assert_eq!(completion(table, &[]), r#"2 ok put "a \n\n\"b""#);
+    assert!(completion(&format!("{table}put,1,9,8\n"), &[]).starts_with("line 5:"));
+    assert!(completion(&format!("{table}put,\"1,8,9\n"), &[]).contains("quoted cell"));
 }

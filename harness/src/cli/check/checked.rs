@@ -11,11 +11,13 @@ use tribunal_checkers::{
     deciding_option, with_first_reads,
 };
 use tribunal_engine::memory::resident_bytes;
+use tribunal_histories::format::{Mapping, Reading};
 use tribunal_histories::{BuildOptions, Format, Loaded, PartitionBy};
 use tribunal_report::progress::now;
 
 use super::meanings::{self, ChosenMeaning};
 use super::options::{Args, Initial};
+use super::readings;
 use super::texts::TextForNumber;
 use crate::cli::interrupt::interruptibly;
 use crate::cli::{Failure, histories, interrupted};
@@ -23,6 +25,7 @@ use crate::cli::{Failure, histories, interrupted};
 /// A history with the request and the verdict.
 pub(super) struct Checked {
     pub(super) loaded: Loaded,
+    pub(super) mapping: Mapping,
     pub(super) request: CheckRequest,
     pub(super) meanings: Vec<ChosenMeaning>,
     pub(super) verdict: Verdict,
@@ -73,20 +76,49 @@ pub(super) fn judge(
         order: args.sort(),
     };
     let (file, format, torn) = (path.to_owned(), args.format, args.torn);
-    let columns = args.column.clone();
-    let load = move || histories::load(&file, format, options, torn, &columns);
+    let hints = readings::hints(args);
+    let load = move || histories::load(&file, format, options, torn, &hints);
     // A pipe or a terminal may never end.
     let loaded = if path.is_file() {
         load()
     } else {
         interruptibly(load)?
     };
-    judge_loaded(loaded?, args, time_limit)
+    let (reading, alternatives) = loaded?;
+
+    let began = now();
+    let judge = |reading| {
+        judge_loaded(
+            reading,
+            args,
+            time_limit.map(|limit| limit.saturating_sub(began.elapsed())),
+        )
+    };
+    let mut checked = judge(reading)?;
+    // A reading that the model rejects is not plausible.
+    let others = alternatives
+        .load()
+        .filter_map(|other| judge(other.ok()?).ok());
+    let others: Vec<_> = others
+        .map(|other| (other.verdict.answer(), other.mapping))
+        .collect();
+    readings::ensure_agreement((checked.verdict.answer(), &checked.mapping), &others)?;
+
+    let unused = || checked.unread_fields(args);
+    if let Some(verdict) = readings::doubt_blind_reads(
+        &checked.loaded.history,
+        &checked.verdict,
+        &checked.mapping,
+        unused,
+    )? {
+        checked.verdict = verdict;
+    }
+    Ok(checked)
 }
 
 /// Judges a history that was already loaded.
 pub(super) fn judge_loaded(
-    loaded: Loaded,
+    Reading { loaded, mapping }: Reading,
     args: &Args,
     time_limit: Option<Duration>,
 ) -> Result<Checked, Failure> {
@@ -110,8 +142,14 @@ pub(super) fn judge_loaded(
         .filter(|entry| !entry.is_linearizability)
         .map(|_| request.limits.memory_bytes_max);
     let stop = stop(time_limit, memory_bytes_max, &stopped);
-    let verdict = check_history(&loaded.history, &request, &stop)
-        .map_err(|error| Failure::usage(with_line(&error, &loaded, args)))?;
+    let verdict = check_history(&loaded.history, &request, &stop).map_err(|error| {
+        let why = with_line(&error, &loaded, args);
+        Failure::usage(if mapping.0.is_empty() {
+            why
+        } else {
+            format!("{why}\n  read as {mapping}")
+        })
+    })?;
     let deciding_option = deciding_option(&loaded.history, &request, &verdict, &stop);
     let text_for_number = (verdict.answer() == Answer::Invalid)
         .then(|| TextForNumber::in_invalid(&loaded, &request, &stop))
@@ -122,6 +160,7 @@ pub(super) fn judge_loaded(
         meanings: meanings::of(&loaded, &request, args, (tuples, at_equal_times)),
         stopped: stopped.filter(|_| verdict.answer() == Answer::Unknown),
         loaded,
+        mapping,
         request,
         verdict,
         text_for_number,

@@ -14,6 +14,7 @@ use std::time::Duration;
 use tribunal_checkers::{Answer, Follow, FollowError, Verdict, Violation, follower};
 use tribunal_engine::quantity::counted;
 use tribunal_histories::format::{Growing, ReadError, open_growing};
+use tribunal_histories::format::{Mapping, Reading};
 use tribunal_histories::{
     BuildOptions, EventRecord, Format, FunctionNames, HistoryBuilder, LoadError, Loaded, Order,
 };
@@ -196,7 +197,11 @@ fn judged_again(path: &Path, args: &Args, violation: &Violation) -> Option<Check
         disorder: None,
         lines,
     };
-    let checked = judge_loaded(loaded, args, args.time_limit).ok()?;
+    let reading = Reading {
+        loaded,
+        mapping: Mapping::default(),
+    };
+    let checked = judge_loaded(reading, args, args.time_limit).ok()?;
 
     // Another answer means that the file has changed, or that the earlier events were judged in another order.
     (checked.verdict.answer() == Answer::Invalid).then_some(checked)

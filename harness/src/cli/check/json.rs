@@ -67,6 +67,9 @@ struct JudgedFile<'a> {
     states_max: u64,
     memory_bytes_max: usize,
     history: Statistics,
+    /// The roles of the fields, as entries of `--column`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    columns: Vec<String>,
     /// The events' fields that were not used.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unread_fields: Vec<String>,
@@ -190,7 +193,8 @@ fn judged<'a>(file: String, checked: &'a Checked, args: &Args) -> JudgedFile<'a>
         memory_bytes_max: request.limits.memory_bytes_max,
         history: loaded.history.statistics(),
         text_for_number: checked.text_for_number.as_ref(),
-        unread_fields: checked.unread_fields(args),
+        columns: checked.mapping.0.iter().map(ToString::to_string).collect(),
+unread_fields: checked.unread_fields(args),
         torn_line: loaded.truncated.map(|truncation| truncation.line),
         deciding_option: checked.deciding_option.as_ref().map(|deciding| json!({ "option": deciding.option, "value": deciding.value, "answer": deciding.answer.name() })),
         stopped_by: checked.stopped,

@@ -11,6 +11,7 @@ mod meanings;
 mod objects;
 pub(crate) mod options;
 mod outcome;
+mod readings;
 mod report;
 mod stored;
 mod texts;

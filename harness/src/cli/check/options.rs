@@ -114,6 +114,9 @@ pub(crate) struct Args {
     pub(super) rename: Option<FunctionNames>,
 
     /// Give a field or column a role, as in wait=duration_us,gave_up=unknown,note=ignore
+    ///
+    /// A name may be nested (reply.seen=output), apply to one operation (arg@cas=old), or explain a word
+    /// (state:lost=info). The roles of all other fields are inferred, and the report prints them.
     #[arg(long, value_name = "NAME=ROLE", value_delimiter = ',', conflicts_with = "follow", help_heading = READING)]
     pub(super) column: Vec<Column>,
 

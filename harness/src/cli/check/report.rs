@@ -86,6 +86,11 @@ fn of_checked<'a>(
             .into_iter()
             .map(|note| Fact::new("note", note)),
     );
+    if !checked.mapping.0.is_empty() {
+        report
+            .facts
+            .push(Fact::new("fields", checked.mapping.to_string()));
+    }
     if let Judgement::Unknown { not_searched, .. } = &verdict.judgement {
         report
             .facts

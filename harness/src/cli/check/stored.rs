@@ -16,6 +16,7 @@ use tribunal_engine::command::{program, quoted};
 use tribunal_report::directory::write_json;
 
 use super::options::Args;
+use crate::cli::histories::text_beside;
 use crate::cli::recording::{CHECK_FILE, read_json};
 use crate::cli::{Failure, Resolved};
 
@@ -120,7 +121,9 @@ impl StoredCheck {
             "test.fressian",
         ]
         .iter()
-        .any(|name| self.file.ends_with(name));
+        .any(|name| self.file.ends_with(name))
+            && !(self.flags.iter().any(|flag| flag == "--model=kafka")
+                && text_beside(&self.file).is_some());
         let is_small = |file: &PathBuf| {
             file.metadata()
                 .is_ok_and(|it| it.is_file() && it.len() <= COPY_BYTES_MAX)

@@ -10,10 +10,11 @@
 //! response are kept in the fields [`REQUEST`] and [`RESPONSE`], for the model of etcd, which knows revisions and
 //! leases.
 
+use super::super::layout::vocabulary::is_error;
 use super::record::OneOrTwo;
-use super::record::OperationFields;
 use crate::event::{EventRecord, Kind, Process};
-use crate::role::FieldRole;
+use crate::fields::process_of;
+use crate::timestamp;
 use crate::value::Value;
 
 /// The field of an invocation with the full request.
@@ -36,7 +37,7 @@ const REQUESTS: [(&str, &str); 6] = [
 ];
 
 /// Returns a field of a structure, or nil if it has no such field.
-fn field<'a>(of: &'a Value, name: &str) -> &'a Value {
+pub(super) fn field<'a>(of: &'a Value, name: &str) -> &'a Value {
     let fields = match of {
         Value::Map(fields) => &fields[..],
         _ => &[],
@@ -56,11 +57,19 @@ fn is_zero(value: &Value) -> bool {
 }
 
 /// Returns whether an object is from `watch.json`.
-pub(super) fn is_watch(object: &Value) -> bool {
+fn is_watch(object: &Value) -> bool {
     let request = field(object, "Request");
     !field(request, "Key").is_nil()
         && field(object, "Call").is_nil()
         && (!field(request, "WithPrefix").is_nil() || !field(object, "Responses").is_nil())
+}
+
+/// Returns whether an object is a watch or a request of etcd.
+pub(super) fn is_report(object: &Value) -> bool {
+    let request = field(object, "Input");
+    let kind = field(request, "Type").as_name();
+    let known = REQUESTS.iter().find(|(name, _)| Some(*name) == kind);
+    known.is_some_and(|(_, arguments)| !field(request, arguments).is_nil()) || is_watch(object)
 }
 
 /// Makes an event of a watch. It belongs to no client, because only the model of etcd can judge it.
@@ -86,51 +95,59 @@ pub(super) fn events(object: &Value, line: u64) -> Result<Option<OneOrTwo>, Stri
     if is_watch(object) {
         return Ok(Some((watch(object, line), None)));
     }
-    let (request, response) = (field(object, "Input"), field(object, "Output"));
-    let kind = field(request, "Type").as_name().unwrap_or_default();
-    let known = REQUESTS.iter().find(|(name, _)| *name == kind);
-    let arguments = known.map(|(_, arguments)| field(request, arguments));
-    if arguments.is_none_or(Value::is_nil) {
+    if !is_report(object) {
         return Ok(None);
     }
 
-    let mut record = OperationFields::default();
-    for (name, role) in [
-        ("ClientId", FieldRole::Process),
-        ("Call", FieldRole::Start),
-        ("Return", FieldRole::End),
-    ] {
-        record.add(role, 0, name.into(), field(object, name).clone());
+    let time =
+        |name| timestamp::read(field(object, name)).map_err(|()| format!("`{name}` is not a time"));
+    let began = time("Call")?.ok_or("the operation has no start time")?;
+    let ended = time("Return")?;
+    if ended.is_some_and(|ended| timestamp::is_earlier(ended, began)) {
+        return Err("the operation returns before its call".to_owned());
     }
-    record.add(
-        FieldRole::Error,
-        0,
-        "Error".into(),
-        field(response, "Error").clone(),
-    );
-    let words = Words::of(kind, request, response);
-    let mut add = |role, value: Value| record.add(role, 0, Value::Nil, value);
-    add(FieldRole::Function, words.function.into());
-    add(FieldRole::Key, words.key);
-    add(FieldRole::Input, words.input);
-    add(FieldRole::Output, words.output);
+    let process = process_of(field(object, "ClientId")).map_err(|bad| bad.to_string())?;
 
-    let (begin, end) = record.events(line)?;
-    let beside = |event: EventRecord, name: &str, value: &Value| EventRecord {
-        extra: Value::map([(name.into(), value.clone())]),
-        ..event
+    let (request, response) = (field(object, "Input"), field(object, "Output"));
+    let words = Words::of(
+        field(request, "Type").as_name().unwrap_or_default(),
+        request,
+        response,
+    );
+    let error = Some(field(response, "Error")).filter(|error| is_error(error));
+    let kind = if error.is_some() || ended.is_none() {
+        Kind::Info
+    } else if words.is_refused {
+        Kind::Fail
+    } else {
+        Kind::Ok
     };
-    let end = end.map(|end| match (end.kind, words.is_refused) {
-        (Kind::Ok, true) => EventRecord {
-            kind: Kind::Fail,
-            ..end
+
+    let begin = EventRecord {
+        line,
+        time_ns: Some(began),
+        extra: Value::map([(REQUEST.into(), request.clone())]),
+        ..EventRecord::new(
+            process,
+            Kind::Invoke,
+            words.function,
+            words.key,
+            words.input.clone(),
+        )
+    };
+    let end = EventRecord {
+        kind,
+        time_ns: ended.or(Some(began)),
+        value: if words.output.is_nil() {
+            words.input
+        } else {
+            words.output
         },
-        _ => end,
-    });
-    Ok(Some((
-        beside(begin, REQUEST, request),
-        end.map(|end| beside(end, RESPONSE, response)),
-    )))
+        error: error.cloned().unwrap_or_default(),
+        extra: Value::map([(RESPONSE.into(), response.clone())]),
+        ..begin.clone()
+    };
+    Ok(Some((begin, Some(end))))
 }
 
 /// A request as an operation of a key-value store, as far as it is one.

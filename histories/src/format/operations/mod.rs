@@ -4,84 +4,285 @@
 //! {"ClientId": 0, "Input": {"Op": "put", "Key": "a", "Value": "x"}, "Call": 100, "Output": {}, "Return": 200}
 //! ```
 //!
-//! The records are JSON objects, in an array or one after another, or the lines of a [`table`]. Fields are recognised
-//! by their names (`role`). Each operation becomes two events, which are sorted by time at the end of the file. As in
-//! Porcupine, operations that touch at one moment overlap, and a client may have several operations in flight.
+//! The records are JSON objects, in an array or one after another, or the lines of a [`table`]. The meaning of their
+//! fields is inferred from the first records. Each operation becomes two events, which are sorted by time at the end of
+//! the file. As in Porcupine, operations that touch at one moment overlap, and a client may have several operations in
+//! flight.
 
 mod etcd;
-mod porcupine;
+mod pairs;
 pub(super) mod record;
 pub mod table;
 
+use std::borrow::Borrow;
 use std::io::BufRead;
 
 use super::error::ReadError;
 use super::jepsen_json::{Items, JsonPosition};
 use super::jsonl::json_error;
-use crate::event::EventRecord;
+use super::layout::vocabulary::{Class, is_metadata};
+use super::layout::{Confidence, Hints, Layout, flattened, infer};
+use super::source::{Events, until_error};
+use crate::event::{EventRecord, Kind, Process};
+use crate::role::FieldRole;
 use crate::value::Value;
-use porcupine::{OpenCalls, PorcupineEvent};
-use record::{OneOrTwo, OperationFields, one_by_one};
+use pairs::Pairing;
+use record::{OneOrTwo, one_by_one, spelled};
+
+/// The most records from which a layout is inferred.
+pub(super) const SAMPLE_RECORDS: usize = 10_000;
+
+/// The number of records that show whether a file has events or operations, and whether it is plain.
+pub(super) const FIRST_RECORDS: usize = 200;
+
+/// The records of a file with their lines, up to and including the first error.
+pub(super) type Records<'a> = Box<dyn Iterator<Item = Result<(u64, Value), ReadError>> + 'a>;
 
 /// Reads the events of operations in JSON: the invocation of each, followed at once by its completion.
 ///
 /// # Errors
 /// The first thing that is no operation, or a file that is cut off.
-pub fn read(input: impl BufRead) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
-    read_from(input, 1, JsonPosition::Start)
+pub fn read<'a>(input: impl BufRead + 'a) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
+    let events: Events<'a> = read_records(objects(input, 1, JsonPosition::Start));
+    events
 }
 
-/// Reads the events from a place on; the next byte is on this line.
-pub(super) fn read_from(
-    input: impl BufRead,
-    line: u64,
-    place: JsonPosition,
-) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
-    let mut items = Items::from_place(input, line, place);
-    let mut open = OpenCalls::default();
-    let mut is_read = false;
-    one_by_one(move || {
-        while !is_read && let Some((line, text)) = items.next()? {
-            let object = Value::from_json(text).map_err(|error| json_error(line, &error))?;
-            let events = match PorcupineEvent::of(&object) {
-                Some(event) => open.add(event, line),
-                None => of_object(&object, line).map(Some),
-            };
-            if let Some(events) =
-                events.map_err(|problem| ReadError::NotAnOperation { line, problem })?
-            {
-                return Ok(Some(events));
-            }
-        }
-
-        is_read = true;
-        let unreturned = open.unreturned();
-        unreturned
-            .map(|(line, events)| {
-                events.map_err(|problem| ReadError::NotAnOperation { line, problem })
-            })
-            .transpose()
-    })
-}
-
-/// Reads the events of an operation in JSON, which begins on this line.
-pub(super) fn events_of(text: &[u8], line: u64) -> Result<OneOrTwo, ReadError> {
-    let object = Value::from_json(text).map_err(|error| json_error(line, &error))?;
-    of_object(&object, line).map_err(|problem| ReadError::NotAnOperation { line, problem })
-}
-
-fn of_object(object: &Value, line: u64) -> Result<OneOrTwo, String> {
-    match etcd::events(object, line)? {
-        Some(events) => Ok(events),
-        None => OperationFields::of_object(object)?.events(line),
+/// Reads records in the layout that the first of them suggest.
+fn read_records(records: Records<'_>) -> Events<'_> {
+    let hints = Hints::default();
+    let (records, _) = joined(records, &hints);
+    match survey(records, &hints).and_then(|(layouts, records)| Ok((preferred(layouts)?, records)))
+    {
+        Ok((layout, records)) => events(records, layout),
+        Err(error) => Box::new(std::iter::once(Err(error))),
     }
 }
 
+/// Returns the layout to use if no verdicts can be compared.
+pub(super) fn preferred(mut layouts: Vec<Layout>) -> Result<Layout, ReadError> {
+    if layouts[0].confidence > Confidence::Documented {
+        return Err(ambiguous(&layouts));
+    }
+    Ok(layouts.swap_remove(0))
+}
+
+pub(super) fn ambiguous(layouts: &[Layout]) -> ReadError {
+    let options: Vec<_> = layouts
+        .iter()
+        .map(|layout| layout.mapping().to_string())
+        .collect();
+    let problem = format!(
+        "the meaning of some fields is unclear; choose an option, or edit one:\n  {}",
+        options.join("\n  ")
+    );
+    ReadError::NotAnOperation { line: 1, problem }
+}
+
+/// Reads JSON objects from a place on; the next byte is on this line.
+pub(super) fn objects<'a>(input: impl BufRead + 'a, line: u64, place: JsonPosition) -> Records<'a> {
+    let mut items = Items::from_place(input, line, place);
+    Box::new(until_error(move || {
+        let Some((line, text)) = items.next()? else {
+            return Ok(None);
+        };
+        let object = Value::from_json(text).map_err(|error| json_error(line, &error))?;
+        Ok(Some((line, object)))
+    }))
+}
+
+fn readable(records: &[Result<(u64, Value), ReadError>]) -> Vec<&Value> {
+    records
+        .iter()
+        .map_while(|record| Some(&record.as_ref().ok()?.1))
+        .collect()
+}
+
+/// Joins calls with their returns if the records are events. Also returns whether they were.
+pub(super) fn joined<'a>(mut records: Records<'a>, hints: &Hints) -> (Records<'a>, bool) {
+    let first: Vec<_> = records.by_ref().take(FIRST_RECORDS).collect();
+    let pairing = Pairing::of(&readable(&first), hints);
+    let records = Box::new(first.into_iter().chain(records));
+    match pairing {
+        Some(pairing) => (pairing.join(records), true),
+        None => (records, false),
+    }
+}
+
+/// Infers the layouts of records, and returns them with all records.
+pub(super) fn survey<'a>(
+    mut records: Records<'a>,
+    hints: &Hints,
+) -> Result<(Vec<Layout>, Records<'a>), ReadError> {
+    let (mut sample, mut layouts) = (Vec::new(), Vec::new());
+    for size in [FIRST_RECORDS, SAMPLE_RECORDS] {
+        sample.extend(records.by_ref().take(size - sample.len()));
+        let mut own = readable(&sample);
+        let is_whole = own.len() == sample.len() && sample.len() < size;
+        own.retain(|record| !etcd::is_report(record));
+        layouts = infer(&own, is_whole, hints)
+            .map_err(|problem| ReadError::NotAnOperation { line: 1, problem })?;
+        if own.len() < size || matches!(&layouts[..], [only] if only.is_obvious) {
+            break;
+        }
+    }
+    Ok((layouts, Box::new(sample.into_iter().chain(records))))
+}
+
+/// Converts records to events.
+pub(super) fn events<'a>(mut records: Records<'a>, layout: impl Borrow<Layout> + 'a) -> Events<'a> {
+    Box::new(one_by_one(move || {
+        let record = records.next().transpose()?;
+        record
+            .map(|(line, record)| events_of(layout.borrow(), &record, line))
+            .transpose()
+    }))
+}
+
+/// Returns the events of an operation that begins on this line.
+pub(super) fn events_of(layout: &Layout, record: &Value, line: u64) -> Result<OneOrTwo, ReadError> {
+    let events = etcd::events(record, line)
+        .transpose()
+        .unwrap_or_else(|| match record {
+            Value::Map(pair)
+                if let [(Value::Nil, Value::Int(last_line)), fields @ ..] = &pair[..] =>
+            {
+                let (begin, end) = record::events(layout, fields, line)?;
+                Ok((
+                    begin,
+                    end.map(|end| EventRecord {
+                        line: last_line.cast_unsigned(),
+                        ..end
+                    }),
+                ))
+            }
+            Value::Map(fields) => record::events(layout, fields, line),
+            _ => Err(format!("expected an object; {}", record::EXAMPLE)),
+        });
+    events.map_err(|problem| ReadError::NotAnOperation { line, problem })
+}
+
+/// Reads a record as an event in Jepsen's style.
+pub(super) fn as_event(record: &Value) -> Option<EventRecord> {
+    let Value::Map(fields) = record else {
+        return None;
+    };
+    let named = fields
+        .iter()
+        .filter_map(|(name, value)| Some((name.as_name()?.to_owned(), value.clone())));
+    EventRecord::from_fields(named).ok()
+}
+
 /// Returns whether a file that begins with this object is for this reader.
-pub(super) fn is_operation(object: &Value) -> bool {
-    OperationFields::of_object(object).is_ok_and(|record| record.has_span())
-        || PorcupineEvent::of(object).is_some()
-        || etcd::is_watch(object)
+pub(super) fn is_operation(object: &Value, hints: &Hints) -> bool {
+    let event = as_event(object);
+    let is_invocation = event
+        .as_ref()
+        .is_some_and(|event| event.kind == Kind::Invoke);
+    let fields = flattened(object, hints);
+    let has = |role| {
+        let mut paths = fields
+            .iter()
+            .filter(|(path, _)| !is_invocation || !path.contains('.'));
+        paths.any(|(path, _)| hints.role(path).is_some_and(|it| it.0 == role))
+    };
+    has(FieldRole::Start) && (has(FieldRole::End) || has(FieldRole::Duration) && !is_invocation)
+        || event.is_none()
+            && Pairing::of(&[object], hints).is_some_and(|pairing| !pairing.is_like_jepsen())
+        || etcd::is_report(object)
+}
+
+/// Returns whether a file that begins with these records needs a layout, because they are not events in Jepsen's style.
+pub(super) fn needs_layout(records: &[&Value], hints: &Hints) -> bool {
+    let Some(first) = records.first() else {
+        return false;
+    };
+    if is_operation(first, hints) {
+        return true;
+    }
+    if Pairing::of(records, hints).is_none() {
+        let has = |name| !etcd::field(first, name).is_nil();
+        let is_native = has("tribunal")
+            || as_event(first).is_some()
+                && (has("f")
+                    || etcd::field(first, "type")
+                        .as_name()
+                        .and_then(Kind::from_name)
+                        .is_some());
+        let is_access = |value: &Value| {
+            value
+                .as_name()
+                .is_some_and(|op| Class::of(&spelled(op)) != Class::Other)
+        };
+        let is_timed = |layouts: Vec<Layout>| {
+            let has = |role| layouts[0].has(role, "");
+            has(FieldRole::Start) && (has(FieldRole::End) || has(FieldRole::Duration))
+        };
+        return !is_native
+            && records.iter().any(|it| {
+                flattened(it, hints)
+                    .iter()
+                    .any(|(_, value)| is_access(value))
+            })
+            && infer(records, false, hints).is_ok_and(is_timed);
+    }
+    if hints
+        .columns
+        .iter()
+        .any(|it| it.event_name().is_none() || it.path.contains('.'))
+    {
+        return true;
+    }
+
+    let events: Vec<_> = records
+        .iter()
+        .filter_map(|record| as_event(record))
+        .collect();
+    if events.iter().any(|event| event.process == Process::Nemesis) {
+        return false;
+    }
+    let has_own_words =
+        events.len() < records.len() && events.iter().all(|event| event.kind != Kind::Ok);
+    let has_own_names = etcd::field(first, "f").is_nil();
+    has_own_names && has_own_words || events.iter().any(|event| is_misread(event, has_own_names))
+}
+
+/// Returns whether an event has fields that matter, but that Jepsen's style has no place for.
+fn is_misread(event: &EventRecord, has_own_names: bool) -> bool {
+    use FieldRole::{Found, Function, Input, Key, Old, Output, Swapped};
+
+    let hints = Hints::default();
+    let has = |structure, roles: &[FieldRole]| {
+        let fields = flattened(structure, &hints);
+        fields.iter().any(|(path, value)| {
+            !value.is_nil() && hints.role(path).is_some_and(|it| roles.contains(&it.0))
+        })
+    };
+    let class = Class::of(&spelled(&event.function));
+    let has_value = matches!(
+        (class, event.kind),
+        (Class::Write, Kind::Invoke) | (Class::Read, Kind::Ok)
+    );
+    let has_unknown = flattened(&event.extra, &hints)
+        .iter()
+        .any(|(path, _)| !is_metadata(path));
+
+    let lacks_value = has_value && event.value.is_nil();
+    if class != Class::Other && has(&event.extra, &[Found, Swapped])
+        || lacks_value && has(&event.extra, &[Input, Output])
+    {
+        return true;
+    }
+    if !has_own_names {
+        return false;
+    }
+    class == Class::Cas && has(&event.extra, &[Old])
+        || &*event.function == "txn"
+            && event.value.as_items().is_none()
+            && (has_unknown || has(&event.value, &[Function]))
+        || class != Class::Other && has(&event.value, &[Key, FieldRole::Value])
+        || class != Class::of(&event.function)
+        || lacks_value && class == Class::Write && has_unknown
+        || class == Class::Read && event.value.as_name() == Some("ok")
 }
 
 #[cfg(test)]
@@ -193,7 +394,7 @@ mod tests {
             ),
             (
                 r#"{"op":"write","start":3,"end":4,"status":"so-so"}"#,
-                "the outcome is \"so-so\"",
+                "status:soso=info",
             ),
             ("[[1]]", "expected an object"),
         ] {

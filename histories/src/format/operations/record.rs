@@ -1,34 +1,26 @@
 //! Converts a record of an operation into two events, whatever format it comes from.
 
 use super::super::error::ReadError;
+use super::super::layout::vocabulary::{
+    Class, Meaning, is_empty, is_error, is_timeout, is_zero, meaning, meaning_in, truth, word,
+};
+use super::super::layout::{Cell, Layout};
 use super::super::source::until_error;
 use crate::event::{EventRecord, Kind, Process};
 use crate::fields::{function_of, process_of, transfer};
 use crate::function_names::READS;
-use crate::outcome_flags::{Flag, flag};
-use crate::role::{FieldRole, normalized};
+use crate::role::FieldRole;
 use crate::timestamp;
 use crate::value::Value;
 
 /// An example of an operation, for messages about something that is not one.
-const EXAMPLE: &str =
+pub(super) const EXAMPLE: &str =
     r#"an operation looks like {"client":0,"op":"write","value":1,"start":100,"end":200}"#;
 
-/// A field whose meaning is known.
-#[derive(Clone, Debug)]
-struct OperationField {
-    role: FieldRole,
-    /// How well its name fits that meaning; 0 is best.
-    rank: usize,
-    name: Value,
-    value: Value,
-}
+/// The end that Porcupine's users give to an operation that never returned.
+pub(in super::super) const NEVER: u64 = i64::MAX.unsigned_abs();
 
-impl OperationField {
-    fn unit(&self) -> Option<u64> {
-        FieldRole::unit(self.name.as_name()?)
-    }
-
+impl Cell<'_> {
     fn unreadable(&self) -> String {
         let time = &self.value;
         format!(
@@ -59,12 +51,16 @@ impl OperationField {
     /// Returns the start and the latest possible end of an operation, given its duration.
     fn with_duration(&self, duration: &Self) -> Result<(Option<u64>, Option<u64>), String> {
         let is_date = timestamp::is_date(&self.value);
-        let start_unit = if is_date { Some(1) } else { self.unit() };
-        let (Some(start_unit), Some(unit)) = (start_unit, duration.unit()) else {
+        let start_unit = if is_date { Some(1) } else { self.column.unit() };
+        let (Some(start_unit), Some(unit)) = (start_unit, duration.column.unit()) else {
             let unknown = if start_unit.is_none() { self } else { duration };
             let (name, role) = (
-                unknown.name.as_name().unwrap_or_default(),
-                unknown.role.best_name(),
+                &unknown.column.path,
+                if start_unit.is_none() {
+                    "start"
+                } else {
+                    "duration"
+                },
             );
             return Err(format!(
                 "the unit of `{name}` is unknown; name it (s, ms, us or ns), as in `--column {name}={role}_ms`"
@@ -83,177 +79,140 @@ impl OperationField {
     }
 }
 
-/// The fields of a record, sorted by meaning.
-#[derive(Clone, Debug, Default)]
-pub(in super::super) struct OperationFields {
-    fields: Vec<OperationField>,
-    /// Fields without a known meaning.
-    extra: Vec<(Value, Value)>,
+/// Makes the invocation and the completion of the operation with these fields.
+///
+/// # Errors
+/// If a field is missing or wrong.
+pub(super) fn events(
+    layout: &Layout,
+    fields: &[(Value, Value)],
+    line: u64,
+) -> Result<OneOrTwo, String> {
+    let mut cells = Vec::with_capacity(fields.len());
+    let extra = layout.sort(fields, &mut String::new(), &mut cells);
+    let mut record = Record {
+        layout,
+        cells,
+        extra,
+        op: String::new(),
+        class: Class::Other,
+    };
+    record.take_name()?;
+    record.events(line)
 }
 
-impl OperationFields {
-    /// Sorts the fields of a JSON object.
-    ///
-    /// # Errors
-    /// When it is no object.
-    pub(super) fn of_object(object: &Value) -> Result<Self, String> {
-        let Value::Map(fields) = object else {
-            return Err(format!("expected an object; {EXAMPLE}"));
-        };
-        let mut record = Self::default();
-        for (name, value) in fields.iter() {
-            match (FieldRole::of(name.as_name().unwrap_or_default()), value) {
-                (Some((FieldRole::Input, _)), Value::Map(inside)) => record.add_input(inside),
-                (Some((FieldRole::Output, _)), Value::Map(inside)) => record.add_output(inside),
-                (Some((role, rank)), value) => {
-                    record.add(role, rank, name.clone(), value.clone());
-                }
-                (None, value) => record.extra.push((name.clone(), value.clone())),
-            }
-        }
-        Ok(record)
-    }
+/// The fields of a record that are not used yet.
+struct Record<'a> {
+    layout: &'a Layout,
+    cells: Vec<Cell<'a>>,
+    /// The fields without a role.
+    extra: Vec<(Value, Value)>,
+    op: String,
+    class: Class,
+}
 
-    /// Adds a field.
-    pub(super) fn add(&mut self, role: FieldRole, rank: usize, name: Value, value: Value) {
-        self.fields.push(OperationField {
-            role,
-            rank,
-            name,
-            value,
-        });
-    }
-
-    /// Adds a field without a known meaning.
-    pub(super) fn add_extra(&mut self, name: Value, value: Value) {
-        self.extra.push((name, value));
-    }
-
-    /// Adds the fields of an input that is a structure.
-    fn add_input(&mut self, inside: &[(Value, Value)]) {
-        let mut others = Vec::new();
-        let mut has_value = false;
-        for (name, value) in inside {
-            match FieldRole::of(name.as_name().unwrap_or_default()) {
-                Some((FieldRole::Value | FieldRole::Input, rank)) => {
-                    has_value = true;
-                    self.add(FieldRole::Input, rank, name.clone(), value.clone());
-                }
-                Some((role @ (FieldRole::Function | FieldRole::Type | FieldRole::Key), rank)) => {
-                    self.add(role, rank, name.clone(), value.clone());
-                }
-                _ => others.push((name.clone(), value.clone())),
-            }
-        }
-
-        let role_of = |name: &Value| FieldRole::of(name.as_name().unwrap_or_default());
-
-        // `{"key": "x", "from": 1, "to": 2}` is the input of a compare-and-set, whose parts are combined later. Any
-        // other field is kept next to the value, or is the value itself.
-        let is_of_cas = |(name, _): &(Value, Value)| {
-            matches!(role_of(name), Some((FieldRole::Old | FieldRole::New, _)))
-        };
-        if others.iter().all(is_of_cas) {
-            for (name, value) in others {
-                if let Some((role, rank)) = role_of(&name) {
-                    self.add(role, rank, name, value);
-                }
-            }
-        } else if has_value {
-            self.extra.extend(others);
-        } else {
-            let all = Value::map(others);
-            self.add(FieldRole::Input, usize::MAX, "input".into(), all);
-        }
-    }
-
-    /// Adds the fields of an output that is a structure. Without a field for the value, the whole structure is the
-    /// value.
-    fn add_output(&mut self, inside: &[(Value, Value)]) {
-        let is_flag =
-            |(name, value): &(Value, Value)| matches!(flag(name, value), Some(Flag::Says(_)));
-        let (flags, inside): (Vec<_>, Vec<_>) = inside.iter().cloned().partition(is_flag);
-        self.extra.extend(flags);
-
-        let (mut value, mut others) = (None, Vec::new());
-        for (name, field) in &inside {
-            match FieldRole::of(name.as_name().unwrap_or_default()) {
-                Some((FieldRole::Value | FieldRole::Output, _)) if value.is_none() => {
-                    value = Some(field.clone());
-                }
-                Some((role @ FieldRole::Error, rank)) => {
-                    self.add(role, rank, name.clone(), field.clone());
-                }
-                _ => others.push((name.clone(), field.clone())),
-            }
-        }
-
-        let value = match (value, &inside[..]) {
-            (Some(value), _) => {
-                self.extra.extend(others);
-                value
-            }
-            (None, []) => Value::Nil,
-            (None, [(_, only)]) => only.clone(),
-            (None, _) => Value::map(inside.iter().cloned()),
-        };
-        self.add(FieldRole::Output, 0, "output".into(), value);
-    }
-
-    /// Takes the value of the field that fits a meaning best.
-    fn take(&mut self, role: FieldRole) -> Option<Value> {
-        self.take_field(role).map(|field| field.value)
-    }
-
-    fn take_field(&mut self, role: FieldRole) -> Option<OperationField> {
-        let fields = self.fields.iter().enumerate();
-        let of_role = fields.filter(|(_, field)| field.role == role);
-        let (index, _) = of_role.min_by_key(|(_, field)| field.rank)?;
-        Some(self.fields.swap_remove(index))
-    }
-
-    /// Returns the fields without a known meaning as a map, or nil if there are none.
-    fn into_extra(self) -> Value {
-        let is_filled = |field: &OperationField| !field.value.is_nil();
-        let left = self.fields.into_iter().filter(is_filled);
-        let left = left.map(|field| (field.name, field.value));
-        let extra: Vec<_> = self.extra.into_iter().chain(left).collect();
-        match extra.is_empty() {
-            true => Value::Nil,
-            false => Value::map(extra),
-        }
-    }
-
-    /// Returns whether the record has a start and an end, so that it is not a single event.
-    pub(super) fn has_span(&self) -> bool {
-        let has = |role| self.fields.iter().any(|field| field.role == role);
-        has(FieldRole::Start)
-            && (has(FieldRole::End) || has(FieldRole::Duration) && !self.is_event())
-    }
-
-    /// Returns whether the record has the type of an event, such as `invoke`.
-    fn is_event(&self) -> bool {
-        let mut types = self
-            .fields
+impl<'a> Record<'a> {
+    /// Takes a field with a role, preferably one that is set.
+    fn take_cell(&mut self, role: FieldRole) -> Option<Cell<'a>> {
+        let of_role = self
+            .cells
             .iter()
-            .filter(|field| field.role == FieldRole::Type);
-        types.any(|field| field.value.as_name() == Some(Kind::Invoke.name()))
+            .enumerate()
+            .filter(|(_, cell)| cell.column.role() == Some(role));
+        let (index, _) =
+            of_role.min_by_key(|(_, cell)| (cell.value.is_nil(), is_zero(&cell.value)))?;
+        Some(self.cells.remove(index))
+    }
+
+    /// Takes the value with a role.
+    fn take(&mut self, role: FieldRole) -> Option<Value> {
+        let cell = self.take_cell(role)?;
+        Some(if self.meaning(&cell) == Some(Meaning::Absent) {
+            self.absent()
+        } else {
+            cell.value
+        })
+    }
+
+    fn absent(&self) -> Value {
+        self.layout
+            .hints
+            .initial
+            .clone()
+            .filter(is_zero)
+            .unwrap_or_default()
+    }
+
+    fn meaning(&self, cell: &Cell<'_>) -> Option<Meaning> {
+        self.layout
+            .meaning(&cell.column.path, &self.op, &cell.value)
+    }
+
+    /// Takes a flag. If the file has it and this record does not, it is false.
+    fn take_flag(&mut self, role: FieldRole) -> Option<bool> {
+        let flag = self.take(role).map(|flag| truth(&flag) == Some(true));
+        flag.or_else(|| self.layout.has(role, &self.op).then_some(false))
+    }
+
+    fn lacks(what: &str, role: &str) -> String {
+        format!(
+            "the operation has no {what}; name its field with `--column NAME={role}` ({EXAMPLE})"
+        )
+    }
+
+    fn take_name(&mut self) -> Result<(), String> {
+        let function = self
+            .take(FieldRole::Function)
+            .ok_or_else(|| Self::lacks("name", "op"))?;
+        let name = function_of(&function).map_err(|_| match function {
+            Value::Nil => {
+                "the row has no operation; remove rows such as units or totals".to_owned()
+            }
+            function => format!(
+                "the operation's name is {function}; expected a word, as in \"op\": \"write\""
+            ),
+        })?;
+
+        self.op = spelled(&name);
+        self.class = self.layout.hints.class(&self.op);
+        self.cells.retain(|cell| cell.column.applies_to(&self.op));
+        Ok(())
+    }
+
+    /// Returns the unused fields as a map, or nil if there are none.
+    fn into_extra(mut self) -> Value {
+        let left = self.cells.into_iter().filter(|cell| !is_zero(&cell.value));
+        self.extra
+            .extend(left.map(|cell| (cell.name.clone(), cell.value)));
+        if self.extra.is_empty() {
+            Value::Nil
+        } else {
+            Value::map(self.extra)
+        }
     }
 
     /// Takes the start and the end of the operation.
     fn span(&mut self) -> Result<(u64, Option<u64>), String> {
         let start = self
-            .take_field(FieldRole::Start)
+            .take_cell(FieldRole::Start)
             .filter(|start| !start.value.is_nil());
-        let start = start.ok_or_else(|| format!("the operation has no start time; {EXAMPLE}"))?;
-        let end = self.take_field(FieldRole::End);
-        let Some(end) = end.or_else(|| self.take_field(FieldRole::Duration)) else {
+        let start = start.ok_or_else(|| Self::lacks("start time", "start"))?;
+        let end = self
+            .take_cell(FieldRole::End)
+            .or_else(|| self.take_cell(FieldRole::Duration));
+        // Go writes a time that was never set as the year 1.
+        let is_unset = |end: &Cell<'_>| {
+            end.value
+                .as_name()
+                .is_some_and(|it| it.is_empty() || it.starts_with("0001-01-01"))
+        };
+        let Some(end) = end.filter(|end| !is_unset(end)) else {
             return Ok((start.time()?.unwrap_or_default(), None));
         };
 
-        let (began, ended) = if end.role == FieldRole::Duration {
+        let (began, ended) = if end.column.role() == Some(FieldRole::Duration) {
             start.with_duration(&end)?
-        } else if let (Some(first), Some(second)) = (start.unit(), end.unit())
+        } else if let (Some(first), Some(second)) = (start.column.unit(), end.column.unit())
             && first != second
         {
             let ended = end.nanoseconds(second)?;
@@ -263,6 +222,7 @@ impl OperationFields {
             (start.time()?, end.time()?)
         };
         let began = began.ok_or("the operation has no start time")?;
+        let ended = ended.filter(|ended| *ended != NEVER && (*ended > 0 || began == 0));
         if ended.is_some_and(|ended| timestamp::is_earlier(ended, began)) {
             return Err(format!(
                 "the operation ends at {}, before it starts at {}",
@@ -272,131 +232,187 @@ impl OperationFields {
         Ok((began, ended))
     }
 
-    /// Takes the flags that say how the operation ended, and returns the outcome if it is not a success.
-    fn flagged(&mut self) -> Option<Kind> {
-        let mut outcome = None;
-        self.extra.retain(|(name, value)| {
-            let Some(Flag::Says(kind)) = flag(name, value) else {
-                return true;
-            };
-            if kind != Kind::Ok && outcome != Some(Kind::Info) {
-                outcome = Some(kind);
-            }
-            false
-        });
-        outcome
-    }
-
-    /// Takes the field of a structured output that says whether a compare-and-set succeeded.
-    fn swapped(&mut self) -> Option<Value> {
-        let is_it = |(name, value): &(Value, Value)| {
-            let name = normalized(name.as_name().unwrap_or_default());
-            matches!(value, Value::Bool(_))
-                && ["ok", "success", "succeeded", "swapped"].contains(&&*name)
+    /// Takes the explicit status, if the record has one.
+    fn status(&mut self, error: &Value) -> Result<Option<Meaning>, String> {
+        // A flag cannot tell a timeout from a failure, but the error can.
+        let of_flag = |meaning| match meaning {
+            Meaning::Fail if is_timeout(error) => Meaning::Info,
+            Meaning::Absent if !error.is_nil() => Meaning::Info,
+            other => other,
         };
-        let place = self.extra.iter().position(is_it)?;
-        Some(self.extra.remove(place).1)
+        let columns = self.layout.with_role(FieldRole::Outcome, &self.op);
+        let omitted =
+            columns.filter(|it| self.cells.iter().all(|cell| cell.column.path != it.path));
+        let omitted = omitted.filter_map(|it| self.layout.meaning(&it.path, &self.op, &Value::Nil));
+        let mut status = omitted.map(of_flag).max();
+
+        while let Some(cell) = self.take_cell(FieldRole::Outcome) {
+            let word = word(&cell.value);
+            let meaning = self
+                .meaning(&cell)
+                .or_else(|| meaning_in(&cell.column.path, &word));
+            if meaning.is_none() && !word.is_empty() {
+                return Err(format!(
+                    "the outcome is {}; say what it means with `--column {}:{word}=info` (or ok, fail, absent)",
+                    cell.value, cell.column.path
+                ));
+            }
+            let is_flag = word.is_empty() || truth(&cell.value).is_some();
+            status = status.max(if is_flag {
+                meaning.map(of_flag)
+            } else {
+                meaning
+            });
+        }
+        Ok(status.filter(|status| *status > Meaning::Returned))
     }
 
-    /// Makes the invocation and the completion of the operation.
-    ///
-    /// # Errors
-    /// What is missing or wrong.
-    pub(super) fn events(mut self, line: u64) -> Result<OneOrTwo, String> {
-        let kind = self.take(FieldRole::Type);
-        let outcome = kind
-            .as_ref()
-            .and_then(|kind| Kind::from_name(kind.as_name()?));
-        let named = kind.filter(|_| outcome.is_none());
-        let function = self.take(FieldRole::Function).or(named);
-        let function = function.ok_or_else(|| format!("the operation has no name; {EXAMPLE}"))?;
-        let name = function_of(&function).map_err(|_| match function {
-            Value::Nil => {
-                "the row has no operation; remove rows such as units or totals".to_owned()
+    /// Takes all fields about the outcome. Returns it with the error.
+    fn outcome(&mut self) -> Result<(Meaning, Value), String> {
+        // The user's words count in any field, for example `result:timeout=info`.
+        let marks =
+            self.cells
+                .iter()
+                .filter_map(|cell| match (cell.column.role()?, self.meaning(cell)?) {
+                    (FieldRole::Outcome | FieldRole::Error, _) => None,
+                    (FieldRole::Output, Meaning::Absent) if !is_zero(&cell.value) => {
+                        Some(Meaning::Absent)
+                    }
+                    (_, meaning) => (meaning >= Meaning::Fail).then_some(meaning),
+                });
+        let marked = marks.max();
+        let error = self
+            .take_cell(FieldRole::Error)
+            .filter(|cell| is_error(&cell.value));
+        let explained = error.as_ref().and_then(|cell| {
+            let is_missing =
+                self.class == Class::Read && meaning(&word(&cell.value)) == Some(Meaning::Absent);
+            self.meaning(cell).or(is_missing.then_some(Meaning::Absent))
+        });
+        let error = error.map(|cell| cell.value).unwrap_or_default();
+        let status = explained.or(marked).or(self.status(&error)?);
+
+        let mut outcome = status.unwrap_or(if error.is_nil() {
+            Meaning::Ok
+        } else {
+            Meaning::Info
+        });
+        for (role, meaning) in [
+            (FieldRole::Failed, Meaning::Fail),
+            (FieldRole::Unknown, Meaning::Info),
+        ] {
+            while let Some(flag) = self.take_cell(role) {
+                if truth(&flag.value) == Some(true)
+                    && (flag.column.is_stated || status != Some(Meaning::Ok))
+                {
+                    outcome = outcome.max(meaning);
+                }
             }
-            function => format!(
-                "the operation's name is {function}; expected a word, as in \"op\": \"write\""
-            ),
-        })?;
-        let name = spelled(&name);
+        }
+        Ok((outcome, error))
+    }
+
+    fn events(mut self, line: u64) -> Result<OneOrTwo, String> {
         let process = match self.take(FieldRole::Process) {
             None => Process::Client(0),
             Some(value) => process_of(&value).map_err(|bad| bad.to_string())?,
         };
         let (began, ended) = self.span()?;
-
-        let error = self
-            .take(FieldRole::Error)
-            .filter(is_error)
-            .unwrap_or_default();
-        let outcome = match self.take(FieldRole::Outcome) {
-            Some(outcome) => outcome_of(&outcome)?,
-
-            None => outcome
-                .filter(|kind| *kind != Kind::Invoke)
-                .unwrap_or(Kind::Ok),
-        };
-        let kind = match (outcome, self.flagged()) {
-            // A timeout may be recorded as a failure as well, but it may still take effect.
-            (_, Some(Kind::Info)) => Kind::Info,
+        let (outcome, error) = self.outcome()?;
+        let kind = match outcome {
+            Meaning::Fail => Kind::Fail,
             // Nobody saw it succeed, so it may or may not have taken effect.
-            (Kind::Ok, _) if ended.is_none() || !error.is_nil() => Kind::Info,
-            (Kind::Ok, Some(flagged)) => flagged,
-            (outcome, _) => outcome,
+            _ if outcome == Meaning::Info || ended.is_none() => Kind::Info,
+            Meaning::Absent if matches!(self.class, Class::Write | Class::Other) => Kind::Fail,
+            _ => Kind::Ok,
         };
         let key = self.take(FieldRole::Key).unwrap_or_default();
-        let (input, output) = self.values(&name);
-        let begin = EventRecord {
-            line,
-            time_ns: Some(began),
-            extra: self.into_extra(),
-            ..EventRecord::new(process, Kind::Invoke, &name, key.clone(), input)
-        };
+        let (input, output) = self.values(outcome == Meaning::Absent);
+
         let end = EventRecord {
             line,
             time_ns: ended.or(Some(began)),
             error,
-            ..EventRecord::new(process, kind, &name, key, output)
+            ..EventRecord::new(process, kind, &self.op, key, output)
+        };
+        let begin = EventRecord {
+            kind: Kind::Invoke,
+            time_ns: Some(began),
+            value: input,
+            error: Value::Nil,
+            extra: self.into_extra(),
+            ..end.clone()
         };
         Ok((begin, Some(end)))
     }
 
-    /// Returns the argument and the result of the operation.
-    fn values(&mut self, name: &str) -> (Value, Value) {
-        let is_cas = name.contains("cas") || name.starts_with("compare");
-        let mut of_cas = |role| is_cas.then(|| self.take(role)).flatten();
-        let (old, new) = (of_cas(FieldRole::Old), of_cas(FieldRole::New));
+    /// Takes the argument and the result of the operation.
+    fn values(&mut self, is_absent: bool) -> (Value, Value) {
         let single = self.take(FieldRole::Value);
         let input = self.take(FieldRole::Input);
+        let input = input.or_else(|| (self.op == "transfer").then(|| self.transfer()).flatten());
+        let input = input.or_else(|| single.clone()).unwrap_or_default();
         let output = self.take(FieldRole::Output);
-        let output = is_cas.then(|| self.swapped()).flatten().or(output);
-        let input = input.or_else(|| (name == "transfer").then(|| self.transfer()).flatten());
+        let (found, swapped) = (
+            self.take_flag(FieldRole::Found),
+            self.take_flag(FieldRole::Swapped),
+        );
 
-        let input = match (
-            old,
-            new.or_else(|| input.clone()).or_else(|| single.clone()),
-        ) {
-            (Some(old), Some(new)) => Value::list([old, new]),
-            _ => input.or_else(|| single.clone()).unwrap_or_default(),
+        let (input, output) = match self.class {
+            Class::Read => {
+                let output = output.or(single).unwrap_or_default();
+                // If the initial value is not known, it may be the zero value that the read has recorded.
+                let is_missing =
+                    found == Some(false) && is_zero(&output) && self.layout.hints.initial.is_some();
+                return (
+                    Value::Nil,
+                    if is_absent || is_missing {
+                        self.absent()
+                    } else {
+                        output
+                    },
+                );
+            }
+            Class::Cas => {
+                let swapped = if is_absent { Some(false) } else { swapped };
+                let pair = self.pair(&input);
+                let single =
+                    single.filter(|single| pair.is_none() || matches!(single, Value::Bool(_)));
+                (
+                    pair.unwrap_or(input),
+                    swapped.map(Value::Bool).or(output).or(single),
+                )
+            }
+            Class::Write if input.is_nil() => (
+                self.take(FieldRole::New).unwrap_or_default(),
+                output.or(single),
+            ),
+            Class::Write | Class::Other => (input, output.or(single)),
         };
-        let input = if is_read(name) { Value::Nil } else { input };
-        let is_empty = |value: &Value| value.is_nil() || *value == Value::text("");
-        let output = match output {
-            // An operation without a result gets back its argument, as in Jepsen.
-            Some(output) if is_empty(&output) && !is_empty(&input) => input.clone(),
-            Some(output) => output,
-            None => single.unwrap_or_else(|| input.clone()),
-        };
-        (input, output)
+
+        // An operation without a result gets back its argument, as in Jepsen.
+        let output = output.filter(|output| !is_empty(output) || is_empty(&input));
+        (input.clone(), output.unwrap_or(input))
     }
-}
 
-impl OperationFields {
+    /// Takes the two values of a compare-and-set, if they are in separate fields. `argument` may be either of them.
+    fn pair(&mut self, argument: &Value) -> Option<Value> {
+        let (old, new) = (self.take(FieldRole::Old), self.take(FieldRole::New));
+        let is_omitted = self.layout.has(FieldRole::Old, &self.op) && argument.as_items().is_none();
+        match (old.or_else(|| is_omitted.then(|| self.absent())), new) {
+            (Some(old), new) => Some(Value::list([old, new.unwrap_or_else(|| argument.clone())])),
+            (None, Some(new)) if argument.as_items().is_none() => {
+                Some(Value::list([argument.clone(), new]))
+            }
+            (None, _) => None,
+        }
+    }
+
     /// Takes the accounts and the amount of a transfer, which have a field each.
     fn transfer(&mut self) -> Option<Value> {
         let named = |name: &Value| name.as_name().unwrap_or_default().to_owned();
-        let of_roles = self.fields.iter();
-        let of_roles = of_roles.map(|field| (named(&field.name), field.value.clone()));
+        let of_roles = self.cells.iter();
+        let of_roles = of_roles.map(|field| (named(field.name), field.value.clone()));
         let others = self.extra.iter();
         let others = others.map(|(name, value)| (named(name), value.clone()));
         let mut all: Vec<_> = of_roles.chain(others).collect();
@@ -406,7 +422,7 @@ impl OperationFields {
             all.iter()
                 .any(|(other, _)| Some(&**other) == name.as_name())
         };
-        self.fields.retain(|field| is_left(&field.name));
+        self.cells.retain(|field| is_left(field.name));
         self.extra.retain(|(name, _)| is_left(name));
         Some(value)
     }
@@ -424,33 +440,6 @@ pub(in super::super) fn spelled(name: &str) -> String {
         return name.to_owned();
     }
     name.to_lowercase()
-}
-
-/// Returns whether this is a real error: Go programs write `""`, `nil` or `"OK"` after a success.
-fn is_error(error: &Value) -> bool {
-    let none = ["", "ok", "nil", "<nil>", "null", "none"];
-    match error {
-        Value::Nil | Value::Bool(false) | Value::Int(0) => false,
-        other => !other
-            .as_name()
-            .is_some_and(|name| none.contains(&&*name.to_lowercase())),
-    }
-}
-
-fn outcome_of(outcome: &Value) -> Result<Kind, String> {
-    let name = match outcome {
-        Value::Nil | Value::Bool(true) => return Ok(Kind::Ok),
-        Value::Bool(false) => return Ok(Kind::Fail),
-        other => other.as_name().map(str::to_lowercase),
-    };
-    match name.as_deref() {
-        Some("" | "ok" | "success" | "succeeded" | "true") => Ok(Kind::Ok),
-        Some("fail" | "failed" | "failure" | "false") => Ok(Kind::Fail),
-        Some("info" | "unknown" | "timeout" | "timed-out" | "crashed") => Ok(Kind::Info),
-        _ => Err(format!(
-            "the outcome is {outcome}; expected ok, fail or info"
-        )),
-    }
 }
 
 /// The events of a record: a single event, or the invocation and the completion of an operation.

@@ -15,11 +15,13 @@ use std::io::BufRead;
 use memchr::memchr;
 
 use super::super::error::ReadError;
-use super::super::source::LineSource;
-use super::record::{OneOrTwo, OperationFields, one_by_one};
+use super::super::layout::{Hints, Layout};
+use super::super::limits::EVENT_BYTES_MAX;
+use super::super::source::{Events, LineSource, until_error};
+use super::Records;
+use super::record::{self, OneOrTwo, one_by_one};
 use crate::event::EventRecord;
 use crate::order::LineKind;
-use crate::outcome_flags::{Flag, IGNORED, flag};
 use crate::role::FieldRole;
 use crate::value::Value;
 
@@ -47,30 +49,35 @@ pub(in super::super) struct TableColumns {
 }
 
 /// Reads the events of a table.
-pub(in super::super) fn read(
-    input: impl BufRead,
-) -> (
-    LineKind,
-    impl Iterator<Item = Result<EventRecord, ReadError>>,
-) {
+pub(in super::super) fn read<'a>(input: impl BufRead + 'a) -> (LineKind, Events<'a>) {
     let mut lines = LineSource::new(input, 1);
-    let mut opened = open(&mut lines);
-    let form = opened
-        .as_ref()
-        .map_or(LineKind::Events, |(columns, _)| columns.form);
+    match open(&mut lines, &Hints::default()) {
+        Ok((columns, _)) if columns.form == LineKind::Events => (
+            LineKind::Events,
+            Box::new(one_by_one(move || {
+                columns.next(&mut lines, &Layout::default())
+            })),
+        ),
+        Ok((columns, first)) => (
+            LineKind::Operations,
+            super::read_records(columns.records(first, lines)),
+        ),
+        Err(error) => (LineKind::Events, Box::new(std::iter::once(Err(error)))),
+    }
+}
 
-    let events = one_by_one(move || {
-        let (columns, first) = match &mut opened {
-            Ok(opened) => opened,
-            Err(error) => return Err(std::mem::replace(error, ReadError::NoColumns)),
-        };
-        match first.take() {
-            Some((line, cells)) => columns.events(line, &cells).map(Some),
-            None => columns.next(&mut lines),
-        }
-    });
+/// Reads the rows of a table as maps.
+pub(in super::super) fn records<'a>(input: impl BufRead + 'a, hints: &Hints) -> Records<'a> {
+    let mut lines = LineSource::new(input, 1);
+    match open(&mut lines, hints) {
+        Ok((columns, first)) => columns.records(first, lines),
+        Err(error) => Box::new(std::iter::once(Err(error))),
+    }
+}
 
-    (form, events)
+/// Returns what the rows of a table are, if a text begins with one.
+pub(in super::super) fn form(text: &[u8], hints: &Hints) -> Option<LineKind> {
+    Some(open(&mut LineSource::new(text, 1), hints).ok()?.0.form)
 }
 
 /// Reads the events of a table whose columns are known, from this line on.
@@ -78,19 +85,20 @@ pub(in super::super) fn read_from(
     input: impl BufRead,
     line: u64,
     columns: &TableColumns,
+    layout: &Layout,
 ) -> impl Iterator<Item = Result<EventRecord, ReadError>> {
     let mut lines = LineSource::new(input, line);
-    one_by_one(move || columns.next(&mut lines))
+    one_by_one(move || columns.next(&mut lines, layout))
 }
 
 /// Reads the columns of the table that a text begins with. Returns them with the number of lines and of bytes before
 /// the first row. Returns `None` if it does not have all of these lines.
-pub(in super::super) fn opening(text: &[u8]) -> Option<(TableColumns, u64, usize)> {
+pub(in super::super) fn opening(text: &[u8], hints: &Hints) -> Option<(TableColumns, u64, usize)> {
     let (mut begin, mut above) = (0, "");
     for number in 1..=TITLES_MAX as u64 {
         let end = begin + memchr(b'\n', &text[begin..])? + 1;
         let line = str::from_utf8(&text[begin..end]).ok()?.trim_ascii_end();
-        if let Some(columns) = TableColumns::named_by(line) {
+        if let Some(columns) = TableColumns::named_by(line, hints) {
             return Some((columns, number, end));
         }
         if let Some((columns, _)) = TableColumns::without_names(line) {
@@ -111,14 +119,17 @@ pub(in super::super) fn opening(text: &[u8]) -> Option<(TableColumns, u64, usize
 type Row = (u64, Vec<String>);
 
 /// Reads up to the header, or to the first line if there is no header.
-fn open(lines: &mut LineSource<impl BufRead>) -> Result<(TableColumns, Option<Row>), ReadError> {
+fn open(
+    lines: &mut LineSource<impl BufRead>,
+    hints: &Hints,
+) -> Result<(TableColumns, Option<Row>), ReadError> {
     let (mut above, mut partial) = ((0, String::new()), None);
     for _ in 0..TITLES_MAX {
         let Some(line) = lines.next()? else {
             break;
         };
         let text = utf8(line.number, line.bytes)?;
-        if let Some(columns) = TableColumns::named_by(text) {
+        if let Some(columns) = TableColumns::named_by(text, hints) {
             return Ok((columns, None));
         }
         if let Some((columns, cells)) = TableColumns::without_names(text) {
@@ -172,63 +183,112 @@ fn header_problem(names: &[String]) -> String {
 }
 
 fn is_understood(name: &str) -> bool {
-    let is_flag = || matches!(flag(&name.into(), &Value::Bool(true)), Some(Flag::Says(_)));
-    FieldRole::of(name).is_some() || name.starts_with(IGNORED) || is_flag()
+    Hints::default().role(name).is_some()
 }
 
 /// Returns whether a text begins like a table.
 pub(in super::super) fn is_table(text: &str) -> bool {
     text.lines().take(TITLES_MAX).any(|line| {
-        TableColumns::named_by(line).is_some()
+        TableColumns::named_by(line, &Hints::default()).is_some()
             || TableColumns::without_names(line).is_some()
             || partial_header(line).is_some()
     })
 }
 
 impl TableColumns {
-    /// Reads the events of the next row that is not empty.
-    fn next(&self, lines: &mut LineSource<impl BufRead>) -> Result<Option<OneOrTwo>, ReadError> {
-        while let Some(line) = lines.next()? {
-            if let Some(events) = self.row(line.number, line.bytes)? {
-                return Ok(Some(events));
+    /// Reads the next row that is not empty. It continues on the next line while a quote is open.
+    fn next_row(&self, lines: &mut LineSource<impl BufRead>) -> Result<Option<Row>, ReadError> {
+        while let Some(first) = lines.next()? {
+            let line = first.number;
+            let mut text = utf8(line, lines.untrimmed())?.to_owned();
+            let (mut cells, mut is_open) = split(text.trim_ascii_end(), self.separator);
+            if is_open {
+                while is_open {
+                    lines.next()?.ok_or(ReadError::CutOff {
+                        line,
+                        what: "quoted cell",
+                    })?;
+                    let more = utf8(line, lines.untrimmed())?;
+                    is_open = split(&format!("\" {more}"), self.separator).1;
+                    text += more;
+                    if text.len() > EVENT_BYTES_MAX {
+                        return Err(ReadError::TooLong { line });
+                    }
+                }
+                cells = split(text.trim_ascii_end(), self.separator).0;
+            }
+            if cells.iter().any(|cell| !cell.is_empty()) {
+                return Ok(Some((line, cells)));
             }
         }
         Ok(None)
     }
 
-    /// Reads the events of a row, or `None` if it is empty.
+    fn next(
+        &self,
+        lines: &mut LineSource<impl BufRead>,
+        layout: &Layout,
+    ) -> Result<Option<OneOrTwo>, ReadError> {
+        self.next_row(lines)?
+            .map(|(line, cells)| self.events(line, &cells, layout))
+            .transpose()
+    }
+
+    fn records<'a>(
+        self,
+        mut first: Option<Row>,
+        mut lines: LineSource<impl BufRead + 'a>,
+    ) -> Records<'a> {
+        Box::new(until_error(move || {
+            let row = if first.is_some() {
+                first.take()
+            } else {
+                self.next_row(&mut lines)?
+            };
+            row.map(|(line, cells)| Ok((line, Value::map(self.fields(line, &cells)?))))
+                .transpose()
+        }))
+    }
+
+    /// Reads the events of a row on one line, or `None` if it is empty.
     pub(in super::super) fn row(
         &self,
         line: u64,
         bytes: &[u8],
+        layout: &Layout,
     ) -> Result<Option<OneOrTwo>, ReadError> {
-        let cells = cells(utf8(line, bytes)?, self.separator);
+        let (cells, is_open) = split(utf8(line, bytes)?, self.separator);
+        if is_open {
+            return Err(ReadError::CutOff {
+                line,
+                what: "quoted cell",
+            });
+        }
         let is_filled = cells.iter().any(|cell| !cell.is_empty());
-        is_filled.then(|| self.events(line, &cells)).transpose()
+        is_filled
+            .then(|| self.events(line, &cells, layout))
+            .transpose()
     }
 
     /// Returns the separator and the roles of the columns, if the rows have whole operations and each column has a
     /// role.
-    pub(in super::super) fn plain(&self) -> Option<(u8, Vec<FieldRole>)> {
+    pub(in super::super) fn plain(&self, layout: &Layout) -> Option<(u8, Vec<FieldRole>)> {
         let separator = self.separator.filter(char::is_ascii)?;
-        let roles = self.columns.iter().map(|column| Some(column.role?.0));
-        let roles = roles.collect::<Option<Vec<_>>>()?;
-        let names = self
+        let roles = self
             .columns
             .iter()
-            .filter_map(|column| column.name.as_name());
-        (self.form == LineKind::Operations && !FieldRole::units_differ(names))
-            .then_some((u8::try_from(separator).ok()?, roles))
+            .map(|column| layout.plain_role(column.name.as_name()?));
+        Some((u8::try_from(separator).ok()?, roles.collect::<Option<_>>()?))
     }
 
     /// Parses a header.
-    fn named_by(line: &str) -> Option<Self> {
+    fn named_by(line: &str, hints: &Hints) -> Option<Self> {
         let line = line.trim_start_matches(['#', ' ']);
         SEPARATORS.into_iter().find_map(|separator| {
             let columns: Vec<_> = cells(line, separator)
                 .into_iter()
                 .map(|name| TableColumn {
-                    role: FieldRole::of(&name),
+                    role: hints.role(&name),
                     name: Value::text(&name),
                 })
                 .collect();
@@ -238,19 +298,14 @@ impl TableColumns {
                     .any(|column| column.role.is_some_and(|(other, _)| other == role))
             };
             // If blanks separate the columns, prose would pass as a header. So every name must be known.
-            if separator.is_none()
-                && !columns
-                    .iter()
-                    .filter_map(|column| column.name.as_name())
-                    .all(is_understood)
-            {
+            if separator.is_none() && columns.iter().any(|column| column.role.is_none()) {
                 return None;
             }
             let has_events =
                 has(FieldRole::Process) && has(FieldRole::Type) && has(FieldRole::Function);
             let form = if has(FieldRole::Start)
                 && (has(FieldRole::End) || has(FieldRole::Duration) && !has_events)
-                && (has(FieldRole::Function) || has(FieldRole::Type))
+                && (has(FieldRole::Function) || has(FieldRole::Type) || columns.len() > 3)
             {
                 LineKind::Operations
             } else if has_events {
@@ -259,7 +314,7 @@ impl TableColumns {
                 return None;
             };
             let mut columns = columns;
-            if form == LineKind::Events {
+            if form == LineKind::Events && hints.columns.is_empty() {
                 give_usual_names(&mut columns);
             }
             Some(Self {
@@ -313,7 +368,7 @@ impl TableColumns {
             };
             let columns = roles.into_iter().map(|role| TableColumn {
                 role: Some((role, 0)),
-                name: Value::text(""),
+                name: Value::text(role.best_name().unwrap_or_default()),
             });
             let columns = Self {
                 separator,
@@ -324,8 +379,8 @@ impl TableColumns {
         })
     }
 
-    /// Reads the events of a line: a single event, or the invocation and the completion of an operation.
-    fn events(&self, line: u64, cells: &[String]) -> Result<OneOrTwo, ReadError> {
+    /// Returns the cells of a row with the names of their columns.
+    fn fields(&self, line: u64, cells: &[String]) -> Result<Vec<(Value, Value)>, ReadError> {
         let wrong = |problem| ReadError::NotAnOperation { line, problem };
         // Spreadsheets pad short lines with empty cells.
         let filled = cells.iter().rposition(|cell| !cell.is_empty());
@@ -345,23 +400,24 @@ impl TableColumns {
         let empty = String::new();
         let cells = cells.iter().chain(std::iter::repeat(&empty));
         let cells = self.columns.iter().zip(cells);
-        if self.form == LineKind::Events {
-            let name = |column: &TableColumn| column.name.as_name().unwrap_or_default().to_owned();
-            let fields = cells.map(|(column, cell)| (name(column), value(cell)));
-            let event = EventRecord::from_fields(fields).map_err(|bad| wrong(bad.to_string()))?;
-            return Ok((EventRecord { line, ..event }, None));
+        Ok(cells
+            .map(|(column, cell)| (column.name.clone(), value(cell)))
+            .collect())
+    }
+
+    /// Reads the events of a row: a single event, or the invocation and the completion of an operation.
+    fn events(&self, line: u64, cells: &[String], layout: &Layout) -> Result<OneOrTwo, ReadError> {
+        let wrong = |problem| ReadError::NotAnOperation { line, problem };
+        let fields = self.fields(line, cells)?;
+        if self.form == LineKind::Operations {
+            return record::events(layout, &fields, line).map_err(wrong);
         }
 
-        let mut record = OperationFields::default();
-        for (column, cell) in cells {
-            match column.role {
-                Some((role, rank)) => {
-                    record.add(role, rank, column.name.clone(), value(cell));
-                }
-                None => record.add_extra(column.name.clone(), value(cell)),
-            }
-        }
-        record.events(line).map_err(wrong)
+        let fields = fields
+            .into_iter()
+            .map(|(name, value)| (name.as_name().unwrap_or_default().to_owned(), value));
+        let event = EventRecord::from_fields(fields).map_err(|bad| wrong(bad.to_string()))?;
+        Ok((EventRecord { line, ..event }, None))
     }
 }
 
@@ -398,6 +454,11 @@ fn utf8(line: u64, bytes: &[u8]) -> Result<&str, ReadError> {
 
 /// Splits a line into cells. Within quotes a separator is text, and two quotes stand for one.
 fn cells(line: &str, separator: Separator) -> Vec<String> {
+    split(line, separator).0
+}
+
+/// Returns the cells of a line, and whether it ends inside quotes.
+fn split(line: &str, separator: Separator) -> (Vec<String>, bool) {
     let separates = |character: char| match separator {
         Some(separator) => character == separator,
         None => character.is_whitespace(),
@@ -415,10 +476,12 @@ fn cells(line: &str, separator: Separator) -> Vec<String> {
 
     cells.push(cell);
     let cells = cells.into_iter().map(|cell| cell.trim().to_owned());
-    match separator {
-        Some(_) => cells.collect(),
-        None => cells.filter(|cell| !cell.is_empty()).collect(),
-    }
+    (
+        cells
+            .filter(|cell| separator.is_some() || !cell.is_empty())
+            .collect(),
+        is_quoted,
+    )
 }
 
 /// Reads a cell. It is a number only in the usual spelling: `007`, `1e5` and `1.10` may be names. `20.0` is 20, because

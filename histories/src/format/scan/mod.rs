@@ -36,7 +36,8 @@ mod usual;
 use std::io::BufRead;
 
 use super::error::LoadError;
-use super::{Format, Truncation};
+use super::layout::Layout;
+use super::{Events, Format, Truncation};
 use crate::builder::HistoryBuilder;
 use crate::order::LineKind;
 use pipeline::Pipeline;
@@ -62,7 +63,16 @@ pub(super) struct Read {
 pub(super) fn read_all(
     format: Format,
     input: impl BufRead,
+    layout: Option<&Layout>,
     builder: &mut HistoryBuilder,
 ) -> Result<Read, LoadError> {
-    Pipeline::new(builder, CHUNK_BYTES).run(format, input)
+    Pipeline::new(builder, CHUNK_BYTES).run(format, input, layout)
+}
+
+/// Reads the events of whole operations into a history, without a scanner.
+pub(super) fn read_operations(
+    events: Events<'_>,
+    builder: &mut HistoryBuilder,
+) -> Result<Read, LoadError> {
+    Pipeline::new(builder, CHUNK_BYTES).unscanned(LineKind::Operations, events)
 }

@@ -6,6 +6,7 @@
 
 use memchr::memchr;
 
+use super::super::layout::Layout;
 use super::super::operations;
 use super::block::{Block, BlockBuilder};
 use super::json::Json;
@@ -19,9 +20,9 @@ use crate::value::Value;
 type Fields<'a> = Vec<(&'a [u8], Option<FieldRole>)>;
 
 /// Scans a chunk of complete lines. Only the last line of the file may lack its newline.
-pub(super) fn scan(chunk: &[u8]) -> Block {
+pub(super) fn scan(chunk: &[u8], layout: &Layout) -> Block {
     let mut builder = BlockBuilder::new(chunk.len());
-    let (mut names, mut fields) = (OperationNames::default(), Fields::new());
+    let (mut names, mut fields) = (OperationNames::new(layout), Fields::new());
     let (mut rest, mut line) = (chunk, 0);
     while !rest.is_empty() {
         let scanned = object(rest, &mut fields, &mut names, &mut builder);
@@ -29,7 +30,7 @@ pub(super) fn scan(chunk: &[u8]) -> Block {
             operation.push(line, &mut builder)?;
             Some(after)
         });
-        let Some(after) = scanned.or_else(|| read_object(rest, line, &mut builder)) else {
+        let Some(after) = scanned.or_else(|| read_object(rest, line, layout, &mut builder)) else {
             break;
         };
         rest = after;
@@ -51,7 +52,7 @@ fn object<'a>(
     let mut index = 0;
     loop {
         let (name, after) = string(rest)?;
-        let role = role_of(name, index, fields)?;
+        let role = role_of(name, index, fields, names.layout)?;
         index += 1;
         let (field, after) = field(Json::spaces(Json::colon(after)?))?;
         let read = |spelling| Value::from_json(spelling).ok();
@@ -69,20 +70,19 @@ fn object<'a>(
 
 /// Returns the role of a field. Most objects have the same fields in the same order.
 #[inline]
-fn role_of<'a>(name: &'a [u8], index: usize, fields: &mut Fields<'a>) -> Option<FieldRole> {
+fn role_of<'a>(
+    name: &'a [u8],
+    index: usize,
+    fields: &mut Fields<'a>,
+    layout: &Layout,
+) -> Option<FieldRole> {
     let known = fields.get(index).filter(|(other, _)| *other == name);
     let known = known.or_else(|| fields.iter().find(|(other, _)| *other == name));
     if let Some((_, role)) = known {
         return *role;
     }
     const FIELDS_MAX: usize = 32;
-    let text = str::from_utf8(name).ok()?;
-    // The reader converts times in different units.
-    let known = fields
-        .iter()
-        .filter_map(|(other, _)| str::from_utf8(other).ok());
-    let role = FieldRole::of(text).filter(|_| !FieldRole::units_differ(known.chain([text])));
-    let role = role.map(|(role, _)| role);
+    let role = layout.plain_role(str::from_utf8(name).ok()?);
     if fields.len() < FIELDS_MAX {
         fields.push((name, role));
     }
@@ -109,7 +109,12 @@ fn field(text: &[u8]) -> Option<(Scanned<'_>, &[u8])> {
 }
 
 /// Parses a line as the reader does, and returns what follows it. Returns `None` if it is not one complete operation.
-fn read_object<'a>(text: &'a [u8], line: u32, builder: &mut BlockBuilder<'a>) -> Option<&'a [u8]> {
+fn read_object<'a>(
+    text: &'a [u8],
+    line: u32,
+    layout: &Layout,
+    builder: &mut BlockBuilder<'a>,
+) -> Option<&'a [u8]> {
     let end = memchr(b'\n', text).map_or(text.len(), |end| end + 1);
     let (object, after) = text.split_at(end);
     let object = object.trim_ascii();
@@ -119,7 +124,7 @@ fn read_object<'a>(text: &'a [u8], line: u32, builder: &mut BlockBuilder<'a>) ->
     if object.first() != Some(&b'{') {
         return None;
     }
-    let (first, second) = operations::events_of(object, 1).ok()?;
+    let (first, second) = operations::events_of(layout, &Value::from_json(object).ok()?, 1).ok()?;
     for event in [Some(first), second].into_iter().flatten() {
         builder.push_record(event, line)?;
     }

@@ -2,9 +2,10 @@
 //!
 //! For example, the row `0,write,3,3,100,200` becomes `{"time":100,"process":0,"type":"invoke","f":"write","value":3}`
 //! and the same event with the type `ok` at 200. The rules are those of
-//! [`OperationFields`](super::super::operations::record::OperationFields), for fields that need no interpretation.
+//! [`record`](super::super::operations::record), for fields that need no interpretation.
 
-use super::super::operations::record::{is_read, spelled};
+use super::super::layout::Layout;
+use super::super::operations::record::{NEVER, is_read, spelled};
 use super::block::BlockBuilder;
 use crate::event::{Event, FunctionId, Kind, Process};
 use crate::fields::{function_of, process_of};
@@ -39,13 +40,25 @@ pub(super) enum Scanned<'a> {
 struct OperationName {
     id: FunctionId,
     is_read: bool,
+    /// False if the reader has to interpret its records.
+    is_plain: bool,
 }
 
 /// The names of operations that a scanner has seen, by their spellings.
-#[derive(Debug, Default)]
-pub(super) struct OperationNames<'a>(Vec<(&'a [u8], OperationName)>);
+#[derive(Debug)]
+pub(super) struct OperationNames<'a> {
+    known: Vec<(&'a [u8], OperationName)>,
+    pub(super) layout: &'a Layout,
+}
 
 impl<'a> OperationNames<'a> {
+    pub(super) fn new(layout: &'a Layout) -> Self {
+        Self {
+            known: Vec::new(),
+            layout,
+        }
+    }
+
     /// Returns a name, given its spelling and how the format reads it. Returns `None` if it is no name.
     fn of(
         &mut self,
@@ -53,15 +66,16 @@ impl<'a> OperationNames<'a> {
         read: impl FnOnce(&'a [u8]) -> Option<Value>,
         builder: &mut BlockBuilder<'a>,
     ) -> Option<OperationName> {
-        if let Some((_, name)) = self.0.iter().find(|(known, _)| *known == spelling) {
+        if let Some((_, name)) = self.known.iter().find(|(known, _)| *known == spelling) {
             return Some(*name);
         }
         let name = spelled(&function_of(&read(spelling)?).ok()?);
         let name = OperationName {
             id: builder.add_function(&name)?,
             is_read: is_read(&name),
+            is_plain: self.layout.is_plain(&name),
         };
-        self.0.push((spelling, name));
+        self.known.push((spelling, name));
         Some(name)
     }
 }
@@ -104,17 +118,15 @@ impl ScannedOperation {
                 };
                 return place.replace(time).is_none().then_some(());
             }
+            FieldRole::Outcome => {
+                return matches!(field, Scanned::Other(b"ok" | b"\"ok\"")).then_some(());
+            }
             FieldRole::Key => &mut self.key,
             FieldRole::Value => &mut self.value,
             FieldRole::Input => &mut self.input,
             FieldRole::Output => &mut self.output,
             FieldRole::Error => &mut self.error,
-            FieldRole::Old
-            | FieldRole::New
-            | FieldRole::Outcome
-            | FieldRole::Type
-            | FieldRole::Time
-            | FieldRole::Duration => return None,
+            _ => return None,
         };
         let value = match field {
             Scanned::Number(number) => builder.int(i64::try_from(number).ok()?),
@@ -127,7 +139,11 @@ impl ScannedOperation {
     #[inline]
     pub(super) fn push(&self, line: u32, builder: &mut BlockBuilder<'_>) -> Option<()> {
         let (function, start, end) = (self.function?, self.start?, self.end?);
-        if end < start || self.error.is_some_and(|error| error != ValueId::NIL) {
+        if !function.is_plain
+            || end == NEVER
+            || end < start
+            || self.error.is_some_and(|error| error != ValueId::NIL)
+        {
             return None;
         }
 

@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use super::super::error::{LoadError, ReadError};
-use super::super::operations::table;
+use super::super::layout::Layout;
+use super::super::operations::{self, table};
 use super::super::{Events, Format, Truncation};
 use super::Read;
 use super::block::Block;
@@ -62,12 +63,19 @@ impl<'a> Pipeline<'a> {
     ///
     /// # Errors
     /// The first error in the file: something that is not an event, or an event that breaks a rule.
-    pub(super) fn run(mut self, format: Format, input: impl BufRead) -> Result<Read, LoadError> {
+    pub(super) fn run(
+        mut self,
+        format: Format,
+        input: impl BufRead,
+        layout: Option<&Layout>,
+    ) -> Result<Read, LoadError> {
+        let of_events = Layout::default();
+        let (has_layout, layout) = (layout.is_some(), layout.unwrap_or(&of_events));
         let mut input = input;
         let mut columns = None;
         if format == Format::Table
             && let Ok(text) = input.fill_buf()
-            && let Some((opened, lines, length)) = table::opening(text)
+            && let Some((opened, lines, length)) = table::opening(text, &layout.hints)
         {
             input.consume(length);
             self.place.line += lines;
@@ -75,15 +83,22 @@ impl<'a> Pipeline<'a> {
         }
 
         let scanner = match (format, &columns) {
-            (Format::Operations, _) => Some(Scanner::Objects),
-            (Format::Table, columns) => columns.as_ref().map(Scanner::Rows),
+            (Format::Operations, _) => Some(Scanner::Objects(layout)),
+            (Format::Table, columns) => columns
+                .as_ref()
+                .map(|columns| Scanner::Rows(columns, layout)),
             _ => Scanner::of(format),
         };
         let Some(scanner) = scanner else {
-            let (form, events) = format.records(input);
-            self.let_operations(form);
-            self.read_rest(events)?;
-            return Ok(self.read);
+            let (form, events) = if has_layout {
+                (
+                    LineKind::Operations,
+                    operations::events(table::records(input, &layout.hints), layout),
+                )
+            } else {
+                format.records(input)
+            };
+            return self.unscanned(form, events);
         };
 
         let form = columns.as_ref().map(|columns| columns.form);
@@ -95,6 +110,17 @@ impl<'a> Pipeline<'a> {
         let mut chunks = Chunks::new(input, scanner.last_end(), self.chunk_bytes);
         let rest = self.scan(scanner, &mut chunks)?;
         self.read_rest(self.place.read(scanner, chunks.into_rest(rest)))?;
+        Ok(self.read)
+    }
+
+    /// Reads events that no scanner can parse.
+    pub(super) fn unscanned(
+        mut self,
+        form: LineKind,
+        events: Events<'_>,
+    ) -> Result<Read, LoadError> {
+        self.let_operations(form);
+        self.read_rest(events)?;
         Ok(self.read)
     }
 

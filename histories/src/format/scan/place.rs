@@ -4,6 +4,7 @@ use std::io::BufRead;
 
 use super::super::edn::{self, EdnPosition};
 use super::super::jepsen_json::{self, JsonPosition};
+use super::super::layout::Layout;
 use super::super::operations::table::{self, TableColumns};
 use super::super::{Events, Format, erased, jsonl, operations};
 use super::block::Block;
@@ -17,9 +18,9 @@ pub(super) enum Scanner<'c> {
     Edn,
     Json,
     /// Whole operations, each an object.
-    Objects,
+    Objects(&'c Layout),
     /// Whole operations, each a row of a table with these columns.
-    Rows(&'c TableColumns),
+    Rows(&'c TableColumns, &'c Layout),
 }
 
 impl Scanner<'_> {
@@ -35,7 +36,7 @@ impl Scanner<'_> {
 
     pub(super) fn last_end(self) -> LastEnd {
         match self {
-            Self::Jsonl | Self::Objects | Self::Rows(_) => line_end,
+            Self::Jsonl | Self::Objects(_) | Self::Rows(..) => line_end,
             Self::Edn => form_end,
             Self::Json => json_array::comma_end,
         }
@@ -47,8 +48,8 @@ impl Scanner<'_> {
             Self::Jsonl => super::jsonl::scan(chunk, is_first),
             Self::Edn => super::edn::scan(chunk),
             Self::Json => json_array::scan(chunk),
-            Self::Objects => super::objects::scan(chunk),
-            Self::Rows(columns) => super::rows::scan(chunk, columns),
+            Self::Objects(layout) => super::objects::scan(chunk, layout),
+            Self::Rows(columns, layout) => super::rows::scan(chunk, columns, layout),
         }
     }
 }
@@ -108,14 +109,16 @@ impl ScannedTo {
             Scanner::Jsonl => Box::new(jsonl::read_from(rest, self.line, self.events)),
             Scanner::Edn => Box::new(edn::read_from(rest, self.line, self.in_edn)),
             Scanner::Json => Box::new(jepsen_json::read_from(rest, self.line, self.in_json)),
-            Scanner::Objects => {
+            Scanner::Objects(layout) => {
                 let place = match self.events {
                     0 => JsonPosition::Start,
                     _ => JsonPosition::Stream,
                 };
-                Box::new(operations::read_from(rest, self.line, place))
+                operations::events(operations::objects(rest, self.line, place), layout)
             }
-            Scanner::Rows(columns) => Box::new(table::read_from(rest, self.line, columns)),
+            Scanner::Rows(columns, layout) => {
+                Box::new(table::read_from(rest, self.line, columns, layout))
+            }
         }
     }
 }

@@ -4,16 +4,17 @@
 
 use memchr::{memchr, memchr2};
 
+use super::super::layout::Layout;
 use super::super::operations::table::{TableColumns, value};
 use super::block::{Block, BlockBuilder};
 use super::operation::{OperationNames, Scanned, ScannedOperation, number};
 use crate::role::FieldRole;
 
 /// Scans a chunk of complete lines. Only the last line of the file may lack its newline.
-pub(super) fn scan(chunk: &[u8], columns: &TableColumns) -> Block {
+pub(super) fn scan(chunk: &[u8], columns: &TableColumns, layout: &Layout) -> Block {
     let mut builder = BlockBuilder::new(chunk.len());
-    let mut names = OperationNames::default();
-    let plain = columns.plain();
+    let mut names = OperationNames::new(layout);
+    let plain = columns.plain(layout);
     let (mut rest, mut line) = (chunk, 0);
     while !rest.is_empty() {
         let scanned = plain.as_ref().and_then(|(separator, roles)| {
@@ -21,7 +22,8 @@ pub(super) fn scan(chunk: &[u8], columns: &TableColumns) -> Block {
             operation.push(line, &mut builder)?;
             Some(after)
         });
-        let Some(after) = scanned.or_else(|| read_row(rest, line, columns, &mut builder)) else {
+        let Some(after) = scanned.or_else(|| read_row(rest, line, columns, layout, &mut builder))
+        else {
             break;
         };
         rest = after;
@@ -67,7 +69,10 @@ fn row<'a>(
 /// Returns whether a cell is taken as it is, without quotes and with nothing to trim.
 fn is_plain(cell: &[u8]) -> bool {
     let is_edge = |byte: Option<&u8>| byte.is_none_or(u8::is_ascii_graphic);
-    is_edge(cell.first()) && is_edge(cell.last()) && memchr(b'"', cell).is_none()
+    !cell.starts_with(b"{")
+        && is_edge(cell.first())
+        && is_edge(cell.last())
+        && memchr(b'"', cell).is_none()
 }
 
 /// Parses a line as the reader does, and returns what follows it. Returns `None` on an error.
@@ -75,12 +80,13 @@ fn read_row<'a>(
     text: &'a [u8],
     line: u32,
     columns: &TableColumns,
+    layout: &Layout,
     builder: &mut BlockBuilder<'a>,
 ) -> Option<&'a [u8]> {
     let end = memchr(b'\n', text).map_or(text.len(), |end| end + 1);
     let (row, after) = text.split_at(end);
     // Only errors depend on the number of the line, and the reader finds them again.
-    if let Some((first, second)) = columns.row(1, row.trim_ascii_end()).ok()? {
+    if let Some((first, second)) = columns.row(1, row.trim_ascii_end(), layout).ok()? {
         for event in [Some(first), second].into_iter().flatten() {
             builder.push_record(event, line)?;
         }

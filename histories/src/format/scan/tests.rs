@@ -13,7 +13,7 @@ use super::pipeline::Pipeline;
 use super::{CHUNK_BYTES, Read};
 use crate::builder::{BuildOptions, HistoryBuilder};
 use crate::event::EventRecord;
-use crate::format::{Format, LoadError, ReadError, Truncation};
+use crate::format::{Format, Hints, LoadError, ReadError, Truncation, operations, readings};
 use crate::order::LineKind;
 use texts::{CELLS, JSON_VALUES, edn_text, json_text, object, operations_text, row, transaction};
 
@@ -29,7 +29,14 @@ fn outcome(builder: HistoryBuilder, read: Result<Read, LoadError>) -> Outcome {
 /// Reads with the scanner, in chunks of this size.
 fn scanned(format: Format, text: &[u8], chunk_bytes: usize) -> Outcome {
     let mut builder = HistoryBuilder::new(BuildOptions::default());
-    let read = Pipeline::new(&mut builder, chunk_bytes).run(format, text);
+    let hints = Hints::default();
+    let layout = matches!(format, Format::Operations | Format::Table).then(|| {
+        operations::preferred(
+            operations::survey(readings::records(format, text, &hints), &hints)?.0,
+        )
+    });
+    let layout = layout.transpose().map_err(|error| error.to_string())?;
+    let read = Pipeline::new(&mut builder, chunk_bytes).run(format, text, layout.as_ref());
     outcome(builder, read)
 }
 
@@ -335,7 +342,7 @@ fn equal_transactions_have_one_id_in_all_blocks() {
     let text = (0..60).map(line).collect::<Vec<_>>().join("\n");
     let mut builder = HistoryBuilder::new(BuildOptions::default());
     Pipeline::new(&mut builder, 1_000)
-        .run(Format::Jsonl, text.as_bytes())
+        .run(Format::Jsonl, text.as_bytes(), None)
         .unwrap();
 
     let history = builder.finish();

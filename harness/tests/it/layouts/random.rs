@@ -1,0 +1,247 @@
+//! Writes histories with known verdicts in random layouts. Set `SEED` to try others.
+
+use serde_json::{Value, json};
+
+use super::options;
+use crate::invocation::Place;
+
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, bound: usize) -> usize {
+        self.0 = self
+            .0
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
+        usize::try_from(self.0 >> 33).unwrap() % bound
+    }
+
+    fn pick<T: Copy>(&mut self, options: &[T]) -> T {
+        options[self.below(options.len())]
+    }
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Ending {
+    #[default]
+    Ok,
+    Fail,
+    Timeout,
+}
+
+/// An operation. The value 0 stands for none.
+#[derive(Clone, Copy, Default)]
+struct Operation {
+    name: &'static str,
+    key: usize,
+    old: usize,
+    input: usize,
+    output: usize,
+    is_swapped: bool,
+    ending: Ending,
+}
+
+/// Runs operations on two registers. The last read is stale unless the history is to be valid.
+fn history(dice: &mut Dice, is_valid: bool) -> Vec<Operation> {
+    let (mut store, mut history) = ([0; 2], Vec::new());
+    let names = dice.pick(&[&["put", "get"][..], &["put", "get", "cas"]]);
+    for fresh in 1..=dice.pick(&[20, 40, 80]) {
+        let (name, key) = (dice.pick(names), dice.below(2));
+        let ending = if dice.below(6) == 0 {
+            dice.pick(&[Ending::Fail, Ending::Timeout])
+        } else {
+            Ending::Ok
+        };
+        let mut operation = Operation {
+            name,
+            key,
+            ending,
+            ..Operation::default()
+        };
+        if name == "cas" {
+            operation.old = dice.pick(&[store[key].max(1), 999]);
+            operation.is_swapped = ending == Ending::Ok && operation.old == store[key];
+        }
+
+        if name == "get" {
+            operation.output = if ending == Ending::Ok { store[key] } else { 0 };
+        } else {
+            operation.input = fresh;
+            let arrives = ending == Ending::Ok || ending == Ending::Timeout && dice.below(2) == 0;
+            if arrives && (name == "put" || operation.old == store[key]) {
+                store[key] = fresh;
+            }
+        }
+        history.push(operation);
+    }
+
+    let put = |input| Operation {
+        name: "put",
+        input,
+        ..Operation::default()
+    };
+    let get = |output| Operation {
+        name: "get",
+        output,
+        ..Operation::default()
+    };
+    let cas = Operation {
+        name: "cas",
+        old: 101,
+        is_swapped: true,
+        ..put(102)
+    };
+    let change = if names.len() > 2 { cas } else { put(102) };
+    history.extend([
+        put(101),
+        get(101),
+        change,
+        get(if is_valid { 102 } else { 101 }),
+    ]);
+    history
+}
+
+/// The fields that record an ending, in one of several styles.
+fn outcome(style: usize, ending: Ending) -> Vec<(&'static str, Value)> {
+    let word = |words: [&str; 3]| json!(words[ending as usize]);
+    let (is_ok, error) = (
+        ending == Ending::Ok,
+        word(["", "not leader", "i/o timeout"]),
+    );
+    match style {
+        0 => vec![("status", word(["ok", "fail", "indeterminate"]))],
+        1 => vec![("result", word(["OK", "FAILED", "TIMEOUT"]))],
+        2 => vec![("fate", word(["good", "bad", "limbo"]))],
+        3 => vec![("outcome", json!(ending as usize))],
+        4 => vec![("ok", json!(is_ok)), ("err", error)],
+        5 => vec![("success", json!(is_ok))],
+        6 => vec![("error", error)],
+        7 => vec![("gave_up", json!(!is_ok))],
+        _ => vec![
+            ("timed_out", json!(ending == Ending::Timeout)),
+            ("aborted", json!(ending == Ending::Fail)),
+        ],
+    }
+}
+
+/// Writes a history with renamed, nested, omitted and extra fields.
+fn written(dice: &mut Dice, history: &[Operation]) -> String {
+    let [client, op, key, old, swapped] = [
+        ["client", "ClientId", "worker"],
+        ["op", "Kind", "what"],
+        ["key", "Key", "slot"],
+        ["expected", "old_value", "guard"],
+        ["swapped", "Swapped", "won"],
+    ]
+    .map(|names| dice.pick(&names));
+    let (input, output) = dice.pick(&[
+        ("value", "value"),
+        ("value", "seen"),
+        ("in_value", "out_value"),
+        ("arg", "out"),
+        ("blob", "blob"),
+        ("given", "taken"),
+    ]);
+    let (start, end) = dice.pick(&[
+        ("start", "end"),
+        ("Call", "Return"),
+        ("invoke_unix_ns", "response_unix_ns"),
+    ]);
+    let is_table = dice.below(4) == 0;
+    let nests = if is_table {
+        None
+    } else {
+        dice.pick(&[None, None, Some(["Input", "Output"]), Some(["req", "resp"])])
+    };
+    let (style, omits, has_texts) = (
+        dice.below(9),
+        !is_table && dice.below(2) == 0,
+        dice.below(2) == 0,
+    );
+    let extra = dice.pick(&["node", "in_flight", "failover", "hops", "cached"]);
+
+    let value = |number| match number {
+        0 if has_texts => json!(""),
+        0 => Value::Null,
+        _ if has_texts => json!(format!("v{number}")),
+        _ => json!(number),
+    };
+    let mut records = Vec::new();
+    for (time, it) in (100..).zip(history) {
+        let mut record = json!({client: dice.below(3), start: time * 10, end: time * 10 + 5});
+        record[extra] = if matches!(extra, "failover" | "cached") {
+            json!(dice.below(2) == 0)
+        } else {
+            json!(dice.below(4))
+        };
+        let request = vec![
+            (op, json!(it.name)),
+            (key, json!(["a", "b"][it.key])),
+            (old, value(it.old)),
+            (input, value(it.input)),
+        ];
+        let mut response = outcome(style, it.ending);
+        response.extend([(output, value(it.output)), (swapped, json!(it.is_swapped))]);
+
+        for (side, fields) in [request, response].into_iter().enumerate() {
+            for (name, value) in fields {
+                let place = match nests {
+                    Some(nests) => &mut record[nests[side]],
+                    None => &mut record,
+                };
+                let is_zero = [json!(null), json!(""), json!(false), json!(0)].contains(&value);
+                if !is_zero || !omits && place.get(name).is_none() {
+                    place[name] = value;
+                }
+            }
+        }
+        records.push(record);
+    }
+
+    if is_table {
+        return table(&records);
+    }
+    match dice.below(3) {
+        0 => format!("{:#}", json!({"run": 7, "log": records})),
+        1 => json!(records).to_string(),
+        _ => Vec::from_iter(records.iter().map(Value::to_string)).join("\n"),
+    }
+}
+
+fn table(records: &[Value]) -> String {
+    let mut rows = vec![Vec::from_iter(records[0].as_object().unwrap().keys().cloned()).join(",")];
+    for record in records {
+        rows.push(
+            Vec::from_iter(record.as_object().unwrap().values().map(Value::to_string)).join(","),
+        );
+    }
+    rows.join("\n")
+}
+
+#[test]
+fn no_layout_gets_a_wrong_verdict() {
+    const CASES: u64 = 200;
+    let first = std::env::var("SEED").map_or(0, |seed| seed.parse::<u64>().unwrap() * CASES);
+    let (place, mut refused) = (Place::new(), 0);
+    for seed in first..first + CASES {
+        let (mut dice, is_valid) = (Dice(seed), seed % 2 == 0);
+        let history = history(&mut dice, is_valid);
+        let text = written(&mut dice, &history);
+        place.write("history", &text);
+
+        let check = |option: &str| place.run(&format!("check history -m kv {option}"));
+        let (ended, right) = (check(""), Some(i32::from(!is_valid)));
+        assert!(
+            [right, Some(64)].contains(&ended.code),
+            "seed {seed}: {ended:?}\n{text}"
+        );
+        refused += u64::from(ended.code != right);
+
+        // This also tries the mapping that a report prints.
+        assert!(
+            options(&ended).any(|option| check(option).code == right),
+            "seed {seed}: no option is right: {ended:?}\n{text}"
+        );
+    }
+    assert!(refused < CASES / 2, "{refused} refusals");
+}
