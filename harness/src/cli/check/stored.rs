@@ -114,6 +114,8 @@ impl StoredCheck {
 
     pub(super) fn write(mut self, folder: &Path) -> Result<(), Failure> {
         // Jepsen's and etcd's files stand for others beside them, so they only work in their place.
+        let needs_text = self.flags.iter().any(|flag| flag == "--model=kafka")
+            && text_beside(&self.file).is_some();
         let is_self_contained = ![
             "operations.json",
             "results.edn",
@@ -122,8 +124,7 @@ impl StoredCheck {
         ]
         .iter()
         .any(|name| self.file.ends_with(name))
-            && !(self.flags.iter().any(|flag| flag == "--model=kafka")
-                && text_beside(&self.file).is_some());
+            && !needs_text;
         let is_small = |file: &PathBuf| {
             file.metadata()
                 .is_ok_and(|it| it.is_file() && it.len() <= COPY_BYTES_MAX)

@@ -86,6 +86,29 @@ fn a_result_may_be_a_value_or_an_outcome() {
 }
 
 #[test]
+fn items_of_a_list_can_have_roles() {
+    sequence(&[
+        r#""argv":["SET","k","x"]"#,
+        r#""argv":["GET","k"],"reply":"x""#,
+    ])
+    .run_all("0 check h -m kv --column argv.0=op,argv.1=key,argv.2=input");
+}
+
+#[test]
+fn a_flag_that_is_omitted_everywhere_may_be_false() {
+    sequence(&[
+        r#""op":"put","value":7,"out":{}"#,
+        r#""op":"cas","value":[1,2],"out":{}"#,
+        r#""op":"get","out":{"found":true,"value":7}"#,
+    ])
+    .run_all(
+        "64 check h -m kv => out@cas=swapped
+         0 check h -m kv --column out@cas=swapped
+         1 check h -m kv --column out@cas=output",
+    );
+}
+
+#[test]
 fn any_mapping_can_be_kept_in_a_profile() {
     let place = Place::with(
         "h",

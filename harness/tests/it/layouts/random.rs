@@ -5,6 +5,12 @@ use serde_json::{Value, json};
 use super::options;
 use crate::invocation::Place;
 
+const TIMES: [(&str, &str); 3] = [
+    ("start", "end"),
+    ("Call", "Return"),
+    ("invoke_unix_ns", "response_unix_ns"),
+];
+
 struct Dice(u64);
 
 impl Dice {
@@ -142,11 +148,7 @@ fn written(dice: &mut Dice, history: &[Operation]) -> String {
         ("blob", "blob"),
         ("given", "taken"),
     ]);
-    let (start, end) = dice.pick(&[
-        ("start", "end"),
-        ("Call", "Return"),
-        ("invoke_unix_ns", "response_unix_ns"),
-    ]);
+    let (start, end) = dice.pick(&TIMES);
     let is_table = dice.below(4) == 0;
     let nests = if is_table {
         None
@@ -166,6 +168,7 @@ fn written(dice: &mut Dice, history: &[Operation]) -> String {
         _ if has_texts => json!(format!("v{number}")),
         _ => json!(number),
     };
+
     let mut records = Vec::new();
     for (time, it) in (100..).zip(history) {
         let mut record = json!({client: dice.below(3), start: time * 10, end: time * 10 + 5});
@@ -198,8 +201,12 @@ fn written(dice: &mut Dice, history: &[Operation]) -> String {
         records.push(record);
     }
 
+    file(dice, &records, is_table)
+}
+
+fn file(dice: &mut Dice, records: &[Value], is_table: bool) -> String {
     if is_table {
-        return table(&records);
+        return table(records);
     }
     match dice.below(3) {
         0 => format!("{:#}", json!({"run": 7, "log": records})),

@@ -63,6 +63,35 @@ impl Hints {
             .or_else(|| role_at(path, false))
     }
 
+    /// Turns the lists whose items are named, as in `args.0=op`, into maps by index. `name` is that of the value.
+    pub(super) fn indexed<'a>(&self, name: &str, value: &'a Value) -> Cow<'a, Value> {
+        let steps = self
+            .columns
+            .iter()
+            .flat_map(|it| it.path.split('.').zip(it.path.split('.').skip(1)));
+        let mut lists = steps.filter(|(_, item)| item.parse::<usize>().is_ok());
+        let entry = |name: Value, value| {
+            let value = self
+                .indexed(name.as_name().unwrap_or_default(), value)
+                .into_owned();
+            (name, value)
+        };
+        match value {
+            Value::Map(fields) if lists.next().is_some() => Cow::Owned(Value::map(
+                fields
+                    .iter()
+                    .map(|(name, value)| entry(name.clone(), value)),
+            )),
+            Value::List(items) if lists.any(|(list, _)| list == name) => Cow::Owned(Value::map(
+                items
+                    .iter()
+                    .enumerate()
+                    .map(|(index, item)| entry(Value::text(&index.to_string()), item)),
+            )),
+            _ => Cow::Borrowed(value),
+        }
+    }
+
     pub(super) fn class(&self, op: &str) -> Class {
         Class::of(self.names.of(op).map_or(op, |name| name))
     }

@@ -34,12 +34,6 @@ impl Inference<'_> {
     /// Finds the fields that hold outcomes as words. They may have any name, even `result`.
     pub(super) fn find_status(&mut self) {
         let (reads, writes) = (self.rows(Class::Read), self.rows(Class::Write));
-        let arguments = [self.named(FieldRole::Value), self.named(FieldRole::Input)].concat();
-        let is_written = |value| {
-            writes
-                .iter()
-                .any(|row| first_set(&arguments, *row) == value)
-        };
         let mut fields = self.free();
         fields.sort_by_cached_key(|field| role_at(&field.path, false).is_none());
 
@@ -52,6 +46,7 @@ impl Inference<'_> {
                 .columns
                 .iter()
                 .any(|it| it.path == field.path && it.role().is_none());
+            let is_mixed = || self.has_written_values(field, &reads, &writes);
             let is_first = self
                 .having(&[Outcome])
                 .iter()
@@ -78,13 +73,13 @@ impl Inference<'_> {
                     let success = field
                         .set_in(&reads)
                         .find(|value| meaning(&word(value)) == Some(Meaning::Ok));
-                    let is_mixed = field.set_in(&reads).take(WORDS_MAX).any(is_written);
+
                     let is_outcome = |it: &Column| matches!(it.rule, Rule::Word(_, meaning) if meaning != Meaning::Absent);
                     let is_stated = self
                         .columns
                         .iter()
                         .any(|it| it.path == field.path && is_outcome(it));
-                    !is_mixed
+                    !is_mixed()
                         && !has_word(field.name(), "value val")
                         && (is_stated
                             || success
@@ -95,6 +90,7 @@ impl Inference<'_> {
                     let is_named = has_word(field.name(), "status outcome state code reason");
                     is_explained
                         || is_first
+                            && !is_mixed()
                             && !is_metadata(&field.path)
                             && (has(Meaning::Ok) || is_named && has(Meaning::Info))
                 }
@@ -104,6 +100,22 @@ impl Inference<'_> {
                 self.assign(field, Outcome);
             }
         }
+    }
+
+    /// Returns whether the first reads have a value in this field that a write has stored.
+    fn has_written_values(&self, field: &Field, reads: &[usize], writes: &[usize]) -> bool {
+        let arguments = [
+            self.having(&[FieldRole::Value, FieldRole::Input]),
+            self.named(FieldRole::Value),
+            self.named(FieldRole::Input),
+        ]
+        .concat();
+        let is_written = |value| {
+            writes
+                .iter()
+                .any(|row| first_set(&arguments, *row) == value)
+        };
+        field.set_in(reads).take(WORDS_MAX).any(is_written)
     }
 
     pub(super) fn find_outcomes(&mut self) {
@@ -158,6 +170,42 @@ impl Inference<'_> {
         for field in self.having(&[Output]) {
             self.explain_results(field);
         }
+        self.consider_no_swap();
+    }
+
+    /// Considers that every compare-and-set was refused, if their responses are empty and the recorder omits `false`.
+    fn consider_no_swap(&mut self) {
+        let swaps = self.rows(Class::Cas);
+        let mut flags = self.having(&[Found]).into_iter();
+        let Some((path, _)) = flags
+            .find(|flag| flag.is_all(|value| truth(value) == Some(true)))
+            .and_then(structure)
+        else {
+            return;
+        };
+        let has_result = self
+            .having(&[Output])
+            .iter()
+            .any(|field| field.is_set_in(&swaps));
+        if swaps.is_empty()
+            || has_result
+            || self
+                .columns
+                .iter()
+                .any(|it| it.path == path || it.role() == Some(Swapped))
+        {
+            return;
+        }
+
+        let role = self.choose(Documented, &[Output, Swapped]);
+        self.assign_in(
+            &Field {
+                path: path.to_owned(),
+                values: Vec::new(),
+            },
+            role,
+            &swaps,
+        );
     }
 
     /// Finds the outcomes among the results, if the field says `ok` for writes and has the value for reads.

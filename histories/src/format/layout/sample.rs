@@ -105,7 +105,7 @@ pub(in super::super) fn flattened<'a>(
 pub(super) fn fields(records: &[&Value], hints: &Hints) -> Vec<Field> {
     let mut fields: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for (row, record) in records.iter().enumerate() {
-        for (path, value) in flattened(record, hints) {
+        for (path, value) in flattened(&hints.indexed("", record), hints) {
             if fields.len() < FIELDS_MAX || fields.contains_key(&path) {
                 fields
                     .entry(path)

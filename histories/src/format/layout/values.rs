@@ -56,6 +56,12 @@ impl<'a> Inference<'a> {
     fn candidates(&self, rows: &[usize]) -> Vec<&'a Field> {
         let mut fields = self.free();
         fields.retain(|field| {
+            !matches!(
+                FieldRole::of(field.name()),
+                Some((Key | FieldRole::Process, _))
+            )
+        });
+        fields.retain(|field| {
             field.is_set_in(rows) && !field.is_boolean() && !is_metadata(field.name())
         });
         fields

@@ -76,7 +76,7 @@ const NAMES: [(FieldRole, &str); 11] = [
     ),
     (FieldRole::Failed, "failed aborted rejected refused"),
     (FieldRole::Found, "found exists exist present"),
-    (FieldRole::Swapped, "swapped casok cassuccess cassucceeded"),
+    (FieldRole::Swapped, "swapped"),
 ];
 
 const VALUES: &str = "value val data payload";
@@ -86,7 +86,12 @@ const OUTPUTS: &str =
     "out output read get got result res ret return returned response resp reply observed seen";
 
 /// Names of several words: one from each list, and no others.
-const COMPOUNDS: [(FieldRole, &str, &str); 10] = [
+const COMPOUNDS: [(FieldRole, &str, &str); 11] = [
+    (
+        FieldRole::Swapped,
+        "cas swap",
+        "ok success succeeded applied swapped",
+    ),
     (
         FieldRole::Input,
         "in input write written put set arg request req",

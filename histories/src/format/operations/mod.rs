@@ -140,9 +140,8 @@ pub(super) fn events<'a>(mut records: Records<'a>, layout: impl Borrow<Layout> +
 
 /// Returns the events of an operation that begins on this line.
 pub(super) fn events_of(layout: &Layout, record: &Value, line: u64) -> Result<OneOrTwo, ReadError> {
-    let events = etcd::events(record, line)
-        .transpose()
-        .unwrap_or_else(|| match record {
+    let events = etcd::events(record, line).transpose().unwrap_or_else(|| {
+        match &*layout.hints.indexed("", record) {
             Value::Map(pair)
                 if let [(Value::Nil, Value::Int(last_line)), fields @ ..] = &pair[..] =>
             {
@@ -157,7 +156,8 @@ pub(super) fn events_of(layout: &Layout, record: &Value, line: u64) -> Result<On
             }
             Value::Map(fields) => record::events(layout, fields, line),
             _ => Err(format!("expected an object; {}", record::EXAMPLE)),
-        });
+        }
+    });
     events.map_err(|problem| ReadError::NotAnOperation { line, problem })
 }
 
@@ -178,7 +178,8 @@ pub(super) fn is_operation(object: &Value, hints: &Hints) -> bool {
     let is_invocation = event
         .as_ref()
         .is_some_and(|event| event.kind == Kind::Invoke);
-    let fields = flattened(object, hints);
+    let indexed = hints.indexed("", object);
+    let fields = flattened(&indexed, hints);
     let has = |role| {
         let mut paths = fields
             .iter()

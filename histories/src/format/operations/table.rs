@@ -19,7 +19,7 @@ use super::super::layout::{Hints, Layout};
 use super::super::limits::EVENT_BYTES_MAX;
 use super::super::source::{Events, LineSource, until_error};
 use super::Records;
-use super::record::{self, OneOrTwo, one_by_one};
+use super::record::{OneOrTwo, one_by_one};
 use crate::event::EventRecord;
 use crate::order::LineKind;
 use crate::role::FieldRole;
@@ -410,7 +410,7 @@ impl TableColumns {
         let wrong = |problem| ReadError::NotAnOperation { line, problem };
         let fields = self.fields(line, cells)?;
         if self.form == LineKind::Operations {
-            return record::events(layout, &fields, line).map_err(wrong);
+            return super::events_of(layout, &Value::map(fields), line);
         }
 
         let fields = fields
