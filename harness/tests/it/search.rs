@@ -26,7 +26,9 @@ fn store(lines: &str) -> Place {
 }
 
 fn audit(place: &Place, bug: &str, flags: &str) -> Ended {
-    place.run(&format!("audit subject.toml --virtual-time --shrink off --clients 2 -j 1 --set bug={bug} {flags}"))
+    place.run(&format!(
+        "audit subject.toml --virtual-time --shrink off --clients 2 -j 1 --set bug={bug} {flags}"
+    ))
 }
 
 #[needs(python3, ptrace)]
@@ -35,7 +37,9 @@ fn stops_and_upgrades_find_what_kills_do_not() {
     let place = store("");
     for (bug, fault) in [("shutdown", "stop"), ("new-format", "upgrade")] {
         let flags = format!("{ONE_RUN} --keys 20 --faults");
-        audit(&place, bug, &format!("{flags} {fault}")).with(1).says(&format!("{fault} n1"));
+        audit(&place, bug, &format!("{flags} {fault}"))
+            .with(1)
+            .says(&format!("{fault} n1"));
         audit(&place, bug, &format!("{flags} kill")).with(0);
         audit(&place, "none", &format!("{flags} {fault}")).with(0);
     }
@@ -67,7 +71,13 @@ fn a_hang_is_a_finding_and_a_slow_recovery_is_not() {
 #[test]
 fn only_the_named_faults_may_need_an_operator() {
     let flags = format!("{ONE_RUN} --faults kill");
-    let needing = |fault| audit(&store(&format!("faults.needs_operator = ['{fault}']")), "hang", &flags);
+    let needing = |fault| {
+        audit(
+            &store(&format!("faults.needs_operator = ['{fault}']")),
+            "hang",
+            &flags,
+        )
+    };
 
     needing("kill").with(0).says("which needs an operator");
     needing("wipe").with(1);
@@ -85,23 +95,38 @@ fn a_failure_after_a_warm_up_repeats_by_its_seed() {
     // A replay takes no snapshot.
     place.run("replay").with(1).says("identical");
     let seed = &verdict["findings"][0]["seeds"][0];
-    audit(&place, "long-log", &format!("--faults kill --time-limit 2 --seed {seed}")).with(1);
+    audit(
+        &place,
+        "long-log",
+        &format!("--faults kill --time-limit 2 --seed {seed}"),
+    )
+    .with(1);
 }
 
 #[needs(python3, ptrace)]
 #[test]
 fn large_values_go_only_to_a_server_that_takes_them() {
     let place = store("");
-    audit(&place, "long-line", &format!("{SEARCH} --keys 30 --without depth")).with(0);
+    audit(
+        &place,
+        "long-line",
+        &format!("{SEARCH} --keys 30 --without depth"),
+    )
+    .with(0);
 
     let flags = "--faults kill --time-limit 2 --seeds 0..2 --corpus corpus.json --without depth";
-    audit(&place, "numbers-only", flags).with(0).says("no large values");
+    audit(&place, "numbers-only", flags)
+        .with(0)
+        .says("no large values");
 }
 
 #[needs(ptrace)]
 #[test]
 fn a_maelstrom_program_has_warm_runs() {
-    let flags = format!("--virtual-time --workload echo --nodes 2 --time-limit 2 --faults none --seed {}", 3_u64 << 62);
+    let flags = format!(
+        "--virtual-time --workload echo --nodes 2 --time-limit 2 --faults none --seed {}",
+        3_u64 << 62
+    );
     let place = Place::new();
     audit_program(&place, &flags, &rust("uses-a-timer")).with(0);
 

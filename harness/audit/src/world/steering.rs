@@ -104,7 +104,7 @@ impl Steering {
             Phase::Between(at_us) if context.time_us >= at_us + MOMENT_US => {
                 if let Some(warm) = &mut self.warm {
                     let seed = next_branch(&mut self.branches)?.ok_or(io::ErrorKind::NotFound)?;
-                    warm.begin_faults(seed, context.time_us, nemesis);
+                    let seed = warm.begin_faults(seed, context.time_us, nemesis);
                     self.warm_up = Some(WarmUpEnd { at_us, seed });
                 }
                 self.phase = Phase::Faults;

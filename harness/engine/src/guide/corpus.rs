@@ -30,10 +30,10 @@ const BRANCHES_PPM: u64 = 500_000;
 const EARLY_RUNS: u64 = 200;
 
 /// If there are warm runs, one in this many starts with empty disks.
-const COLD_EVERY: u64 = 10;
+const COLD_EVERY: u64 = 16;
 
 /// The fewest and the most runs of a batch. Between these, a batch is half as long as the search before it.
-const BATCH: (u64, u64) = (32, 512);
+const BATCH: (u64, u64) = (48, 512);
 
 /// The share of runs that continue from a goal, per million, if at most half of all new seeds reach it.
 const GOALS_PPM: u32 = 600_000;
@@ -434,7 +434,7 @@ mod tests {
         }
 
         let mut warm_ups: Vec<_> = lineages.iter().filter_map(Lineage::warm_up).collect();
-        assert_eq!(warm_ups.len(), 54);
+        assert_eq!(warm_ups.len(), 56);
         warm_ups.dedup();
         assert_eq!(warm_ups.len(), 2);
         assert!(lineages.iter().any(|it| it.branches().len() > 1));

@@ -21,6 +21,8 @@ pub struct Nemesis {
     pub(super) lanes: Vec<Lane>,
     /// The ends of the current faults.
     remedies: BTreeSet<Fault>,
+    /// The nodes that the current partition cuts off from a majority.
+    pub(crate) cut_off: BTreeSet<NodeId>,
     left_out: LeftOut,
     /// The nodes that stay down when all other faults end.
     stay_down: NodeSet,
@@ -220,6 +222,9 @@ impl Nemesis {
                 NextFault::Inject(fault) => {
                     self.remedies.remove(&fault);
                     self.remedies.extend(fault.remedy());
+                    if matches!(fault, Fault::Partition(_) | Fault::Heal) {
+                        self.cut_off = fault.absent(context.nodes);
+                    }
                     return NextFault::Inject(fault);
                 }
                 NextFault::Wait(until_us) => {

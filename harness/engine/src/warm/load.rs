@@ -16,6 +16,7 @@ const DRAWS_MAX: u64 = 16;
 pub(super) enum ClientRole {
     Any,
     Read,
+    Update,
     /// None before this time, and then a read at once.
     ReadAt(u64),
     Rest,
@@ -26,7 +27,7 @@ pub(super) struct Client {
     pub(super) node: NodeId,
     pub(super) role: ClientRole,
     /// When its operation in flight began.
-    began_us: Option<u64>,
+    pub(super) began_us: Option<u64>,
     /// When its last successful operation began, and the same for updates.
     pub(super) served_us: Option<u64>,
     pub(super) updated_us: Option<u64>,
@@ -168,6 +169,7 @@ impl Load {
         let is_allowed = move |role: ClientRole, invocation: &Invocation| match role {
             ClientRole::Any => true,
             ClientRole::Read => !has_reads || is_read(&invocation.call),
+            ClientRole::Update => !is_read(&invocation.call),
             ClientRole::ReadAt(_) | ClientRole::Rest => false,
         };
 

@@ -20,13 +20,13 @@ mod rare_work;
 mod tests;
 mod warm_up;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use self::load::{ClientRole, Load};
+use self::load::{Client, ClientRole, Load};
 use self::warm_up::WarmUp;
 use crate::generator::{Context, Generator, Next, Update};
 use crate::guide::{Depth, Profile};
@@ -34,7 +34,7 @@ use crate::nemesis::{AllowedFaults, DiskLoss, Fault, Nemesis, NemesisContext, lo
 use crate::workload::large_values::SIZES;
 
 /// The length of the phase with faults, in time scales, and its lower limit.
-const LENGTH: u64 = 9;
+const LENGTH: u64 = 11;
 const LENGTH_MIN_US: u64 = 3_000_000;
 
 /// A shorter failover means that clients have not depended on the missing node.
@@ -45,6 +45,13 @@ const SPEED_UP_MAX: u64 = 6;
 
 /// The time between a read at a paused node and the end of the pause.
 const BEFORE_RESUME_US: u64 = 25_000;
+
+/// Draws how long a call takes that begins or ends rare work. Real snapshots are large, so that much happens while one
+/// is written.
+pub fn rare_work_us(timing_seed: u64) -> u64 {
+    let mut rng = Draw::keyed(timing_seed, Domain::Disk, u64::MAX, 1);
+    u64::from(rng.chance(333_000)) * log_uniform(&mut rng, 32_000, 256_000)
+}
 
 /// The facts about a test from which a warm run is drawn.
 #[derive(Clone, Debug)]
@@ -69,8 +76,11 @@ pub struct WarmRun {
     options: WarmOptions,
     load: SharedLoad,
     warm_up: WarmUp,
-    /// The clients that only read.
-    readers: BTreeSet<usize>,
+    /// For each spare client, the first client of its node. A spare is kept free until the cluster has failed over.
+    spares: BTreeMap<usize, usize>,
+    /// The mean time between two operations, and the share that must be updates.
+    pace: (u64, u32),
+    scale_us: u64,
     /// The restart of all nodes that ends the run, with its time.
     last_crash: Option<(u64, DiskLoss)>,
     /// The lagging follower returns at this time, or earlier if it `awaits_work` and another node begins rare work.
@@ -108,7 +118,9 @@ impl WarmRun {
         Self {
             load: SharedLoad(Arc::new(Mutex::new(load))),
             warm_up: WarmUp::new(options.clone()),
-            readers: BTreeSet::new(),
+            spares: BTreeMap::new(),
+            pace: (0, 0),
+            scale_us: 0,
             last_crash: None,
             lag_ends_us: 0,
             awaits_work: false,
@@ -141,8 +153,8 @@ impl WarmRun {
             .poll(&mut self.load.lock(), nemesis, context, file_changes)
     }
 
-    /// Begins the phase with faults.
-    pub fn begin_faults(&mut self, seed: u64, now_us: u64, nemesis: &mut Nemesis) {
+    /// Begins the phase with faults. Returns a seed for the speed of disks and threads.
+    pub fn begin_faults(&mut self, seed: u64, now_us: u64, nemesis: &mut Nemesis) -> u64 {
         let mut rng = Draw::keyed(seed, Domain::Swarm, 0, 12);
         let mut faults = self.options.faults.clone();
         let profile = Some(self.warm_up.profile).filter(|_| self.options.uses_profile);
@@ -154,6 +166,7 @@ impl WarmRun {
         let measured_us = outage_us.filter(|it| *it >= FAILOVER_MIN_US && rng.chance(875_000));
         let scale_us = measured_us.unwrap_or(guess_us);
 
+        self.scale_us = scale_us;
         self.length_us = (LENGTH * scale_us).max(LENGTH_MIN_US).min(faults.end_us);
         self.latest_end_us = now_us + faults.end_us;
         (faults.begin_us, faults.end_us) = (now_us, now_us + self.length_us);
@@ -161,17 +174,19 @@ impl WarmRun {
         faults.recovery_us = profile.recovery_us.unwrap_or_default();
 
         let has_large_values = self.draw_load(&mut faults, profile, &mut rng);
-        let (longest_us, awaits_work) = (
-            faults.longest_us / 4,
-            profile.rare_work_every.is_some() && rng.chance(400_000),
-        );
-        let delay_us = if awaits_work {
+        let timing_seed = rng.next_u64();
+        self.awaits_work = self.warm_up.end_of_lag.is_some()
+            && profile.rare_work_every.is_some()
+            && rare_work_us(timing_seed) > 0;
+        let delay_us = if self.awaits_work {
+            self.load
+                .lock()
+                .set_pace(self.options.faults.operation_us, 1_000_000);
             self.length_us / 3
         } else {
             log_uniform(&mut rng, scale_us / 64, scale_us / 2)
         };
-        self.lag_ends_us = now_us + delay_us.min(longest_us);
-        self.awaits_work = awaits_work;
+        self.lag_ends_us = now_us + delay_us.min(faults.longest_us / 4);
 
         // Damage on a disk stays hidden while any node has the data in memory.
         if has_large_values || rng.chance(333_000) {
@@ -179,6 +194,7 @@ impl WarmRun {
             self.last_crash = loss.map(|loss| (faults.end_us, loss));
         }
         nemesis.begin_overlap(faults, seed);
+        timing_seed
     }
 
     /// Draws what the clients do during the faults. Returns whether they write large values.
@@ -192,19 +208,18 @@ impl WarmRun {
             let gap_us = updates.map_or(usual_us / 3, |it| self.length_us / it);
             faults.operation_us = gap_us.clamp(usual_us / SPEED_UP_MAX, usual_us);
         }
-        load.set_pace(faults.operation_us, if is_heavy { 600_000 } else { 0 });
+        self.pace = (faults.operation_us, if is_heavy { 600_000 } else { 0 });
+        load.set_pace(self.pace.0, self.pace.1);
         (load.end_us, load.salt) = (faults.end_us, rng.next_u64());
 
-        // The writers of a node that has lost its quorum all wait, and would never ask it for stale data.
         let clients = &self.options.clients;
-        if rng.chance(750_000) {
-            let earlier = |thread: usize| {
-                clients[..thread]
-                    .iter()
-                    .filter(move |it| **it == clients[thread])
+        if !is_heavy && faults.nodes > 1 && rng.chance(875_000) {
+            let spare = |node| {
+                let mut threads = (0..clients.len()).filter(|it| clients[*it] == node);
+                let first = threads.next()?;
+                Some((threads.next()?, first))
             };
-            let is_second = |thread: &usize| earlier(*thread).count() == 1;
-            self.readers = (0..clients.len()).filter(is_second).collect();
+            self.spares = NodeId::all(faults.nodes).filter_map(spare).collect();
         }
 
         let largest = self.options.value_bytes_max;
@@ -247,6 +262,7 @@ impl WarmRun {
             |_: &mut Fault| now_us >= self.lag_ends_us || self.awaits_work && has_work_begun();
         if let Some(end) = self.warm_up.end_of_lag.take_if(is_due) {
             nemesis.add_round(vec![(now_us + 1, end)]);
+            self.load.lock().set_pace(self.pace.0, self.pace.1);
         }
     }
 
@@ -264,16 +280,50 @@ impl WarmRun {
             nemesis.add_round(vec![(now_us + 1_000, Fault::Kill { nodes, loss })]);
         }
 
-        for (thread, client) in self.load.lock().clients.iter_mut().enumerate() {
-            let is_reader = self.readers.contains(&thread);
-            client.role = match nemesis.resume_us(client.node) {
-                _ if client.has_failed && !context.up.contains(&client.node) => ClientRole::Rest,
-                _ if !is_reader => ClientRole::Any,
-                Some(at_us) if at_us > now_us + BEFORE_RESUME_US => {
-                    ClientRole::ReadAt(at_us - BEFORE_RESUME_US)
-                }
-                _ => ClientRole::Read,
+        let clients = &mut self.load.lock().clients;
+        for thread in 0..clients.len() {
+            clients[thread].role = self.role(clients, thread, nemesis, context);
+        }
+    }
+
+    /// Returns what a client may do now. Left alone, all clients would wait for a lost leader until they time out. None
+    /// would then write to its successor, or ask it for stale data.
+    fn role(
+        &self,
+        clients: &[Client],
+        thread: usize,
+        nemesis: &Nemesis,
+        context: &NemesisContext,
+    ) -> ClientRole {
+        let (node, now_us) = (clients[thread].node, context.time_us);
+        if clients[thread].has_failed && !context.up.contains(&node) {
+            return ClientRole::Rest;
+        }
+
+        let is_cut_off = nemesis.cut_off.contains(&node);
+        let Some(first) = self.spares.get(&thread) else {
+            let writes = is_cut_off && !self.spares.is_empty();
+            return if writes {
+                ClientRole::Update
+            } else {
+                ClientRole::Any
             };
+        };
+        let waited_us = clients[*first]
+            .began_us
+            .map_or(0, |it| now_us.saturating_sub(it));
+        let has_outage = !nemesis.cut_off.is_empty()
+            || !context.paused.is_empty()
+            || context.up.len() < context.nodes;
+
+        match nemesis.resume_us(node) {
+            Some(at_us) if at_us > now_us + BEFORE_RESUME_US => {
+                ClientRole::ReadAt(at_us - BEFORE_RESUME_US)
+            }
+            Some(_) => ClientRole::Read,
+            None if is_cut_off => ClientRole::Read,
+            None if has_outage && (1..self.scale_us).contains(&waited_us) => ClientRole::Rest,
+            None => ClientRole::Any,
         }
     }
 

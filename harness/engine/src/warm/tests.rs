@@ -1,3 +1,5 @@
+use std::collections::BTreeSet;
+
 use tribunal_histories::{Kind, Value};
 
 use super::*;

@@ -418,8 +418,7 @@ impl SystemUnderTest for Cluster {
         self.run_log.now_ns = u64::try_from(self.start.elapsed().as_nanos()).ok();
         let steered = self.steering.poll(nemesis, &context);
         if let Some(seed) = self.supervised(steered).flatten() {
-            // The low bits have chosen the style of the faults.
-            self.supervised(nodes::retime(self.plan.timing(seed >> 16)));
+            self.supervised(nodes::retime(self.plan.timing(seed)));
         }
         if let Some(triggers) = &mut self.triggers {
             let polled = triggers.poll(

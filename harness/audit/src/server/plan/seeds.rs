@@ -4,7 +4,7 @@
 //! another. In the others, short faults overlap, system calls trigger some of them, and threads are pre-empted.
 
 use tribunal_engine::nemesis::{AllowedFaults, Capability, Family, Selection, log_uniform};
-use tribunal_engine::workload;
+use tribunal_engine::{warm, workload};
 use tribunal_protocols::draw::{Domain, Draw};
 use tribunal_virtual_time::nodes::{Timing, sees_call_sites};
 
@@ -113,9 +113,7 @@ impl Plan {
             ),
         };
 
-        // Real snapshots are large, so that much happens while one is written.
-        let is_slow = sync_us > 0 && self.varies(seed) && draw.chance(400_000);
-        let rare_work_us = u64::from(is_slow) * log_uniform(&mut draw, 32_000, 256_000);
+        let rare_work_us = u64::from(sync_us > 0 && self.varies(seed)) * warm::rare_work_us(seed);
 
         let mut draw = Draw::keyed(seed, Domain::Order, u64::MAX, 0);
         let preempts = self.varies(seed) && self.search.uses(Technique::Aim);

@@ -12,6 +12,7 @@ use super::allowed::{AllowedFamily, AllowedFaults};
 use super::victim::other_node;
 use crate::nemesis::context::NemesisContext;
 use crate::nemesis::family::{Family, Plan, delayed};
+use crate::nemesis::fault::{DiskLoss, Fault};
 use crate::nemesis::pace::{SHORTEST_US, log_uniform};
 
 /// The successful operations between two bursts.
@@ -53,6 +54,9 @@ impl Bursts {
         context: &NemesisContext,
         rng: &mut Draw,
     ) -> Vec<Plan> {
+        if context.up.len() < context.nodes {
+            self.successes = 0;
+        }
         let is_recovering = self.previous.is_none()
             && self.successes < PROGRESS
             && context.time_us < self.due_us + 3 * scale_us + allowed.recovery_us;
@@ -68,10 +72,14 @@ impl Bursts {
             self.due_us.max(context.time_us + SHORTEST_US) - u64::from(family.0.is_cut());
         let duration_us = if victims.len() > 1 {
             log_uniform(rng, scale_us / 8, scale_us)
-        } else if rng.chance(200_000) {
+        } else if rng.chance(if OUTAGES.contains(&family.0.name) {
+            125_000
+        } else {
+            500_000
+        }) {
             log_uniform(rng, SHORTEST_US, scale_us)
         } else {
-            rng.between(scale_us + scale_us / 4, 2 * scale_us)
+            rng.between(3 * scale_us / 2, 5 * scale_us / 2)
         };
         let duration_us = allowed.duration_us(family.0, duration_us, begin_us, rng);
         let mut rounds = vec![allowed.plan_at(family, &victims, duration_us, context, rng)];
@@ -84,7 +92,7 @@ impl Bursts {
             let longer_us = allowed.limited(duration_us + scale_us / 8, begin_us);
             rounds.push(allowed.plan_at(&self.families[cut], &victims, longer_us, context, rng));
             end_us = begin_us + longer_us;
-        } else if rng.chance(333_000) {
+        } else if rng.chance(250_000) {
             let other = rng.pick(&self.families);
             if other.0.name != family.0.name {
                 let node = other_node(victims[0], context.nodes, rng);
@@ -97,7 +105,19 @@ impl Bursts {
             }
         }
 
-        self.previous = rng.chance(600_000).then_some((index, victims[0]));
+        self.previous = rng.chance(500_000).then_some((index, victims[0]));
+        if family.0.is_cut()
+            && end_us < allowed.end_us
+            && let Some(loss) = allowed.crash_of_all(rng).filter(|_| rng.chance(333_000))
+        {
+            // The disks disagree now, and recovery must settle that without the help of anyone's memory.
+            let late_us = allowed.limited(3 * scale_us / 2 + allowed.recovery_us, end_us);
+            let late = other_node(victims[0], context.nodes, rng);
+            let crash = restart_all(context.nodes, loss, late, late_us);
+            rounds.push(delayed(crash, duration_us.saturating_sub(SHORTEST_US)));
+            (end_us, self.previous) = (end_us + late_us, None);
+        }
+
         (self.due_us, self.successes) = (end_us, 0);
         if rng.chance(333_000) {
             self.due_us += log_uniform(rng, SHORTEST_US, scale_us / 2 + allowed.recovery_us);
@@ -112,7 +132,7 @@ impl Bursts {
     fn draw_family(&self, rng: &mut Draw) -> usize {
         let preferred = match self.previous {
             Some((index, _)) if rng.chance(400_000) => Some(index),
-            _ if rng.chance(500_000) => self.position(OUTAGES[rng.index(OUTAGES.len())]),
+            _ if rng.chance(600_000) => self.position(OUTAGES[rng.index(OUTAGES.len())]),
             _ => None,
         };
         preferred.unwrap_or_else(|| rng.index(self.families.len()))
@@ -141,4 +161,20 @@ impl Bursts {
             }
         }
     }
+}
+
+/// Kills all nodes and restarts them at once, except for one that returns later.
+fn restart_all(count: usize, loss: DiskLoss, late: NodeId, late_us: u64) -> Plan {
+    let nodes = NodeId::all(count).collect();
+    let early = NodeId::all(count).filter(|it| *it != late).collect();
+    vec![
+        (0, Fault::Kill { nodes, loss }),
+        (SHORTEST_US, Fault::Restart { nodes: early }),
+        (
+            late_us,
+            Fault::Restart {
+                nodes: [late].into(),
+            },
+        ),
+    ]
 }

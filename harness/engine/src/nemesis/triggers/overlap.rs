@@ -106,7 +106,7 @@ impl OverlappingLanes {
 
         let slow_ppm = match self.focus {
             Focus::Broad | Focus::Chase => 333_000,
-            Focus::Bursts => 200_000,
+            Focus::Bursts => 100_000,
             Focus::Crash | Focus::Race => 0,
         };
         if self.allowed.nodes > 1
@@ -121,10 +121,7 @@ impl OverlappingLanes {
             });
         }
         if self.focus == Focus::Bursts {
-            self.bursts = Some(Bursts::new(
-                families,
-                now_us + rng.between(scale_us / 2, 2 * scale_us),
-            ));
+            self.bursts = Some(Bursts::new(families, now_us + rng.below(scale_us)));
             return;
         }
 
@@ -216,7 +213,10 @@ impl OverlappingLanes {
     /// Draws how long a fault lasts. A quarter of the faults are probably too short to be noticed.
     fn duration_us(&mut self, now_us: u64) -> u64 {
         let time_scale_us = self.time_scale_us;
-        let duration_us = if self.rng.chance(250_000) {
+        let duration_us = if self.focus == Focus::Bursts {
+            // Longer holds would take the quorum away in most outages.
+            log_uniform(&mut self.rng, time_scale_us / 16, time_scale_us / 2)
+        } else if self.rng.chance(250_000) {
             log_uniform(&mut self.rng, SHORTEST_US, time_scale_us)
         } else {
             log_uniform(&mut self.rng, time_scale_us, 4 * time_scale_us)

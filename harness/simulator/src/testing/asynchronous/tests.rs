@@ -1,15 +1,15 @@
 //! Asynchronous code runs under faults, and whoever wrote it is told what is wrong.
 
-use std::ops::ControlFlow;
 use std::io::Result;
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tribunal_engine::sweep;
-use tribunal_engine::guide::Lineage;
 use tribunal_checkers::Spec;
+use tribunal_engine::guide::Lineage;
 use tribunal_engine::subject::Subject;
+use tribunal_engine::sweep;
 
 use super::*;
 use crate::testing::Reason;
@@ -139,7 +139,10 @@ fn a_service_that_keeps_its_word_is_valid() {
 
 #[test]
 fn a_search_branches_runs_and_a_branch_repeats_by_its_seed() {
-    let plan = Plan { is_search: true, ..simulate::<RIGHT>().plan };
+    let plan = Plan {
+        is_search: true,
+        ..simulate::<RIGHT>().plan
+    };
     let mut branches = Vec::new();
     let options = sweep::Options::of(0..30, Duration::from_secs(600));
     sweep::sweep(&[&plan], &options, &false.into(), &mut |ended, _| {
@@ -149,7 +152,11 @@ fn a_search_branches_runs_and_a_branch_repeats_by_its_seed() {
 
     let run = |seed| simulate::<RIGHT>().plan.run(seed, false, &|| false);
     assert!(branches.iter().all(|it| run(it.seed).digest == it.digest));
-    assert!(branches.iter().any(|it| run(Lineage::of(it.seed).root).digest != it.digest));
+    assert!(
+        branches
+            .iter()
+            .any(|it| run(Lineage::of(it.seed).root).digest != it.digest)
+    );
 }
 
 #[test]
