@@ -61,9 +61,14 @@ impl RareWork {
         }
     }
 
-    /// Returns the number of updates at which the next episode is expected.
-    pub(super) fn next(&self) -> Option<u64> {
-        Some(self.episodes().last()? + self.period()?)
+    /// Returns the first number of updates, from `earliest` on, at which an episode is expected.
+    pub(super) fn next(&self, earliest: u64) -> Option<u64> {
+        let last = *self.episodes().last()?;
+        Some(
+            last + earliest
+                .saturating_sub(last)
+                .next_multiple_of(self.period()?),
+        )
     }
 }
 

@@ -191,7 +191,7 @@ impl WarmUp {
                 limit_us = limit_us.min(faults.longest_us / 4);
             }
             Stage::Approach => {
-                updates = self.rare_work.next()?.saturating_sub(UPDATES_LEFT);
+                updates = self.rare_work.next(load.updates + UPDATES_LEFT)? - UPDATES_LEFT;
                 limit_us = limit_us.min(faults.longest_us / 4);
             }
         }

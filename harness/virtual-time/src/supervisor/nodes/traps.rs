@@ -126,7 +126,7 @@ impl Traps {
     /// Returns whether a host has not reached a point for a while.
     pub(super) fn is_rare(&self, host: Host, point: &Point, now: Time) -> bool {
         let seen = self.seen.get(&(point.id, host));
-        seen.is_none_or(|seen| seen.last + SECOND / 2 <= now)
+        seen.is_none_or(|seen| seen.last + SECOND / 3 <= now)
     }
 
     pub(super) fn disarm(&mut self) {
