@@ -18,9 +18,6 @@ use tribunal_histories::{EventRecord, History, Kind, Value};
 /// Marks the error of an operation whose client has panicked: `["panic", MESSAGE]`.
 pub const PANIC: &str = "panic";
 
-/// The runs that shrinking may try. A test is bounded by work, so that a busy machine prints the same result.
-const ATTEMPTS_MAX: usize = 24;
-
 /// The test that contains the audit.
 #[derive(Debug)]
 pub struct Host {
@@ -38,11 +35,6 @@ static HOST: OnceLock<Host> = OnceLock::new();
 /// Returns the test that this process audits for, if it is not `tribunal`.
 pub fn host() -> Option<&'static Host> {
     HOST.get()
-}
-
-/// Returns the number of runs that shrinking may try.
-pub(crate) fn attempts_max() -> usize {
-    host().map_or(usize::MAX, |_| ATTEMPTS_MAX)
 }
 
 /// Returns whether a line on a client's output is from the test harness, or from the test before it reached the audit.

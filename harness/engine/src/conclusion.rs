@@ -14,6 +14,7 @@ pub use doubt::{Decision, Doubt, Pass, decide};
 
 use crate::coverage::Topic;
 use crate::judge::{LINEARIZABILITY, violated_by};
+use crate::regression::Standing;
 use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, runs_per_seed};
 use crate::totals::Totals;
@@ -103,6 +104,26 @@ impl Conclusion {
             elapsed,
             totals,
         }
+    }
+
+    /// Lets the kept failures count too. Unless it `has_swept`, a test rests on them alone.
+    pub fn add_standings(&mut self, standings: &[Standing], has_swept: bool, accepted: &[Topic]) {
+        let mut doubts = Vec::from_iter(standings.iter().filter_map(Standing::doubt));
+        let mut answer = Answer::Valid;
+        if has_swept {
+            doubts.append(&mut self.decision.doubts);
+            doubts.append(&mut self.decision.tolerated);
+            answer = self.totals.answer();
+        } else if doubts.is_empty() && !standings.iter().any(Standing::has_verdict) {
+            doubts.push(Doubt::Incomplete(
+                "no kept failure has run, and no seed".to_owned(),
+            ));
+        }
+
+        if standings.iter().any(Standing::fails_test) {
+            answer = Answer::Invalid;
+        }
+        self.decision = decide(answer, doubts, accepted);
     }
 
     /// Returns the verdict as one of a checker's three answers.

@@ -1,18 +1,17 @@
 //! A finding: a failure as data. Only `tribunal-report` turns it into sentences.
 
 use tribunal_checkers::Verdict;
-use tribunal_histories::{Digest, History, NodeId, SortedMap, SortedSet, Trace, Value};
+use tribunal_histories::{Digest, History, NodeId, SortedMap, Trace};
 
 use crate::anomaly::Anomaly;
-use crate::events::{Kind, Story, Timeline, shape};
+use crate::events::{Story, Timeline};
 use crate::fault_spans::{FaultSpan, fault_spans};
 use crate::judge::Outcomes;
+use crate::regression::{Needs, Symptom};
+use crate::script::Script;
 pub use crate::shrinking::{LesserRun, Shrinking, SmallerRun};
 pub use crate::steps::Replay;
 use crate::subject::{Artifacts, Description};
-
-/// The number of faults in a fingerprint: the last ones before the run went wrong.
-const DECISIVE_FAULTS: usize = 3;
 
 /// A failure, as one representative run shows it.
 #[derive(Clone, Debug)]
@@ -23,6 +22,13 @@ pub struct Finding {
     pub run: Outcomes,
     /// All seeds that fail this way.
     pub seeds: Vec<u64>,
+    pub symptom: Symptom,
+    /// The kinds of faults without which it does not fail, if they are known.
+    pub needs: Option<Needs>,
+    /// True if these two identify it, and not only the violated property.
+    pub is_grouped: bool,
+    /// The script of the smallest failing run of real programs.
+    pub script: Option<Script>,
     /// What went wrong. It refers to operations of [`history`](Self::history).
     pub anomaly: Anomaly,
     /// The history of the smallest failing run.
@@ -52,66 +58,14 @@ pub struct Finding {
 impl Finding {
     /// Returns the name of this kind of failure.
     pub fn fingerprint(&self) -> String {
-        let traits = self.timeline.as_ref().map(|timeline| self.traits(timeline));
-        let traits = traits.unwrap_or_default().join(" ");
-        fingerprint(self.subject.name, &(self.run.violated.clone() + &traits))
-    }
-
-    /// Returns what the failures of one bug tend to have in common, whatever the nodes, the values and the times are:
-    /// a node's last words, a special symptom, or else the kinds of the decisive faults.
-    fn traits(&self, timeline: &Timeline) -> Vec<String> {
-        let mut events = timeline.events.iter();
-        if let Some(line) = events.rfind(|event| event.is_culprit && event.kind == Kind::Log) {
-            return vec![shape(&line.text).replace("0 ", "# ")];
+        if !self.is_grouped {
+            return fingerprint(self.subject.name, &self.run.violated);
         }
-
-        if let Some(symptom) = self.special_symptom() {
-            return vec![symptom.to_owned()];
-        }
-        let Some([_, after]) = timeline.jump() else {
-            return Vec::new();
-        };
-
-        let (mut traits, mut faults) = (SortedSet::new(), 0);
-        let before = &timeline.events[..timeline.index_at(1_000 * after.at_us as i64 + 1_000)];
-        for event in before.iter().rev() {
-            let fault = event.position.filter(|_| event.kind == Kind::Fault);
-            // A hold often only aims another fault.
-            let kind = fault.map(|at| self.history.record(at).function);
-            if let Some(kind) = kind.filter(|kind| &**kind != "hold") {
-                traits.insert(kind.to_string());
-                faults += 1;
-            }
-            if faults == DECISIVE_FAULTS {
-                break;
-            }
-            traits.extend(event.kind.is_loss().then(|| event.kind.name()));
-        }
-        traits.extend((faults > 1).then(|| "several".to_owned()));
-        traits.into_iter().collect()
-    }
-
-    /// Returns the symptom, unless it is that a write was missed. Many bugs lead to that, and how it shows only depends
-    /// on which operations come next.
-    fn special_symptom(&self) -> Option<&'static str> {
-        let wrong = self
-            .anomaly
-            .wrong_operation()
-            .and_then(|it| self.history.operation(it));
-        let output = wrong.map(|operation| self.history.value(operation.output));
-        let items = output
-            .as_ref()
-            .and_then(Value::as_items)
-            .unwrap_or_default();
-        let has_duplicate = || SortedSet::from_iter(items).len() < items.len();
-        match self.anomaly {
-            Anomaly::Contradiction { .. } if has_duplicate() => Some("duplicate"),
-            Anomaly::Duplicate { .. }
-            | Anomaly::UnwrittenValue { .. }
-            | Anomaly::TornRead { .. }
-            | Anomaly::Stuck { .. } => Some(self.anomaly.kind()),
-            _ => None,
-        }
+        let needs = String::from_iter(self.needs.iter().map(Needs::to_string));
+        fingerprint(
+            self.subject.name,
+            &format!("{}{needs}", self.symptom.group()),
+        )
     }
 
     /// Returns the faults in the smallest failing run.

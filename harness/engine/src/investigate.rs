@@ -15,6 +15,7 @@ use crate::anomaly::Anomaly;
 use crate::events::Timeline;
 use crate::finding::Finding;
 use crate::judge::Outcomes;
+use crate::regression::{Symptom, known_in};
 use crate::script::{self, Odds, Scripted, ShrinkProgress};
 pub use crate::steps::Effort;
 use crate::steps::{Replay, Steps};
@@ -25,6 +26,8 @@ use crate::subject::{Artifacts, Repeat, Subject};
 pub struct Investigator<'a> {
     /// How hard to shrink.
     pub effort: Effort,
+    /// The most runs that shrinking a script may try.
+    pub attempts_max: usize,
     /// Ends the shrinking, which keeps the smallest run so far.
     pub stop: &'a dyn Fn() -> bool,
     /// Ends the whole investigation, because the user has asked for that or its time is over.
@@ -47,6 +50,10 @@ impl Investigator<'_> {
         let mut finding = Finding {
             subject: subject.describe(),
             seeds,
+            symptom: Symptom::of_run(&run).unwrap_or_default(),
+            is_grouped: subject.groups_failures(),
+            needs: None,
+            script: None,
             anomaly: classify(&run.history, &run.verdict)?,
             history: run.history.clone(),
             verdict: run.verdict.clone(),
@@ -64,6 +71,8 @@ impl Investigator<'_> {
 
         let mut odds = Vec::new();
         match subject.repeat() {
+            // Its steps would show the accepted failure.
+            Repeat::Steps(_) if known_in(&finding.run).next().is_some() => {}
             Repeat::Steps(steps) => self.shrink_steps(subject, steps, &mut finding)?,
             Repeat::Script(scripted) => odds = self.shrink_script(scripted, &mut finding),
             Repeat::Seed => {}
@@ -71,7 +80,16 @@ impl Investigator<'_> {
         }
 
         finding.artifacts = subject.artifacts(&finding.run);
-        let timeline = subject.timeline(&finding.run, self.interrupted);
+        let shown = Outcomes {
+            violated: finding.run.violated.clone(),
+            simulated_us: finding.run.simulated_us,
+            ..Outcomes::new(
+                finding.run.seed,
+                finding.history.clone(),
+                finding.verdict.clone(),
+            )
+        };
+        let timeline = subject.timeline(&shown, self.interrupted);
         finding.timeline = timeline.map(|timeline| Timeline { odds, ..timeline });
 
         // Shrinking removes the later reads, so only the original run can show that a write is lost.
@@ -141,12 +159,16 @@ impl Investigator<'_> {
     /// Returns how often continuations of the shrunk run fail.
     fn shrink_script(self, scripted: &dyn Scripted, finding: &mut Finding) -> Vec<Odds> {
         if self.effort == Effort::Off {
+            if scripted.has_real_programs() {
+                finding.script = scripted.script(&finding.run);
+            }
             return Vec::new();
         }
 
         let shrunk = script::shrink(
             scripted,
             &finding.run,
+            self.attempts_max,
             self.stop,
             self.interrupted,
             self.progress,
@@ -155,6 +177,7 @@ impl Investigator<'_> {
             (finding.history, finding.verdict) = (run.history, run.verdict);
             finding.shrinking = Some(shrinking);
         }
+        (finding.script, finding.needs) = (shrunk.script, shrunk.needs);
         shrunk.odds
     }
 }

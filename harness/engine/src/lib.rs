@@ -28,6 +28,7 @@ pub mod moment;
 pub mod nemesis;
 pub mod orchestrator;
 pub mod quantity;
+pub mod regression;
 pub mod script;
 pub mod shrinking;
 pub mod spelling;

@@ -10,6 +10,7 @@
 //! ```
 
 mod cuts;
+mod nearby;
 mod odds;
 mod parts;
 mod shrink;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::{NodeId, Value};
 
 pub use crate::events::Odds;
+pub use nearby::{Nearby, search_near};
 pub use shrink::{ShrinkProgress, Shrunk, shrink};
 
 use crate::judge::Outcomes;
@@ -63,7 +65,15 @@ pub trait Scripted: Sync {
         None
     }
 
-    /// Returns the clients and nodes, if they are real programs. Such a subject applies a variation only from
+    /// Discards the recording of one attempt.
+    fn discard(&self, _seed: u64, _attempt: Attempt) {}
+
+    /// Returns whether the nodes are real programs, whose failures are [told apart](crate::regression).
+    fn has_real_programs(&self) -> bool {
+        false
+    }
+
+    /// Returns the clients and nodes, if the nodes can swap roles. Such a subject applies a variation only from
     /// [`Attempt::shared_us`] on.
     fn cluster(&self) -> Option<Affinity> {
         None

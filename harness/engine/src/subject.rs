@@ -13,13 +13,15 @@ use std::path::PathBuf;
 
 use tribunal_checkers::properties::PropertyInfo;
 use tribunal_checkers::transactions::level::RequiredLevels;
-use tribunal_histories::NodeId;
+use tribunal_checkers::{CheckRequest, CheckerEntry, Verdict, check_history};
+use tribunal_histories::{History, NodeId};
 
 use crate::coverage::Demands;
 use crate::events::Timeline;
 use crate::evidence::{Evidence, Omission};
 use crate::guide::{Corpus, Feedback};
 use crate::judge::Outcomes;
+use crate::nemesis::Fault;
 use crate::script::Scripted;
 use crate::steps::Steps;
 use crate::workload;
@@ -64,6 +66,48 @@ pub trait Subject: Send + Sync {
     /// Returns the number of nodes that are real programs, including those without clients.
     fn node_count(&self) -> usize {
         self.describe().affinity.map_or(0, |it| it.nodes)
+    }
+
+    /// Returns whether failures of one property are [told apart](crate::regression).
+    fn groups_failures(&self) -> bool {
+        !self.repeat().has_steps() && self.node_count() > 0
+    }
+
+    /// Returns the flags that another subject must share to run the scripts of this one.
+    fn setup(&self) -> String {
+        let description = self.describe();
+        let workload = description.workload().name;
+        match description.affinity {
+            Some(Affinity { clients, nodes }) => {
+                format!("--workload {workload} --nodes {nodes} --clients {clients}")
+            }
+            None if description.flags.is_empty() => format!("--workload {workload}"),
+            None => description.flags.trim().to_owned(),
+        }
+    }
+
+    /// Returns whether a script may have this fault.
+    fn can_inject(&self, _fault: &Fault) -> bool {
+        self.describe().has_faults
+    }
+
+    /// Has one of a run's checkers judge a changed history. Returns `None` if that is not possible.
+    fn check_again(
+        &self,
+        run: &Outcomes,
+        checker: &str,
+        history: &History,
+        stop: &dyn Fn() -> bool,
+    ) -> Option<Verdict> {
+        let request = match self.artifacts(run).check {
+            Some(check) if check.model == checker => CheckRequest {
+                isolation: check.levels,
+                ..CheckRequest::new(checker)
+            },
+            _ if CheckerEntry::named(checker)?.is_linearizability => CheckRequest::new(checker),
+            _ => return None,
+        };
+        check_history(history, &request, stop).ok()
     }
 
     /// Returns what a run has left behind, apart from its outcomes. Once it was shrunk, this is about the shrunk run.

@@ -72,6 +72,15 @@ impl Options {
     }
 }
 
+/// Narrows the runs of a sweep.
+#[derive(Clone, Debug, Default)]
+pub struct Quota {
+    /// The seeds that stand for those of the range, in order.
+    pub listed: Vec<u64>,
+    /// The most runs.
+    pub runs: Option<u64>,
+}
+
 /// Why a sweep ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -125,6 +134,7 @@ struct SweepState<'a> {
     fixed: usize,
     runs_per_seed: u64,
     options: &'a Options,
+    quota: &'a Quota,
     interrupted: &'a AtomicBool,
     guide: Guide,
     is_search: bool,
@@ -171,6 +181,17 @@ pub fn sweep(
     interrupted: &AtomicBool,
     watch: &mut Watch<'_>,
 ) -> Sweep {
+    sweep_within(subjects, options, &Quota::default(), interrupted, watch)
+}
+
+/// Like [`sweep`], but makes only the runs of a quota.
+pub fn sweep_within(
+    subjects: &[&dyn Subject],
+    options: &Options,
+    quota: &Quota,
+    interrupted: &AtomicBool,
+    watch: &mut Watch<'_>,
+) -> Sweep {
     let jobs = options.jobs.max(1);
     let descriptions: Vec<_> = subjects.iter().map(|subject| subject.describe()).collect();
     let fixed = descriptions.partition_point(|subject| !subject.is_sampled());
@@ -189,6 +210,7 @@ pub fn sweep(
         fixed,
         runs_per_seed: runs_per_seed(subjects) as u64,
         options,
+        quota,
         interrupted,
         guide,
         is_search,
@@ -224,19 +246,27 @@ impl SweepState<'_> {
         if self.closed.load(Ordering::Relaxed) || self.interrupted.load(Ordering::Relaxed) {
             return None;
         }
+        let begun = self.begun.fetch_add(1, Ordering::Relaxed);
+        if self.quota.runs.is_some_and(|runs| begun >= runs) {
+            return None;
+        }
         if self.is_search {
             let turn = self.guide.begin()?;
             let (plan, seed) = (turn.choice.0, turn.choice.1.0);
             return Some((Run { seed, plan }, Some(turn)));
         }
 
-        let begun = self.begun.fetch_add(1, Ordering::Relaxed);
         let runs = self.runs_per_seed;
         let seed = self.options.seeds.start.saturating_add(begun / runs);
         let plan = (begun % runs) as usize;
         if seed >= self.options.seeds.end {
             return None;
         }
+        let seed = *self
+            .quota
+            .listed
+            .get((begun / runs) as usize)
+            .unwrap_or(&seed);
 
         let (fixed, drawn) = self.descriptions.split_at(self.fixed);
         let mut turn = None;

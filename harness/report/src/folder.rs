@@ -156,6 +156,7 @@ impl RunFolder {
             "trace.full.jsonl",
             "history.jsonl",
             "history.edn",
+            "regression.txt",
             "seeds.txt",
             "replay.sh",
         ];

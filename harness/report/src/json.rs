@@ -131,6 +131,8 @@ pub fn finding(finding: &Finding, explanation: &Explanation<'_>, folder: &Path) 
         "bugs": Vec::from_iter(finding.subject.bugs.iter().map(|bug| bug.id)),
         "violated": run.violated,
         "kind": finding.anomaly.kind(),
+        "symptom": finding.symptom.to_string(),
+        "needs": finding.needs.as_ref().map(|needs| &needs.0),
         "operations": Vec::from_iter(operations),
         "nodes": Vec::from_iter(finding.nodes().iter().map(|node| node.index())),
         "faults": Vec::from_iter(faults),

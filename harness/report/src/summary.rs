@@ -4,6 +4,7 @@ mod doubts;
 mod effects;
 pub mod events;
 mod omissions;
+mod regressions;
 mod search;
 mod statistics;
 
@@ -13,6 +14,7 @@ use tribunal_checkers::Answer;
 use tribunal_engine::conclusion::{Conclusion, Decision, Doubt};
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::divergence::Divergence;
+use tribunal_engine::evidence::Omission;
 use tribunal_engine::nemesis::{Fault, Grudge};
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::sweep::Finish;
@@ -23,6 +25,9 @@ pub use effects::effects;
 
 use crate::explanation::{Explanation, planted};
 use crate::report::{Checked, Fact, Report};
+
+/// A sweep whose time was over after fewer runs has got almost nowhere.
+const FEW_RUNS: u64 = 10;
 
 impl<'a> Report<'a> {
     /// Returns a report with a verdict and everything that limits it. If a doubt has decided the verdict, it replaces
@@ -89,6 +94,11 @@ impl<'a> Report<'a> {
             report.mark_interrupted();
         }
 
+        let mut omissions = conclusion.subjects.iter().flat_map(|it| &it.omissions);
+        if failures.is_empty() && omissions.any(|it| matches!(it, Omission::RealTime { .. })) {
+            report.headline += "; fell back to real time";
+        }
+
         let skipped = conclusion
             .subjects
             .iter()
@@ -118,10 +128,10 @@ impl<'a> Report<'a> {
         match failures.len() {
             0 => report.facts.extend(evidence),
             1 => report.statistics.extend(evidence),
-            _ => {
+            count => {
                 report
                     .facts
-                    .push(Fact::new("failures", headline(conclusion)));
+                    .push(Fact::new("failures", failing(conclusion, count)));
                 report.statistics.extend(evidence);
             }
         }
@@ -143,11 +153,20 @@ pub fn headline(conclusion: &Conclusion) -> String {
         (Answer::Unknown, Some(doubt)) => {
             reason(doubt).lines().next().unwrap_or_default().to_owned()
         }
-        (Answer::Invalid, _) => format!(
+        (Answer::Invalid, _) => failing(conclusion, totals.failures.len()),
+    }
+}
+
+/// Says how many runs show this many distinct failures.
+pub fn failing(conclusion: &Conclusion, count: usize) -> String {
+    let (totals, count) = (&conclusion.totals, count as u64);
+    match totals.failing() {
+        0 => counted(count, "kept failure"),
+        runs => format!(
             "{} in {} of {}",
-            counted(totals.failures.len() as u64, "distinct failure"),
-            grouped(totals.failing()),
-            counted(totals.runs, "run"),
+            counted(count, "distinct failure"),
+            grouped(runs),
+            counted(totals.runs, "run")
         ),
     }
 }
@@ -204,6 +223,12 @@ fn held(conclusion: &Conclusion) -> String {
     if !accepted.is_empty() {
         let topics: Vec<_> = accepted.iter().map(Topic::to_string).collect();
         text += &format!("; accepted as untested: {}", topics.join(", "));
+    }
+    if conclusion.finish == Finish::Budget && conclusion.totals.runs < FEW_RUNS {
+        text += &format!(
+            "; the budget allowed only {}",
+            counted(conclusion.totals.runs, "run")
+        );
     }
     text
 }

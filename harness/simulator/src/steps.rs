@@ -235,6 +235,7 @@ mod tests {
         let run = runs.find(|run| !run.violated.is_empty()).unwrap();
         let asked = Cell::new(0);
         let investigator = Investigator {
+            attempts_max: usize::MAX,
             effort: Effort::Off,
             stop: &|| false,
             interrupted: &|| asked.replace(asked.get() + 1) >= 3,
@@ -260,6 +261,7 @@ mod tests {
         let run = runs.find(|run| run.violated == LIVENESS).unwrap();
         let asked = Cell::new(0);
         let investigator = Investigator {
+            attempts_max: usize::MAX,
             effort: Effort::On,
             stop: &|| asked.replace(asked.get() + 1) > 1_000,
             interrupted: &|| false,

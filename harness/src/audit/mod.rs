@@ -22,6 +22,7 @@ use std::time::Duration;
 use tribunal_checkers::Spec;
 use tribunal_simulator::asynchronous::Failed;
 use tribunal_simulator::calls::Random;
+use tribunal_simulator::testing::regressions::Regressions;
 use tribunal_simulator::testing::seeds::Seeds;
 use tribunal_simulator::testing::{Failure, SelectFaults, Topic, regressions};
 
@@ -161,6 +162,12 @@ impl<S: Spec> Audit<S> {
         self
     }
 
+    /// Makes this many runs. Unlike a [`budget`](Self::budget), that gives the same result on every machine.
+    pub fn runs(mut self, count: u64) -> Self {
+        self.settings.flags.insert("runs", count.to_string());
+        self
+    }
+
     /// Starts no new run after this much wall time. A search has a minute by default. `TRIBUNAL_BUDGET` overrides this.
     pub fn budget(mut self, budget: Duration) -> Self {
         self.seeds.budget = Some(budget);
@@ -212,12 +219,12 @@ impl<S: Spec> Audit<S> {
         }
 
         let seeds = self.seeds.resolve();
-        let outcome = seeds.and_then(|seeds| self.start(&place, &seeds));
+        let outcome = seeds.and_then(|seeds| self.start(&place, &seeds, None));
         place.store(&outcome)?;
         outcome
     }
 
-    /// Runs the seeds in `tribunal-regressions.txt`, and then the audit. Adds a failing seed to that file.
+    /// Runs the failures in `tribunal-regressions.txt`, and then the audit. Adds a new failure to that file.
     ///
     /// # Panics
     /// If [`run`](Self::run) would fail, with the report.
@@ -228,7 +235,8 @@ impl<S: Spec> Audit<S> {
             Ok((true, _)) => {}
             Ok((false, place)) => {
                 regressions::assert_valid(&self.seeds, &|seeds| {
-                    self.start(&place, seeds).map(drop)
+                    self.start(&place, seeds, Regressions::of_this_test())
+                        .map(drop)
                 });
             }
             Err(failure) => panic!("{failure}"),
@@ -263,9 +271,14 @@ impl<S: Spec> Audit<S> {
     }
 
     /// Runs the audit in a new process.
-    fn start(&self, place: &Place, seeds: &Seeds) -> Result<Audited, Failure> {
+    fn start(
+        &self,
+        place: &Place,
+        seeds: &Seeds,
+        kept: Option<Regressions>,
+    ) -> Result<Audited, Failure> {
         self.functions()?.1.check()?;
-        place.start(&self.settings, seeds)
+        place.start(&self.settings, seeds, kept)
     }
 }
 

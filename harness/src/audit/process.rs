@@ -19,11 +19,13 @@ use serde_json::{Value, json};
 use tribunal_audit::embedded::Host;
 use tribunal_engine::workload::Entry;
 use tribunal_report::exit::Exit;
+use tribunal_simulator::testing::regressions::Regressions;
 use tribunal_simulator::testing::seeds::{self, Seeds};
 use tribunal_simulator::testing::{Failure, Reason, regressions};
 
 use super::settings::{Settings, literal};
 use super::{Audited, client, workload};
+use crate::cli::keep::Keepable;
 
 /// The beginning of the argument that gives a process its role. On standard output, it precedes the report.
 const MARKER: &str = "tribunal-audit=";
@@ -155,7 +157,12 @@ impl Place {
     }
 
     /// Runs the audit in a new process, and waits for its verdict.
-    pub(super) fn start(&self, settings: &Settings, seeds: &Seeds) -> Result<Audited, Failure> {
+    pub(super) fn start(
+        &self,
+        settings: &Settings,
+        seeds: &Seeds,
+        kept: Option<Regressions>,
+    ) -> Result<Audited, Failure> {
         /// Each audit uses all processors. Several at once would get less done in their budgets.
         static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
@@ -172,7 +179,15 @@ impl Place {
             fs::remove_file(&latest).map_err(refused("remove", &latest))?;
         }
 
-        let words = shell_words::join(settings.command_line(&file, &folder, seeds));
+        let mut words = settings.command_line(&file, &folder, seeds);
+        match kept {
+            Some(Regressions { path, test }) => words.extend([
+                format!("--regressions={}", path.display()),
+                format!("--test-name={test}/{}", self.audit),
+            ]),
+            None => words.push("--regressions=off".to_owned()),
+        }
+        let words = shell_words::join(words);
         let mut command = Command::new(&binary);
         command.args(self.arguments(&words)).stdin(Stdio::null());
         for variable in seeds::VARIABLES.into_iter().chain(["TRIBUNAL_REAL_TIME"]) {
@@ -181,7 +196,15 @@ impl Place {
 
         let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
         let output = command.output().map_err(refused("start", &binary))?;
-        outcome(&output, read_json(&latest.join("verdict.json")))
+        let verdict = read_json(&latest.join("verdict.json"));
+        let id = verdict
+            .as_ref()
+            .and_then(|it| it["findings"][0]["fingerprint"].as_str());
+        let keepable = id.and_then(|id| Keepable::read(&latest.join("failures").join(id)));
+        outcome(&output, verdict).map_err(|mut failure| {
+            failure.entry = keepable.map(|it| it.entry);
+            failure
+        })
     }
 
     /// Returns the command of a client. It runs in the test's working directory.

@@ -90,8 +90,9 @@ impl Settings {
         flags.insert("nodes", self.nodes.to_string());
         flags.insert("out-dir", folder.display().to_string());
         flags.insert("message-format", "human".to_owned());
-        // The number of attempts ends the shrinking long before this.
-        flags.insert("shrink-budget", "1h".to_owned());
+        flags.insert("shrink-runs", "24".to_owned());
+        let has_runs =
+            flags.contains_key("runs") || self.more_flags.iter().any(|it| it.starts_with("--runs"));
         match (seeds.single(), &seeds.range) {
             (Some(seed), _) => flags.insert("seed", seed.to_string()),
             (_, Some(range)) if range.end == u64::MAX => {
@@ -102,7 +103,7 @@ impl Settings {
         };
         if let Some(budget) = seeds
             .budget
-            .or(seeds.range.is_none().then_some(USUAL_BUDGET))
+            .or((seeds.range.is_none() && !has_runs).then_some(USUAL_BUDGET))
         {
             flags.insert("budget", budget.as_secs_f64().to_string());
         }

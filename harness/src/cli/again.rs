@@ -9,7 +9,7 @@ use tribunal_engine::command::{program, quoted};
 use super::aliases::names;
 
 /// The flags that select the runs or say how they are reported, by their current names.
-const LEFT_OUT: [&str; 20] = [
+const LEFT_OUT: [&str; 24] = [
     "accept-untested",
     "budget",
     "check-determinism",
@@ -22,12 +22,16 @@ const LEFT_OUT: [&str; 20] = [
     "jobs",
     "junit",
     "message-format",
+    "nearby-runs",
     "out-dir",
     "quiet",
+    "replaying",
+    "runs",
     "seed",
     "seeds",
     "shrink",
     "shrink-budget",
+    "shrink-runs",
     "test-count",
     "verbose",
 ];
@@ -41,13 +45,47 @@ pub(super) fn with_seeds(seeds: &str) -> String {
     }
 }
 
+/// Returns the arguments of a command without its seeds, its output flags and its regression file, but with these flags.
+pub(super) fn with_flags(
+    arguments: impl IntoIterator<Item = String>,
+    flags: &[String],
+) -> Vec<String> {
+    const PLACE: &str = "--regressions";
+
+    let line = of_arguments(arguments, PLACE);
+    let mut words = shell_words::split(&line)
+        .expect("the words were quoted")
+        .split_off(1);
+    let place = words
+        .iter()
+        .position(|it| it == PLACE)
+        .expect("the flag was added");
+    let new: Vec<_> = flags
+        .iter()
+        .filter(|it| !words[..place].contains(it))
+        .cloned()
+        .collect();
+    words.splice(place..=place, new);
+    words
+}
+
+/// Returns whether an environment variable selects the runs or says how they are reported.
+pub(super) fn is_left_out(variable: &str) -> bool {
+    LEFT_OUT.contains(
+        &&*variable
+            .trim_start_matches("TRIBUNAL_")
+            .to_lowercase()
+            .replace('_', "-"),
+    )
+}
+
 /// Returns the command line of this process.
 pub(super) fn typed() -> String {
     let words = arguments().map(|argument| quoted(&argument));
     Vec::from_iter([program().to_owned()].into_iter().chain(words)).join(" ")
 }
 
-fn arguments() -> impl Iterator<Item = String> {
+pub(super) fn arguments() -> impl Iterator<Item = String> {
     let arguments = std::env::args_os().skip(1);
     arguments.map(|argument| argument.to_string_lossy().into_owned())
 }

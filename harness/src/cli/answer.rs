@@ -124,6 +124,38 @@ pub(crate) struct AnswerArgs {
     /// Stop shrinking a failure after this time [default: 20s; 45s for real programs in virtual time]
     #[arg(long, value_name = "TIME", env = "TRIBUNAL_SHRINK_BUDGET", value_parser = seconds)]
     shrink_budget: Option<Duration>,
+
+    /// Stop shrinking a failure of real programs after this many runs, instead of after a time [default: 100 with --runs]
+    #[arg(long, value_name = "N", env = "TRIBUNAL_SHRINK_RUNS")]
+    shrink_runs: Option<usize>,
+
+    #[command(flatten)]
+    pub(super) regressions: RegressionArgs,
+}
+
+// The flags about kept and accepted failures.
+#[derive(Debug, clap::Args)]
+pub(super) struct RegressionArgs {
+    /// The failures to run first or to accept, or `off` [default: tribunal-regressions.txt, beside the subject file]
+    #[arg(
+        id = "regressions",
+        long = "regressions",
+        value_name = "FILE",
+        env = "TRIBUNAL_REGRESSIONS"
+    )]
+    pub(super) file: Option<PathBuf>,
+
+    /// Number of runs near each kept failure
+    #[arg(long, value_name = "N", default_value = "24", env = "TRIBUNAL_NEARBY_RUNS", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(super) nearby_runs: u16,
+
+    /// The name of the Rust test that runs this command
+    #[arg(long, hide = true)]
+    pub(super) test_name: Option<String>,
+
+    /// Leave the link to the latest run as it is, for `tribunal replay`
+    #[arg(long, hide = true)]
+    pub(super) replaying: bool,
 }
 
 impl Deref for AnswerArgs {
@@ -140,15 +172,25 @@ const SHRINK_STEPS: Duration = Duration::from_secs(20);
 /// wrong takes a third longer.
 const SHRINK_RUNS: Duration = Duration::from_secs(45);
 
+/// The default number of attempts, and the time, if shrinking is bounded by work.
+const SHRINK_ATTEMPTS: usize = 100;
+const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
+
 impl AnswerArgs {
-    /// Returns the time for shrinking a failure.
-    pub(super) fn shrink_budget(&self, has_steps: bool) -> Duration {
-        self.shrink_budget
-            .unwrap_or(match (self.shrink, has_steps) {
-                (Effort::Off, _) => Duration::ZERO,
-                (_, true) => SHRINK_STEPS,
-                (_, false) => SHRINK_RUNS,
-            })
+    /// Returns the time and the number of runs for shrinking a failure. `by_work` says how the sweep was bounded.
+    pub(super) fn shrink_limits(&self, has_steps: bool, by_work: bool) -> (Duration, usize) {
+        let by_work = by_work && self.shrink_budget.is_none();
+        let attempts = self.shrink_runs.or(by_work.then_some(SHRINK_ATTEMPTS));
+        let time = match (self.shrink, attempts, has_steps) {
+            (Effort::Off, ..) => Duration::ZERO,
+            (_, Some(_), _) => NO_DEADLINE,
+            (_, None, true) => SHRINK_STEPS,
+            (_, None, false) => SHRINK_RUNS,
+        };
+        (
+            self.shrink_budget.unwrap_or(time),
+            attempts.unwrap_or(usize::MAX),
+        )
     }
 
     pub(super) fn exit(&self, conclusion: &Conclusion) -> Exit {

@@ -121,7 +121,10 @@ const EXAMPLES: &[(&str, &str)] = &[
 const GROUPS: &[(&str, &[&str])] = &[
     ("Your system", &["init", "audit", "check"]),
     ("Built-in protocols", &["simulate", "explore"]),
-    ("Failures", &["replay", "logs", "shrink", "serve", "clean"]),
+    (
+        "Failures",
+        &["replay", "keep", "logs", "shrink", "serve", "clean"],
+    ),
     (
         "More",
         &["campaign", "convert", "generate", "list", "doctor"],

@@ -21,6 +21,7 @@ mod help;
 mod histories;
 mod init;
 mod interrupt;
+pub(crate) mod keep;
 mod list;
 mod logs;
 #[doc(hidden)]
@@ -64,7 +65,7 @@ pub(crate) use parallel::{in_parallel, jobs};
 pub(crate) use plan::{planted_bugs, protocol_named, shown_name};
 pub(crate) use profile::Resolved;
 pub(crate) use seeds::{SeedArgs, seed};
-pub(crate) use session::SweepCommand;
+pub(crate) use session::{Regressions, SweepCommand};
 pub use tribunal_report::exit;
 use values::{OnOff, named};
 
@@ -100,6 +101,7 @@ enum CliCommand {
     Convert(convert::Args),
     Generate(generate::Args),
     Replay(replay::Args),
+    Keep(keep::Args),
     Logs(logs::Args),
     Shrink(shrink::Args),
     Explore(explore::Args),
@@ -179,6 +181,7 @@ fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
         CliCommand::Spread(args) => spread::run(args, &resolved),
         CliCommand::Campaign(args) => campaign::run(args, &resolved),
         CliCommand::Serve(args) => serve::run(args),
+        CliCommand::Keep(args) => keep::run(args),
         CliCommand::Logs(args) => logs::run(args),
         CliCommand::Clean(args) => clean::run(args),
         CliCommand::Completions(args) => completions::run(args, command()),

@@ -25,6 +25,28 @@ pub(super) const TRACE_FILE: &str = "trace.jsonl";
 /// The end of the name of a shrunk run's folder.
 const SHRUNK: &str = "-smaller";
 
+/// The file with a failure's entry for a regression file.
+pub(super) const REGRESSION_FILE: &str = "regression.txt";
+
+/// The beginning of the name of the folder in which a kept failure has run.
+pub(super) const KEPT: &str = "kept-";
+
+/// Returns the regression file that an argument names: the file itself, or a failure's folder without its run.
+pub(super) fn regression_file(path: &Path) -> Option<PathBuf> {
+    if path.is_dir() {
+        let is_alone = in_folder(path).is_none() && !path.join("../../run.json").exists();
+        return Some(path.join(REGRESSION_FILE)).filter(|it| is_alone && it.is_file());
+    }
+
+    // A trace is JSON.
+    let is_text = path.extension().is_some_and(|it| it == "txt") && path.is_file();
+    let text = is_text.then(|| fs::read_to_string(path).ok())??;
+    text.lines()
+        .take(10)
+        .any(|it| it.contains("# format version"))
+        .then(|| path.to_owned())
+}
+
 /// Something that can be repeated.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Recording {
@@ -101,10 +123,20 @@ fn in_folder(folder: &Path) -> Option<Recording> {
 
 /// Returns the folder of the run that the report on a failure shows, if that is a run of real programs.
 fn nodes_of_failure(failure: &Path) -> Option<PathBuf> {
-    let seed = read_json(&failure.join("counterexample.json"))[0]["seed"].as_u64()?;
-    let folder =
-        |suffix| fs::canonicalize(failure.join(format!("../../nodes/{seed}{suffix}"))).ok();
-    folder(SHRUNK).or_else(|| folder(""))
+    let finding = &read_json(&failure.join("counterexample.json"))[0];
+    let seed = finding["seed"].as_u64()?;
+    let kept = format!(
+        "{KEPT}{}",
+        failure.file_name().unwrap_or_default().display()
+    );
+    let is_kept = finding["stderr"]
+        .as_str()
+        .is_some_and(|it| it.ends_with(&kept));
+    let mut names = is_kept
+        .then_some(kept)
+        .into_iter()
+        .chain([format!("{seed}{SHRUNK}"), seed.to_string()]);
+    names.find_map(|name| fs::canonicalize(failure.join("../../nodes").join(name)).ok())
 }
 
 /// Returns the folder of the run from which that of a shrunk run was made, or else the same folder.
@@ -174,7 +206,7 @@ fn not_recorded(folder: &Path) -> Failure {
 }
 
 /// Lists the subfolders of a folder, numbers in numerical order.
-fn subfolders(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn subfolders(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut paths: Vec<_> = entries
         .map(|entry| entry.path())

@@ -1,6 +1,7 @@
 //! `tribunal replay`: repeats a recorded run, and checks that it gives the same result.
 
 mod inspect;
+mod nearby;
 
 use std::path::{Path, PathBuf};
 
@@ -27,11 +28,14 @@ use tribunal_report::sentences;
 use tribunal_report::{Fact, Report, summary, table};
 
 use self::inspect::InspectArgs;
+use self::nearby::Rerun;
 use super::answer::ReportArgs;
 use super::help::{Help, WithHelp};
 use super::plan::{PlanArgs, Runtime};
 use super::publish::Publisher;
-use super::recording::{Recording, TRACE_FILE, WORLD_FILE, before_shrinking};
+use super::recording::{
+    REGRESSION_FILE, Recording, TRACE_FILE, WORLD_FILE, before_shrinking, regression_file,
+};
 use super::traces::{Replay, is_audit, protocol_of, read_trace};
 use super::{
     Exit, Failure, Resolved, again, check, interrupt, interrupted, seed, unless_interrupted,
@@ -75,6 +79,7 @@ const HELP: Help = Help {
     ],
     notes: "A run folder stands for its first failure. An audit in virtual time is repeated as a whole, and the history \
             of a `check` is checked again. Runs in real time cannot be replayed.\n\n\
+            If the programs of an audit have changed, its faults are aimed at the same calls, and runs near it are tried.\n\n\
             With `--runtime madsim` or `--runtime live`, a second cluster takes the same steps. Its nodes must have the \
             same states, send the same messages and give the same replies, and the log files of real processes must \
             match the simulated disks. Real processes cannot lose writes out of order, tear a write, replace a disk or \
@@ -88,7 +93,7 @@ const SET: &str = "Override a parameter of the subject file; with --seed, a fiel
 #[command(mut_arg("set", |arg| arg.value_name("NAME=VALUE").long_help(None).help(SET)))]
 #[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// A run folder, a failure's folder, a trace or a scenario [default: the latest run]
+    /// A run folder, a failure's folder, a regression file, a trace or a scenario [default: the latest run]
     #[arg(value_name = "RUN", conflicts_with_all = ["seed", "guided_seed"])]
     trace: Option<PathBuf>,
 
@@ -127,6 +132,10 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if let Some(seed) = args.seed.or(args.plan.guided_seed) {
         let (trace, verdict) = run_seed(&args.plan, seed)?;
         return steps(args, resolved, &trace, Source::Seed(Box::new(verdict)));
+    }
+
+    if let Some(file) = args.trace.as_deref().and_then(regression_file) {
+        return Rerun { args, resolved }.file(&file);
     }
 
     // A value from a profile is meant for simulations.
@@ -465,6 +474,7 @@ fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
     let events = counted(history.len() as u64, "event");
     let likeness = match variant.likeness {
         Likeness::Same => format!("identical history: {events}, at the same times"),
+        Likeness::Unknown => format!("one run of the changed programs: {events}"),
         Likeness::Shifted => format!("the same history, but at other times: {events}"),
         Likeness::DiffersFrom(event) => {
             let time = history.records().nth(event).and_then(|event| event.time_ns);
@@ -502,6 +512,19 @@ fn other_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Res
 fn whole_world(args: &Args, resolved: &Resolved, folder: PathBuf) -> anyhow::Result<Exit> {
     interrupt::listen()?;
     let again = world::replay(&folder, &interrupted)?;
+    let is_failure = folder.join(REGRESSION_FILE).is_file();
+    let has_changed = again.has_changed_files || is_failure && !again.changes.is_empty();
+    if again.is_identical == Some(false) && has_changed && !interrupted() {
+        note(&format!(
+            "note: changed since the run: {}",
+            again.changes.join(", ")
+        ));
+        if is_failure {
+            return Rerun { args, resolved }.world(&folder);
+        }
+        return other_world(args, resolved, folder);
+    }
+
     let mut publisher =
         Publisher::begin(&args.report, AUDIT, resolved, std::slice::from_ref(&folder));
     let timeline = timeline::read(&folder)

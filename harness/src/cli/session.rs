@@ -1,21 +1,26 @@
 //! A sweep from the command line: runs the seeds, investigates the failures, and prints and stores the report.
 
+mod groups;
 mod investigation;
 mod observer;
+mod regressions;
 mod status;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tribunal_checkers::Answer;
+use tribunal_engine::command::{of_trace, program, quoted};
 use tribunal_engine::conclusion::{Conclusion, Expectations};
 use tribunal_engine::deadline::Deadline;
-use tribunal_engine::finding::Finding;
 use tribunal_engine::guide::Searched;
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::quantity::counted;
+use tribunal_engine::regression::{Excusing, Standing};
 use tribunal_engine::subject::{Sampling, Subject, erased};
-use tribunal_engine::sweep::{self, Finish, Options, Sweep};
-use tribunal_report::directory::{kept, run_directory, write_json};
+use tribunal_engine::sweep::{self, Finish, Options};
+use tribunal_report::directory::{kept, new_directory, run_directory, write_json};
 use tribunal_report::event::{Event, EventLog, SCHEMA};
 use tribunal_report::explanation::Explanation;
 use tribunal_report::folder::{Ending, RunFolder, write_history, write_trace};
@@ -23,6 +28,7 @@ use tribunal_report::progress::{Progress, note};
 use tribunal_report::terminal::{self, Detail};
 use tribunal_report::{Fact, Report, assertions, json, summary};
 
+use super::answer::OUT_DIR;
 use super::interrupt::INTERRUPTED;
 use super::plan::ANY;
 use super::publish::{JsonOutput, publish, show};
@@ -31,6 +37,8 @@ use super::{
     interrupted,
 };
 use observer::Observer;
+use regressions::Found;
+pub(crate) use regressions::Regressions;
 pub(crate) use status::STATUS_FILE;
 use status::StatusFile;
 
@@ -47,19 +55,31 @@ pub(crate) struct SweepCommand<'a> {
     earlier: Duration,
     /// The file for what a search has learned.
     corpus: Option<PathBuf>,
+    regressions: Regressions,
 }
 
-/// A finding, and the flags that select its subject.
-type Found = (Finding, String);
+/// Everything that a command has found out.
+struct Results {
+    conclusion: Conclusion,
+    searched: Option<Searched>,
+    found: Vec<Found>,
+    /// The number of further symptoms, which were not investigated.
+    left_out: usize,
+    standings: Vec<Standing>,
+    /// False if only kept failures have run.
+    has_swept: bool,
+}
 
 impl<'a> SweepCommand<'a> {
-    /// Creates the run folder, and records that the command has started.
+    /// Creates the run folder, and records that the command has started. Its failures are kept under the name `test`.
     pub(crate) fn begin(
         answer: &'a AnswerArgs,
         name: String,
+        test: &str,
         resolved: &Resolved,
     ) -> anyhow::Result<Self> {
-        Self::begin_in(None, answer, name, resolved)
+        let regressions = Regressions::read(answer, Path::new(""), test)?;
+        Self::begin_in(None, answer, name, regressions, resolved)
     }
 
     /// Records that the command has started, in the given run folder or in a new one.
@@ -67,10 +87,17 @@ impl<'a> SweepCommand<'a> {
         directory: Option<PathBuf>,
         answer: &'a AnswerArgs,
         name: String,
+        regressions: Regressions,
         resolved: &Resolved,
     ) -> anyhow::Result<Self> {
         interrupt::listen()?;
         let out = &answer.report.out;
+        let directory = directory.or_else(|| {
+            answer
+                .regressions
+                .replaying
+                .then(|| new_directory(out, &name))?
+        });
         let directory = directory.map_or_else(|| run_directory(out, &name), Ok)?;
         let folder = RunFolder::at(out, directory, serde_json::to_value(resolved)?);
         if answer.report.verbose {
@@ -95,6 +122,7 @@ impl<'a> SweepCommand<'a> {
             events,
             earlier: Duration::ZERO,
             corpus: None,
+            regressions,
         })
     }
 
@@ -120,76 +148,136 @@ impl<'a> SweepCommand<'a> {
         seeds: &SeedArgs,
         options: &Options,
     ) -> anyhow::Result<Exit> {
-        self.sweep(&erased(subjects), &what, seeds, options)
+        self.report(&erased(subjects), &what, seeds, options)
     }
 
+    /// Runs the kept failures and then the seeds, and investigates what fails.
     fn sweep(
+        &mut self,
+        subjects: &[&dyn Subject],
+        what: &str,
+        (seeds, options): (&SeedArgs, &Options),
+        observer: &mut Observer<'_>,
+    ) -> anyhow::Result<Results> {
+        let (answer, requested) = (self.answer, requested_runs(subjects, seeds, options));
+        let mut status = StatusFile::begin(self.directory(), what, requested, options);
+        let (mut standings, mut found) =
+            self.regressions
+                .run(subjects, answer, seeds.seed.is_some())?;
+        let mut quota = seeds.quota();
+        if !found.is_empty() && options.until == Some(Answer::Invalid) {
+            quota.runs = Some(0);
+        }
+
+        let mut progress = Progress::towards(requested.unwrap_or(0), answer.quiet);
+        let mut swept = sweep::sweep_within(
+            subjects,
+            options,
+            &quota,
+            &INTERRUPTED,
+            &mut |ended, totals| observer.observe(ended, totals, &mut self.events, &mut progress),
+        );
+        progress.finish();
+        self.events.flush();
+        if let (Some(path), Some(searched)) = (&self.corpus, &swept.searched) {
+            kept(corpus::write(path, &searched.corpus));
+        }
+        for standing in &mut standings {
+            standing.seen = observer
+                .known
+                .get(&standing.id)
+                .copied()
+                .unwrap_or_default();
+        }
+
+        let mut investigate = |subject: &dyn Subject, run| {
+            investigation::investigate(answer, &mut status, subject, run, seeds.runs.is_some())
+        };
+        for (violated, (run, outcomes)) in std::mem::take(&mut swept.failures) {
+            if !subjects[run.plan].groups_failures() {
+                let index = groups::insert(
+                    &mut found,
+                    investigate(subjects[run.plan], outcomes)?,
+                    run.plan,
+                );
+                found[index].finding.seeds = swept.seeds_violating(&violated);
+            }
+        }
+        let left_out =
+            std::mem::take(&mut observer.groups).investigate(subjects, &mut found, investigate)?;
+
+        let expected = Expectations {
+            runs: requested,
+            accept_untested: &answer.accept_untested,
+        };
+        let (elapsed, has_swept) = (swept.elapsed + self.earlier, quota.runs != Some(0));
+        let mut conclusion =
+            Conclusion::of(subjects, swept.totals, swept.finish, elapsed, expected);
+        conclusion.add_standings(&standings, has_swept, &answer.accept_untested);
+        let searched = swept.searched.filter(|_| has_swept);
+        Ok(Results {
+            conclusion,
+            searched,
+            found,
+            left_out,
+            standings,
+            has_swept,
+        })
+    }
+
+    fn report(
         mut self,
         subjects: &[&dyn Subject],
         what: &str,
         seeds: &SeedArgs,
         options: &Options,
     ) -> anyhow::Result<Exit> {
-        let requested = requested_runs(subjects, seeds, options);
-        let flags = &self.answer.report;
-        let mut progress = Progress::towards(requested.unwrap_or(0), flags.quiet);
-        let mut status = StatusFile::begin(self.directory(), what, requested, options);
-        let mut observer = Observer::new(subjects, self.folder.path(), flags.verbose);
-        let mut swept = sweep::sweep(subjects, options, &INTERRUPTED, &mut |ended, totals| {
-            observer.observe(ended, totals, &mut self.events, &mut progress)
-        });
-        progress.finish();
-        self.events.flush();
-        if let (Some(path), Some(searched)) = (&self.corpus, &swept.searched) {
-            kept(corpus::write(path, &searched.corpus));
-        }
-
-        let found = self.investigate(subjects, &mut swept, &mut status)?;
-        let expected = Expectations {
-            runs: requested,
-            accept_untested: &self.answer.accept_untested,
-        };
-        let conclusion = Conclusion::of(
-            subjects,
-            swept.totals,
-            swept.finish,
-            swept.elapsed + self.earlier,
-            expected,
+        let (flags, accepted) = (&self.answer.report, &self.regressions.accepted());
+        let excusing = Vec::from_iter(
+            subjects
+                .iter()
+                .map(|&subject| Excusing { subject, accepted }),
         );
-        let (failures, findings) = self.explain(&found, conclusion.totals.runs);
+        let subjects = &erased(&excusing)[..];
+        let mut observer = Observer::new(subjects, self.folder.path(), flags.verbose);
+        let results = self.sweep(subjects, what, (seeds, options), &mut observer)?;
+        let (conclusion, first) = (
+            &results.conclusion,
+            results.found.first().map(|it| &it.finding),
+        );
+        let explained = results
+            .found
+            .iter()
+            .map(|it| self.explain(it, subjects[it.plan], &results));
+        let (failures, findings): (Vec<_>, Vec<_>) = explained.unzip();
 
-        let mut report = Report::of_sweep(&self.name, what, &conclusion, failures);
-        let asserted = &conclusion.totals.evidence.assertions;
-        report.offer_to_accept(&conclusion.decision);
-        report.checked.extend(observer.checked(asserted));
-        report.table = assertions::table(asserted);
+        let mut report = results.report(&self.name, what, failures);
+        report
+            .checked
+            .extend(observer.checked(&conclusion.totals.evidence.assertions));
         report
             .facts
-            .extend(self.divergence(subjects, options.twice_every, &conclusion));
-        if let Some(searched) = &swept.searched {
-            report.add_search(searched);
-        }
-        if found.is_empty() {
-            let next = next_command(subjects, options, swept.searched.as_ref(), &conclusion);
+            .extend(self.divergence(subjects, options.twice_every, conclusion));
+        if first.is_none() && results.has_swept {
+            let next = next_command(
+                subjects,
+                (seeds, options),
+                results.searched.as_ref(),
+                conclusion,
+            );
             report.links.push(Fact::new("next", next));
         }
         if let ([subject], Some(seed), 1) = (subjects, seeds.seed, conclusion.totals.runs)
             && conclusion.finish != Finish::Interrupted
             && subject.repeat().has_steps()
         {
-            let failing = found.first().map(|(finding, _)| &finding.run);
-            kept(self.keep_run(*subject, seed, failing, options.run_limit));
+            kept(self.keep_run(*subject, seed, first.map(|it| &it.run), options.run_limit));
         }
 
-        let exit = self.answer.exit(&conclusion);
-        let mut verdict =
-            json!({ "conclusion": json::conclusion(&conclusion, what), "findings": findings });
-        if let Some(searched) = &swept.searched {
-            verdict["search"] = json::search(searched);
-        }
+        let exit = self.answer.exit(conclusion);
         let ending = Ending {
-            verdict: &verdict,
-            extra: observer.pictures(found.first().map(|(finding, _)| finding), options.run_limit),
+            verdict: &results.json(what, &report, &findings),
+            extra: observer.pictures(first, options.run_limit),
             runs: conclusion.totals.runs,
             exit,
             cases: None,
@@ -203,47 +291,60 @@ impl<'a> SweepCommand<'a> {
         Ok(exit)
     }
 
-    /// Investigates the representative run of each kind of failure.
-    fn investigate(
-        &self,
-        subjects: &[&dyn Subject],
-        swept: &mut Sweep,
-        status: &mut StatusFile,
-    ) -> anyhow::Result<Vec<Found>> {
-        let mut found = Vec::new();
-        for (violated, (run, outcomes)) in std::mem::take(&mut swept.failures) {
-            let (subject, seeds) = (subjects[run.plan], swept.seeds_violating(&violated));
-            let finding =
-                investigation::investigate(self.answer, status, subject, outcomes, seeds)?;
-            found.push((finding, subject.describe().flags));
+    /// Explains a finding and stores its files. Also returns it as JSON.
+    fn explain<'f>(
+        &mut self,
+        found: &'f Found,
+        subject: &dyn Subject,
+        results: &Results,
+    ) -> (Explanation<'f>, Value) {
+        let (finding, is_test) = (&found.finding, tribunal_audit::embedded::host().is_some());
+        let mut failure = Explanation::of_finding(finding, results.conclusion.totals.runs);
+        let folder = self.folder.failure_path(&failure.id);
+        self.regressions.prepare(finding, subject, &folder);
+
+        let mut reproduce = again::with_seeds(&format!(
+            "{}--seed {}",
+            finding.subject.flags, finding.run.seed
+        ));
+        if let Some(id) = &found.entry {
+            failure.context[0] = format!("from the kept failure {id}");
+            reproduce = if is_test {
+                again::with_seeds("")
+            } else {
+                of_trace(&folder)
+            };
+        } else if !results.standings.is_empty() {
+            failure.context.insert(0, "new".to_owned());
         }
-        Ok(found)
-    }
-
-    /// Explains the findings and stores their files. Also returns them as JSON.
-    fn explain<'f>(&mut self, found: &'f [Found], runs: u64) -> (Vec<Explanation<'f>>, Vec<Value>) {
-        let explain = |(finding, flags): &'f Found| {
-            let mut failure = Explanation::of_finding(finding, runs);
-            let reproduce = again::with_seeds(&format!("{flags}--seed {}", finding.run.seed));
-            failure.links.push(Fact::new("reproduce", reproduce));
+        failure.links.push(Fact::new("reproduce", reproduce));
+        failure
+            .more_links
+            .push(Fact::new("all flags", &finding.command));
+        if finding.is_grouped && found.entry.is_none() && !is_test {
+            let is_usual = self.answer.out == Path::new(OUT_DIR);
+            let name = if is_usual {
+                failure.id.clone()
+            } else {
+                quoted(&folder.to_string_lossy())
+            };
             failure
-                .more_links
-                .push(Fact::new("all flags", &finding.command));
+                .links
+                .push(Fact::new("keep", format!("{} keep {name}", program())));
+        }
 
-            let json = self.folder.write_finding(finding, &mut failure);
-            if tribunal_audit::embedded::host().is_some() {
-                // These commands need the test's own code.
-                failure.more_links.clear();
-                tribunal_simulator::testing::drop_long_table(&mut failure, finding);
-            }
-            let text = terminal::plain_failure(&failure, Detail::Verbose);
-            self.events.emit(&Event::Failure {
-                finding: &json,
-                text,
-            });
-            (failure, json)
-        };
-        found.iter().map(explain).unzip()
+        let json = self.folder.write_finding(finding, &mut failure);
+        if is_test {
+            // These commands need the test's own code.
+            failure.more_links.clear();
+            tribunal_simulator::testing::drop_long_table(&mut failure, finding);
+        }
+        let text = terminal::plain_failure(&failure, Detail::Verbose);
+        self.events.emit(&Event::Failure {
+            finding: &json,
+            text,
+        });
+        (failure, json)
     }
 
     /// If two runs of a seed differed, finds and stores the first difference.
@@ -286,6 +387,46 @@ impl<'a> SweepCommand<'a> {
     }
 }
 
+impl Results {
+    fn report<'f>(&self, name: &str, what: &str, failures: Vec<Explanation<'f>>) -> Report<'f> {
+        let mut report = Report::of_sweep(name, what, &self.conclusion, failures);
+        report.offer_to_accept(&self.conclusion.decision);
+        report.table = assertions::table(&self.conclusion.totals.evidence.assertions);
+        if let Some(searched) = &self.searched {
+            report.add_search(searched);
+        }
+        if !self.has_swept {
+            report.without_sweep(&self.standings);
+        }
+        if self.left_out > 0 {
+            let symptoms = counted(self.left_out as u64, "more symptom");
+            report.facts.push(Fact::new(
+                "not shown",
+                format!("{symptoms} of the same properties"),
+            ));
+        }
+        report.add_standings(&self.standings);
+        report
+    }
+
+    fn json(&self, what: &str, report: &Report<'_>, findings: &[Value]) -> Value {
+        let mut conclusion = json::conclusion(&self.conclusion, what);
+        conclusion["headline"] = match findings.len() {
+            0 => report.headline.clone().into(),
+            count => summary::failing(&self.conclusion, count).into(),
+        };
+        if !self.standings.is_empty() {
+            conclusion["regressions"] = json!(self.standings);
+        }
+
+        let mut verdict = json!({ "conclusion": conclusion, "findings": findings });
+        if let Some(searched) = &self.searched {
+            verdict["search"] = json::search(searched);
+        }
+        verdict
+    }
+}
+
 /// Returns the number of runs, unless it is open: if the seeds have no end, if a default budget may end the sweep, or if
 /// a search adds runs.
 fn requested_runs(subjects: &[&dyn Subject], seeds: &SeedArgs, options: &Options) -> Option<u64> {
@@ -295,19 +436,25 @@ fn requested_runs(subjects: &[&dyn Subject], seeds: &SeedArgs, options: &Options
         .any(|subject| subject.describe().sampling == Sampling::Search);
     let is_open = range.end == u64::MAX || options.budget != seeds.budget || is_search;
     let runs = range.end.saturating_sub(range.start);
-    (!is_open).then(|| runs.saturating_mul(sweep::runs_per_seed(subjects) as u64))
+    let of_range = (!is_open).then(|| runs.saturating_mul(sweep::runs_per_seed(subjects) as u64));
+    of_range.into_iter().chain(seeds.runs).min()
 }
 
 /// Returns the command that continues a sweep without failures.
 fn next_command(
     subjects: &[&dyn Subject],
-    options: &Options,
+    (seeds, options): (&SeedArgs, &Options),
     searched: Option<&Searched>,
     conclusion: &Conclusion,
 ) -> String {
-    again::with_seeds(&match searched {
-        Some(searched) => next_search(searched, conclusion.elapsed),
-        None => any_workload(subjects) + &next_seeds(options, conclusion),
+    again::with_seeds(&match (searched, seeds.runs) {
+        (Some(searched), Some(runs)) => format!(
+            "--seeds {}.. --runs {}",
+            searched.corpus.next_seed,
+            runs.saturating_mul(10)
+        ),
+        (Some(searched), None) => next_search(searched, conclusion.elapsed),
+        (None, _) => any_workload(subjects) + &next_seeds(options, conclusion),
     })
 }
 

@@ -110,13 +110,13 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     let what = described(&plans, args.plan.runtime);
     if let Some(folder) = &args.export_events {
         let subjects = Exporting::begin(&plans, is_live, folder)?;
-        let session = SweepCommand::begin(&args.answer, name, resolved)?;
+        let session = SweepCommand::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
         let exit = session.run(&subjects, what, &seeds, &options)?;
         subjects.into_iter().try_for_each(Exporting::finish)?;
         return Ok(exit);
     }
 
-    let session = SweepCommand::begin(&args.answer, name, resolved)?;
+    let session = SweepCommand::begin(&args.answer, name, plans[0].protocol.name, resolved)?;
     if !is_live {
         return session.run(&plans, what, &seeds, &options);
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_engine::regression::with_signature;
 use tribunal_histories::NodeId;
 
 use super::logs::reports::last_words;
@@ -61,6 +62,9 @@ pub(crate) struct Crash {
     log: String,
     /// The signature of the panic or other report with which it ended, if there is one.
     pub(crate) signature: Option<String>,
+    /// Without one, the last line of a node that has chosen to exit.
+    #[serde(default)]
+    last_line: Option<String>,
 }
 
 /// Returns the name of the violation for a report of a defect. Each signature is a finding of its own.
@@ -77,7 +81,18 @@ impl Crash {
             log.file_name().unwrap_or_default().display(),
             end_of_log(log),
         );
+        let is_routine = |line: &&str| {
+            ["info", "debug"]
+                .iter()
+                .any(|level| line.to_lowercase().contains(level))
+        };
+        let last_line = output
+            .trim_end()
+            .lines()
+            .last()
+            .filter(|it| status.code().is_some() && !is_routine(it));
         Self {
+            last_line: last_line.map(str::to_owned),
             node,
             status: status.to_string(),
             signature: last_words(&output),
@@ -101,10 +116,11 @@ impl Crash {
 
     pub(crate) fn verdict(&self) -> Verdict {
         let reason = "No fault killed it, so it should have kept running.".to_owned();
-        invalid(
-            PROCESSES,
-            vec![self.node],
-            vec![self.summary(), reason, self.log.clone()],
+        let sentences = vec![self.summary(), reason, self.log.clone()];
+        let signature = self.signature.as_ref().or(self.last_line.as_ref());
+        with_signature(
+            invalid(PROCESSES, vec![self.node], sentences),
+            signature.unwrap_or(&self.status),
         )
     }
 

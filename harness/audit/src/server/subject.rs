@@ -6,14 +6,14 @@ use tribunal_engine::assertions::VIOLATED;
 use tribunal_engine::coverage::Demands;
 use tribunal_engine::events::Timeline;
 use tribunal_engine::judge::{LIVENESS, Outcomes};
-use tribunal_engine::nemesis::Selection;
+use tribunal_engine::nemesis::{Capability, DiskLoss, Fault, Selection};
 use tribunal_engine::subject::{
     Affinity, Artifacts, Description, HistoryCheck, Observed, Repeat, Subject,
 };
-use tribunal_histories::NodeId;
+use tribunal_histories::{History, NodeId};
 
 use super::failure::PROCESSES;
-use super::judge::judge;
+use super::judge::{check_again, judge};
 use super::plan::Plan;
 use super::run::{EndedRun, make};
 use crate::ending::logs_in;
@@ -98,6 +98,42 @@ impl Subject for Plan {
         self.nodes
     }
 
+    fn setup(&self) -> String {
+        let (workload, nodes) = (self.workload.name, self.nodes);
+        format!(
+            "--workload {workload} --nodes {nodes} --clients {}",
+            self.threads()
+        )
+    }
+
+    fn can_inject(&self, fault: &Fault) -> bool {
+        let needed = match fault {
+            Fault::Kill {
+                loss: DiskLoss::Nothing,
+                ..
+            } => None,
+            Fault::Kill {
+                loss: DiskLoss::Disk,
+                ..
+            } => Some(Capability::Wipe),
+            Fault::Kill { .. } | Fault::DiskSlow { .. } => Some(Capability::Disk),
+            Fault::DiskFull { .. } => Some(Capability::Space),
+            Fault::ClockBump { .. } | Fault::ClockRate { .. } => Some(Capability::Clock),
+            _ => None,
+        };
+        self.describe().has_faults && needed.is_none_or(|it| self.claimed.contains(&it))
+    }
+
+    fn check_again(
+        &self,
+        run: &Outcomes,
+        checker: &str,
+        history: &History,
+        stop: &dyn Fn() -> bool,
+    ) -> Option<Verdict> {
+        check_again(self, run.seed, checker, history, stop)
+    }
+
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let model = self.workload.model;
         let is_built_in = CheckerEntry::named(model).is_some()
@@ -119,7 +155,8 @@ impl Subject for Plan {
     }
 
     fn timeline(&self, run: &Outcomes, _: &dyn Fn() -> bool) -> Option<Timeline> {
-        crate::timeline::read(&self.directory.join(run.seed.to_string())).ok()
+        let stored = crate::timeline::read(&self.directory.join(run.seed.to_string())).ok()?;
+        Some(crate::timeline::without_known(stored, run))
     }
 }
 

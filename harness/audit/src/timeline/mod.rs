@@ -62,6 +62,19 @@ pub(crate) fn write(
     fs::write(folder.join(FILE), serde_json::to_vec(&timeline)?)
 }
 
+/// Marks the failure of a run again if it also has accepted ones, which the stored timeline may show instead.
+pub(crate) fn without_known(mut timeline: Timeline, run: &Outcomes) -> Timeline {
+    if tribunal_engine::regression::known_in(run).next().is_some() {
+        timeline
+            .events
+            .iter_mut()
+            .for_each(|it| it.is_culprit = false);
+        failure::mark(&mut timeline, run);
+        timeline.mark_causes();
+    }
+    timeline
+}
+
 /// Reads the timeline in the folder of a run.
 pub fn read(folder: &Path) -> io::Result<Timeline> {
     let timeline: Timeline = serde_json::from_slice(&fs::read(folder.join(FILE))?)?;

@@ -28,13 +28,15 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use tribunal_checkers::Verdict;
 use tribunal_engine::guide::{Corpus, Lineage};
 use tribunal_engine::judge::Outcomes;
+use tribunal_engine::nemesis::Fault;
 use tribunal_engine::script::{Attempt, Script, Scripted};
 use tribunal_engine::subject::{
     Affinity, Artifacts, Description, Observed, Repeat, Sampling, Subject,
 };
-use tribunal_histories::NodeId;
+use tribunal_histories::{History, NodeId};
 use tribunal_report::progress::note;
 use tribunal_virtual_time::REFUSED_CALLS;
 
@@ -47,11 +49,11 @@ use processes::live;
 use recipe::Recipe;
 pub use recipe::{ARGUMENTS, probe_here, recorded_world};
 use replay::replay_command;
-pub use replay::{Likeness, replay, replay_with, timeline};
-use script::take_script;
+pub use replay::{Likeness, recorded_command, replay, replay_with, timeline};
 pub(crate) use script::{
     add_scripted_faults, as_scripted, given_script, keep_script, scripted_hit, scripted_holds,
 };
+use script::{read_script, take_script};
 pub(crate) use steering::{Steering, begin_test, workload_options};
 pub use trial::FirstRun;
 pub use tribunal_virtual_time::inspection::Target;
@@ -334,6 +336,28 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         self.plan.describe_node(seed, node)
     }
 
+    fn node_count(&self) -> usize {
+        self.plan.node_count()
+    }
+
+    fn setup(&self) -> String {
+        self.plan.setup()
+    }
+
+    fn can_inject(&self, fault: &Fault) -> bool {
+        self.plan.can_inject(fault)
+    }
+
+    fn check_again(
+        &self,
+        run: &Outcomes,
+        checker: &str,
+        history: &History,
+        stop: &dyn Fn() -> bool,
+    ) -> Option<Verdict> {
+        self.plan.check_again(run, checker, history, stop)
+    }
+
     fn artifacts(&self, run: &Outcomes) -> Artifacts {
         let folder = self.shown_folder(run.seed);
         Artifacts {
@@ -352,13 +376,13 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         if let Some(failure) = made.as_ref().err().filter(|_| !stop()) {
             note(&format!("warning: {failure}"));
         }
-        made.ok()
+        Some(crate::timeline::without_known(made.ok()?, run))
     }
 }
 
 impl<E: Subject> Scripted for InVirtualTime<E> {
     fn script(&self, run: &Outcomes) -> Option<Script> {
-        take_script(&self.folder.join(run.seed.to_string())).ok()
+        read_script(&self.folder.join(run.seed.to_string())).ok()
     }
 
     fn run_script(
@@ -391,8 +415,13 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         .ok()
     }
 
-    fn attempts_max(&self) -> usize {
-        crate::embedded::attempts_max()
+    fn has_real_programs(&self) -> bool {
+        true
+    }
+
+    fn discard(&self, seed: u64, attempt: Attempt) {
+        // A folder that remains does no harm.
+        let _ = fs::remove_dir_all(self.attempts_folder(seed).join(attempt.number.to_string()));
     }
 
     fn keep(&self, seed: u64, attempt: Option<Attempt>) -> Option<String> {

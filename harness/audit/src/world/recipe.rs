@@ -322,6 +322,13 @@ impl Recipe {
         changes
     }
 
+    /// Returns whether a file of the programs under test has changed.
+    pub(super) fn has_changed_files(&self) -> bool {
+        inputs::changed(&self.files, &self.moved)
+            .iter()
+            .any(|it| **it != self.program)
+    }
+
     /// Returns the environment of the run.
     fn environment(&self) -> BTreeMap<String, String> {
         let mut environment = environment();

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use tribunal_engine::command;
 use tribunal_engine::events::{TIMELINE_VERSION, Timeline};
@@ -28,6 +29,7 @@ pub struct Replay {
     pub difference: Option<(Difference, Option<NodeId>)>,
     /// The variables and files that the run depends on and that have changed.
     pub changes: Vec<String>,
+    pub has_changed_files: bool,
 }
 
 /// Repeats the run whose recipe is in a folder.
@@ -59,8 +61,17 @@ pub fn replay(folder: &Path, stop: &dyn Fn() -> bool) -> Result<Replay, Failure>
             let node = node_on(difference.host);
             (difference, node)
         }),
+        has_changed_files: recipe.has_changed_files(),
         changes: recipe.changed(is_identical == Some(true)),
     })
+}
+
+/// Returns the arguments, the working directory and the settings of the audit that has recorded a world.
+pub fn recorded_command(folder: &Path) -> Result<Command, Failure> {
+    let mut command = Command::new(command::program());
+    Recipe::read(folder)?.configure(&mut command);
+    command.env_remove(super::inner::INSIDE);
+    Ok(command)
 }
 
 /// Returns the timeline of the run whose recipe is in a folder. The first time, this repeats the run with a journal.
@@ -109,6 +120,8 @@ pub struct Variant {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Likeness {
     Same,
+    /// The programs have changed, so the recorded history is not known.
+    Unknown,
     /// The same events in the same order, but at other times.
     Shifted,
     /// The histories differ from the event at this position on.
@@ -159,9 +172,14 @@ pub fn replay_with(
         (Err(why), None) => return Err(Failure::unavailable(why)),
     };
 
-    let recorded = replay(folder, stop)?.judged.run.outcomes;
+    let likeness = if parameters.is_empty() {
+        Likeness::Unknown
+    } else {
+        let recorded = replay(folder, stop)?.judged.run.outcomes;
+        Likeness::of(&recorded.history, &judged.run.outcomes.history)
+    };
     Ok(Variant {
-        likeness: Likeness::of(&recorded.history, &judged.run.outcomes.history),
+        likeness,
         judged,
         folder: own,
     })

@@ -261,11 +261,17 @@ fn call(operation: ScriptedOperation) -> (u64, usize, Call) {
     (operation.at_us, operation.thread, call)
 }
 
-/// Reads the script that a run has written, and removes its file.
+/// Reads the script that a run has written.
+pub(super) fn read_script(folder: &Path) -> io::Result<Script> {
+    Ok(serde_json::from_str(&fs::read_to_string(
+        folder.join(DONE),
+    )?)?)
+}
+
+/// Reads that script, and removes its file.
 pub(super) fn take_script(folder: &Path) -> io::Result<Script> {
-    let path = folder.join(DONE);
-    let script = serde_json::from_str(&fs::read_to_string(&path)?)?;
-    fs::remove_file(&path)?;
+    let script = read_script(folder)?;
+    fs::remove_file(folder.join(DONE))?;
     Ok(script)
 }
 

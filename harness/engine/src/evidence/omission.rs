@@ -81,6 +81,13 @@ pub enum Omission {
     /// The recorded run violated liveness, which its steps cannot show.
     LivenessNotReplayed,
 
+    /// No run of a kept failure made the call at which its fault is aimed.
+    TriggerNotReached { id: String },
+    /// An accepted failure of a node ended a run before its final checks.
+    KnownFailureEndedRun,
+    /// A checker could not judge a history without its accepted failures.
+    KnownFailureMayHide { checker: String },
+
     /// An async service lost power, but had written nothing to the simulated disk.
     AsyncDiskUnused,
     /// A search never exercised these properties, which the user has named.
@@ -103,6 +110,7 @@ impl Omission {
             | Self::SignalNotSent { .. }
             | Self::SharedMapping
             | Self::SharedVolumeSpared { .. }
+            | Self::TriggerNotReached { .. }
             | Self::ScheduleIncomplete { .. } => Some(Topic::Faults),
             Self::FinalOperationFailed { .. } => Some(Topic::Nodes),
             Self::LogTruncated { has_properties } => has_properties.then_some(Topic::Operations),
@@ -130,6 +138,8 @@ impl Omission {
             | Self::KeysNotApplied { .. }
             | Self::ServiceCompleted { .. }
             | Self::ServiceStillRunning { .. }
+            | Self::KnownFailureEndedRun
+            | Self::KnownFailureMayHide { .. }
             | Self::AsyncDiskUnused
             | Self::WritesNotReordered { .. }
             | Self::HistoriesUndecided

@@ -42,7 +42,7 @@ fn fault_times(parts: &[Part]) -> Vec<u64> {
 }
 
 /// Returns the rotations of the nodes, and then their reflections. For three nodes, these are all permutations.
-fn renamings(nodes: usize) -> Vec<Vec<NodeId>> {
+pub(super) fn renamings(nodes: usize) -> Vec<Vec<NodeId>> {
     let renaming = |index: usize| {
         let step = if index < nodes { 1 } else { nodes - 1 };
         Vec::from_iter((0..nodes).map(|node| NodeId::from_index((index + step * node) % nodes)))

@@ -22,6 +22,7 @@ pub(super) fn measure(
     trials: &Trials<'_>,
     parts: &[Part],
     end_us: u64,
+    attempts_max: usize,
     stop: &dyn Fn() -> bool,
 ) -> Vec<Odds> {
     let faults = parts.iter().filter(|part| part.fault_kind().is_some());
@@ -40,7 +41,9 @@ pub(super) fn measure(
         ..Odds::default()
     }];
     let mut next_us = Some(0);
-    while let Some(at_us) = next_us.filter(|_| all.len() <= MOMENTS_MAX) {
+    while let Some(at_us) =
+        next_us.filter(|_| all.len() <= MOMENTS_MAX.min(attempts_max / RUNS as usize))
+    {
         let odds = continued(
             trials,
             parts,
@@ -74,7 +77,7 @@ fn continued(trials: &Trials<'_>, parts: &[Part], odds: Odds, stop: &dyn Fn() ->
 
     in_parallel(RUNS as usize, stop, &|index, cancelled| {
         let variation = 1 + odds.runs + index as u64;
-        let (_, run) = trials.run(&kept, variation, odds.at_us, cancelled)?;
+        let (_, run) = trials.run(&trials.script_with(&kept), variation, odds.at_us, cancelled)?;
         runs.fetch_add(1, Ordering::Relaxed);
         failing.fetch_add(trials.violates_the_same(&run).into(), Ordering::Relaxed);
         None

@@ -15,11 +15,12 @@ use tribunal_histories::{Digest, Process};
 
 use super::parts::Part;
 use super::trials::{Trials, cores, in_parallel};
-use super::{Attempt, Odds, Scripted, odds};
+use super::{Attempt, Odds, Script, Scripted, ScriptedOperation, odds};
 use crate::anomaly::involved;
 use crate::deadline::Deadline;
 use crate::delta::DeltaDebugging;
 use crate::judge::Outcomes;
+use crate::regression::Needs;
 use crate::shrinking::{LesserRun, Shrinking};
 
 /// For each first guess: how many of the last updates it keeps, and whether it keeps only the last fault. A value that
@@ -28,6 +29,9 @@ const GUESSES: [(usize, bool); 5] = [(0, true), (0, false), (8, true), (8, false
 
 /// Measuring the [odds](super::odds) may take a third as long as shrinking did, and at least this long.
 const MEASURING_MIN: Duration = Duration::from_secs(15);
+
+/// The time between the end of all faults and an added final operation.
+const SETTLE_US: u64 = 3_000_000;
 
 /// The state of shrinking a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +51,9 @@ pub struct Shrunk {
     pub smaller: Option<(Outcomes, Shrinking)>,
     /// The failure rates of continuations of that run.
     pub odds: Vec<Odds>,
+    /// For real programs, its script and the faults that it needs.
+    pub script: Option<Script>,
+    pub needs: Option<Needs>,
 }
 
 pub(super) struct Shrinker<'a> {
@@ -57,6 +64,7 @@ pub(super) struct Shrinker<'a> {
     pub(super) kept_until_us: u64,
     /// True if the failure is about operations, so that a script without any need not be tried.
     needs_operations: bool,
+    attempts_max: usize,
     stop: &'a dyn Fn() -> bool,
     progress: &'a dyn Fn(ShrinkProgress),
     state: ShrinkProgress,
@@ -71,6 +79,8 @@ pub(super) struct Failing {
     pub(super) parts: Vec<Part>,
     /// `None` for the original run.
     run: Option<(Attempt, Outcomes)>,
+    /// The script that this run was given.
+    script: Script,
 }
 
 /// The operations that show a failure.
@@ -81,11 +91,12 @@ pub(super) struct Culprits {
     pub(super) end_us: Option<u64>,
 }
 
-/// Shrinks a failing run until it is minimal or `stop` returns true. Then measures when it went wrong, unless the user has
-/// `interrupted` the investigation.
+/// Shrinks a failing run until it is minimal, `attempts_max` runs were tried, or `stop` returns true. Then measures when
+/// it went wrong, unless the user has `interrupted` the investigation.
 pub fn shrink(
     subject: &dyn Scripted,
     original: &Outcomes,
+    attempts_max: usize,
     stop: &dyn Fn() -> bool,
     interrupted: &dyn Fn() -> bool,
     progress: &dyn Fn(ShrinkProgress),
@@ -106,6 +117,7 @@ pub fn shrink(
         trials: &trials,
         fixed: Vec::new(),
         kept_until_us: 0,
+        attempts_max: attempts_max.min(subject.attempts_max()),
         needs_operations: !involved(&original.history, &original.verdict).is_empty(),
         stop,
         progress,
@@ -118,23 +130,18 @@ pub fn shrink(
         passed: BTreeSet::new(),
     };
 
-    let mut best = Failing { parts, run: None };
+    let mut best = Failing {
+        parts,
+        run: None,
+        script: trials.script.clone(),
+    };
     match subject.cluster() {
         Some(affinity) => shrinker.cut(&mut best, affinity),
         None => shrinker.guess(&mut best),
     }
     let minimal = shrinker.without_runs(&mut best);
 
-    let mut shrunk = Shrunk::default();
-    if subject.cluster().is_some() {
-        shrinker.settle(&mut best);
-        let deadline = Deadline::in_time(MEASURING_MIN.max(began.elapsed() / 3));
-        let end_us = shrinker.culprits(&best).end_us;
-        let end_us = end_us.unwrap_or(shrinker.run_of(&best).simulated_us);
-        let stop = || interrupted() || deadline.is_over();
-        shrunk.odds = odds::measure(&trials, &best.parts, end_us, &stop);
-    }
-
+    let mut shrunk = shrinker.analyse(&mut best, began.elapsed(), interrupted);
     let command = subject.keep(original.seed, best.run.as_ref().map(|run| run.0));
     let (operations_left, faults_left) = count(&best.parts);
     let shrinking = Shrinking {
@@ -160,7 +167,7 @@ impl DeltaDebugging for Shrinker<'_> {
     }
 
     fn is_stopped(&self) -> bool {
-        self.state.tried >= self.trials.subject.attempts_max() || (self.stop)()
+        self.state.tried >= self.attempts_max || (self.stop)()
     }
 
     fn batch_size(&self) -> usize {
@@ -189,6 +196,46 @@ impl DeltaDebugging for Shrinker<'_> {
 }
 
 impl Shrinker<'_> {
+    /// Finds out which faults the smallest run needs, and when it went wrong. Shrinking it `took` this long.
+    fn analyse(
+        &self,
+        best: &mut Failing,
+        took: Duration,
+        interrupted: &dyn Fn() -> bool,
+    ) -> Shrunk {
+        let (trials, mut shrunk) = (self.trials, Shrunk::default());
+        if trials.subject.has_real_programs() {
+            let fails = |script: &Script| {
+                trials
+                    .run(script, 0, 0, interrupted)
+                    .is_some_and(|it| trials.fails_alike(&it.1))
+            };
+            shrunk.needs = Some(Needs::find(best.script.clone(), fails)).filter(|_| !interrupted());
+
+            // Without any operation, the script could never show that a fixed program works.
+            let script = shrunk.script.insert(best.script.clone());
+            if script.operations.is_empty() {
+                let last = trials.script.operations.last().cloned();
+                let at_us = script.healed_us + SETTLE_US;
+                script.operations.extend(last.map(|it| ScriptedOperation {
+                    at_us,
+                    is_last: true,
+                    ..it
+                }));
+            }
+        }
+
+        if trials.subject.cluster().is_some() {
+            self.settle(best);
+            let deadline = Deadline::in_time(MEASURING_MIN.max(took / 3));
+            let end_us = self.culprits(best).end_us;
+            let end_us = end_us.unwrap_or(self.run_of(best).simulated_us);
+            let stop = || interrupted() || self.attempts_max == usize::MAX && deadline.is_over();
+            shrunk.odds = odds::measure(trials, &best.parts, end_us, self.attempts_max / 2, &stop);
+        }
+        shrunk
+    }
+
     /// Runs variants of `best` in parallel, and returns the first one that fails. Runs of later ones are cancelled.
     fn first_failing(
         &mut self,
@@ -212,12 +259,17 @@ impl Shrinker<'_> {
                 chosen.extend(variations.iter().map(|variation| (index, *variation)));
             }
         }
-        chosen.truncate(subject.attempts_max() - self.state.tried);
+        chosen.truncate(self.attempts_max - self.state.tried);
 
         let found = in_parallel(chosen.len(), self.stop, &|trial, cancelled| {
             let (index, variation) = chosen[trial];
             let shared_us = shared_us(best, &candidates[index]);
-            let run = trials.run(&wholes[index], variation, shared_us, cancelled);
+            let run = trials.run(
+                &trials.script_with(&wholes[index]),
+                variation,
+                shared_us,
+                cancelled,
+            );
             run.filter(|(_, run)| trials.fails_alike(run))
         });
 
@@ -240,6 +292,7 @@ impl Shrinker<'_> {
             Failing {
                 parts,
                 run: Some(run),
+                script: trials.script_with(&wholes[index]),
             },
         ))
     }
@@ -480,7 +533,14 @@ mod tests {
             None,
         );
 
-        let shrunk = shrink(&subject, &failing_run(), &|| false, &|| false, &|_| {});
+        let shrunk = shrink(
+            &subject,
+            &failing_run(),
+            usize::MAX,
+            &|| false,
+            &|| false,
+            &|_| {},
+        );
 
         let (_, shrinking) = shrunk.smaller.unwrap();
         assert!(shrinking.minimal);
@@ -496,6 +556,7 @@ mod tests {
         let shrunk = shrink(
             &subject,
             &failing_run(),
+            usize::MAX,
             &|| left.get() < 40,
             &|| false,
             &|progress| left.set(progress.operations),
@@ -519,7 +580,14 @@ mod tests {
             cluster,
         );
 
-        let shrunk = shrink(&subject, &failing_run(), &|| false, &|| false, &|_| {});
+        let shrunk = shrink(
+            &subject,
+            &failing_run(),
+            usize::MAX,
+            &|| false,
+            &|| false,
+            &|_| {},
+        );
 
         assert_eq!(shrunk.smaller.unwrap().1.run.unwrap().faults, (3, 1));
         let jump = Odds::jump(&shrunk.odds).unwrap();

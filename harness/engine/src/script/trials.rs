@@ -11,6 +11,7 @@ use tribunal_checkers::transactions::level::Isolation;
 use super::parts::Part;
 use super::{Attempt, Script, Scripted};
 use crate::judge::{Outcomes, broken_isolation};
+use crate::regression::Symptom;
 
 /// The interval at which the calling thread checks whether to stop.
 const TICK: Duration = Duration::from_millis(50);
@@ -25,19 +26,8 @@ pub(super) struct Trials<'a> {
 }
 
 impl Trials<'_> {
-    /// Runs these parts. Returns `None` if there is no verdict.
-    pub(super) fn run(
-        &self,
-        parts: &[Part],
-        variation: u64,
-        shared_us: u64,
-        stop: &dyn Fn() -> bool,
-    ) -> Option<(Attempt, Outcomes)> {
-        let attempt = Attempt {
-            number: self.attempts.fetch_add(1, Ordering::Relaxed),
-            variation,
-            shared_us,
-        };
+    /// Returns the script with these parts.
+    pub(super) fn script_with(&self, parts: &[Part]) -> Script {
         let mut script = self.script.with(parts);
 
         // Parts that were moved to the start must still come after the warm-up.
@@ -51,13 +41,33 @@ impl Trials<'_> {
             warm_up.at_us = 0;
         }
 
+        script
+    }
+
+    /// Runs a script. Returns `None` if there is no verdict.
+    pub(super) fn run(
+        &self,
+        script: &Script,
+        variation: u64,
+        shared_us: u64,
+        stop: &dyn Fn() -> bool,
+    ) -> Option<(Attempt, Outcomes)> {
+        let attempt = Attempt {
+            number: self.attempts.fetch_add(1, Ordering::Relaxed),
+            variation,
+            shared_us,
+        };
         let run = self
             .subject
-            .run_script(self.original, &script, attempt, stop)?;
+            .run_script(self.original, script, attempt, stop)?;
         Some((attempt, run))
     }
 
     pub(super) fn violates_the_same(&self, run: &Outcomes) -> bool {
+        if self.subject.has_real_programs() {
+            let group = |run| Symptom::of_run(run).map(|it| it.group());
+            return group(run) == group(self.original);
+        }
         run.verdict.answer() == Answer::Invalid && run.violated == self.original.violated
     }
 

@@ -94,6 +94,14 @@ pub(super) fn describe(omission: &Omission) -> String {
             "the recorded run violated liveness, which only its seed can show, because steps have no times".to_owned()
         }
 
+        Omission::TriggerNotReached { id } => {
+            format!("kept failure {id}: its trigger was never reached; if the program no longer makes that call, remove its `trigger` lines")
+        }
+        Omission::KnownFailureEndedRun => "runs in which a node had a known failure may lack their final checks".to_owned(),
+        Omission::KnownFailureMayHide { checker } => {
+            format!("`{checker}` could not look past a known failure, so it may have missed others in the same run")
+        }
+
         Omission::AsyncDiskUnused => {
             "power failures reach only the files of `asynchronous::fs`, and a run wrote none".to_owned()
         }

@@ -97,6 +97,7 @@ impl Experiment for Plan {
 
     fn investigate(case: Case<'_, Self>, stop: &dyn Fn() -> bool) -> anyhow::Result<Investigation> {
         let investigator = Investigator {
+            attempts_max: usize::MAX,
             effort: case.shrink,
             stop,
             interrupted: &|| false,

@@ -291,6 +291,7 @@ impl DeepSearch {
             Deadline::in_time(2 * SHRINKING),
         );
         let investigator = Investigator {
+            attempts_max: usize::MAX,
             effort: Effort::On,
             stop: &|| shrinking.is_over(),
             interrupted: &|| describing.is_over(),

@@ -46,6 +46,9 @@ pub struct Failure {
     pub(super) text: String,
     /// True if a run had no verdict, which further runs cannot make up for.
     pub(super) has_undecided_run: bool,
+    /// Its entry for the regression file, if that is more than a seed.
+    #[doc(hidden)]
+    pub entry: Option<String>,
 }
 
 /// Why a test fails, by category.
@@ -83,6 +86,7 @@ impl Failure {
             reason,
             text,
             has_undecided_run: false,
+            entry: None,
         }
     }
 

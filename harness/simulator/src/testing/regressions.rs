@@ -1,32 +1,16 @@
-//! Keeps the seeds on which `assert_valid` has failed, and runs them first from then on.
+//! Keeps the failures of `assert_valid` in the [regression file](mod@file) next to the package's `Cargo.toml`.
 //!
-//! They are in `tribunal-regressions.txt`, next to the package's `Cargo.toml`. Each line has a seed, and the test with
-//! the name of its binary:
-//!
-//! ```text
-//! # format version 1
-//! 17 store::tests::the_store_is_linearizable
-//! ```
+//! Plain seeds run first from here. An audit stores more than its seed, and runs those entries itself.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
 use std::path::PathBuf;
 
-use tribunal_engine::stored::Version;
+use tribunal_engine::regression::file;
 
-use super::seeds::{self, Seeds};
+use super::seeds::Seeds;
 use super::{Failure, Reason};
 
 /// The variable that names another file, or is `off`.
 const VARIABLE: &str = "TRIBUNAL_REGRESSIONS";
-
-const FILE: &str = "tribunal-regressions.txt";
-
-const HEADER: &str = "# Seeds on which a test has failed. They run first. Commit this file.\n";
-
-/// The start of the line with the format version. It is a comment, so that earlier releases can read the file.
-const VERSION_PREFIX: &str = "# format version ";
-const VERSION: u32 = 1;
 
 /// Runs a test with some seeds.
 pub type Run<'a> = &'a dyn Fn(&Seeds) -> Result<(), Failure>;
@@ -57,18 +41,19 @@ pub fn binary_name() -> Option<String> {
 }
 
 /// The stored seeds of one test.
-struct Regressions {
-    path: PathBuf,
-    test: String,
+#[derive(Debug)]
+pub struct Regressions {
+    pub path: PathBuf,
+    pub test: String,
 }
 
 impl Regressions {
     /// Returns `None` outside a `#[test]`, whose thread has its name.
-    fn of_this_test() -> Option<Self> {
+    pub fn of_this_test() -> Option<Self> {
         let path = match std::env::var_os(VARIABLE) {
             Some(path) if path == "off" => return None,
             Some(path) if !path.is_empty() => path.into(),
-            _ => PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR")?).join(FILE),
+            _ => PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR")?).join(file::NAME),
         };
         let thread = std::thread::current();
         let name = thread.name().filter(|name| *name != "main")?;
@@ -91,56 +76,40 @@ impl Regressions {
             let Reason::Invalid { seed, .. } = failure.reason else {
                 return failure;
             };
-            failure.with_line(&match self.append(seed) {
-                Ok(()) => format!("The seed was added to {path}, and will run first."),
-                Err(error) => format!("warning: cannot add the seed to {path}: {error}"),
+            let entry = failure
+                .entry
+                .clone()
+                .unwrap_or(format!("{seed} {}", self.test));
+            let what = if failure.entry.is_some() {
+                "failure"
+            } else {
+                "seed"
+            };
+            failure.with_line(&match file::add(&self.path, &entry, None) {
+                Ok(true) => format!("The {what} was added to {path}, and will run first."),
+                Ok(false) => format!("This {what} is from {path}."),
+                Err(error) => format!("warning: cannot add the {what} to {path}: {error}"),
             })
         })
     }
 
     fn read(&self) -> Result<Vec<u64>, Failure> {
-        let refused = |why: String| Failure::refused(format!("{}: {why}", self.path.display()));
-        let text = match fs::read_to_string(&self.path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
-            read => read.map_err(|error| refused(error.to_string()))?,
-        };
-
-        let mut own = Vec::new();
-        for (index, line) in text.lines().map(str::trim).enumerate() {
-            if let Some(version) = line.strip_prefix(VERSION_PREFIX) {
-                let version = version.parse().map_err(anyhow::Error::from);
-                let checked = version.and_then(|version| Ok(Version::<VERSION>::check(version)?));
-                checked.map_err(|why| refused(format!("line {}: {why}", index + 1)))?;
-            }
-            if line.is_empty() || line.starts_with('#') {
-                continue;
-            }
-            let (seed, test) = line.split_once(' ').unwrap_or((line, ""));
-            let seed = seeds::seed(seed);
-            let seed = seed.map_err(|why| refused(format!("line {}: {why}", index + 1)))?;
-            if test.trim() == self.test && !own.contains(&seed) {
-                own.push(seed);
+        let entries =
+            file::read(&self.path).map_err(|error| Failure::refused(format!("{error:#}")))?;
+        let mut seeds = Vec::new();
+        for entry in entries {
+            if entry.test == self.test && entry.id.is_empty() && !seeds.contains(&entry.seed) {
+                seeds.push(entry.seed);
             }
         }
-        Ok(own)
-    }
-
-    fn append(&self, seed: u64) -> io::Result<()> {
-        let before = fs::read_to_string(&self.path).unwrap_or_default();
-        let start = match before.chars().last() {
-            None => &format!("{HEADER}{VERSION_PREFIX}{VERSION}\n"),
-            Some('\n') => "",
-            Some(_) => "\n",
-        };
-        // Other tests may append at the same time, so the line is one write.
-        let mut file = File::options().create(true).append(true).open(&self.path)?;
-        file.write_all(format!("{start}{seed} {}\n", self.test).as_bytes())
+        Ok(seeds)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::cell::RefCell;
+    use std::fs;
 
     use super::*;
 
@@ -184,9 +153,10 @@ mod tests {
         assert_eq!(run("a", 17), (false, vec![Some(17)]));
         assert_eq!(run("a", 0), (true, vec![Some(17), None]), "after the fix");
         assert_eq!(run("b", 0), (true, vec![None]), "another test");
-        assert_eq!(
-            fs::read_to_string(&path).unwrap(),
-            format!("{HEADER}# format version 1\n17 a\n")
+        assert!(
+            fs::read_to_string(&path)
+                .unwrap()
+                .ends_with(".\n# format version 1\n17 a\n")
         );
         fs::remove_file(&path).unwrap();
     }
@@ -201,7 +171,7 @@ mod tests {
         };
 
         assert_eq!(read("17 a\n").unwrap(), [17]);
-        let failure = read("# format version 2\n17 a\n").unwrap_err();
+        let failure = read("# format version 3\n17 a\n").unwrap_err();
         assert!(failure.contains("upgrade Tribunal"), "{failure}");
         fs::remove_file(path).unwrap();
     }

@@ -10,6 +10,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::time::Duration;
 
 use tribunal_engine::quantity;
+pub use tribunal_engine::regression::file::seed;
 
 use super::Failure;
 
@@ -115,15 +116,6 @@ fn parsed<T>(
     };
     let value = parse(&text).map_err(|why| format!("{name}={text}: {why}"))?;
     Ok(Some(value))
-}
-
-/// Parses a seed, which is decimal, or hexadecimal after `0x`.
-pub fn seed(text: &str) -> Result<u64, String> {
-    let parsed = match text.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16),
-        None => text.parse(),
-    };
-    parsed.map_err(|_| "expected a 64-bit number such as 7 or 0x5f3a".to_owned())
 }
 
 /// Parses a range of seeds: `0..200`, or `50..+200` for 200 seeds from 50 on. `0..` ends with [`u64::MAX`], so it

@@ -171,6 +171,7 @@ impl TestRun<'_> {
 
         // The subject limits the work, so the result does not depend on how busy the machine is.
         let investigator = Investigator {
+            attempts_max: usize::MAX,
             effort: Effort::On,
             stop: &|| false,
             interrupted: &|| false,

@@ -212,7 +212,7 @@ impl Args {
         self.seeds.range(self.default_seeds(&clock))?;
         self.plans(&clock, Path::new(""))?;
         let name = format!("maelstrom-{}", self.workload.join("-"));
-        let mut session = SweepCommand::begin(&self.answer, name, resolved)?;
+        let mut session = SweepCommand::begin(&self.answer, name, &self.program_name(), resolved)?;
         let directory = session.directory().join(NODES);
         let mut plans = self.plans(&clock, &directory)?;
         let advise = |text: &str| {
@@ -304,6 +304,19 @@ impl Args {
             }
         }
         Ok(None)
+    }
+
+    /// Returns the name under which the program's failures are kept: that of the last file in its command.
+    fn program_name(&self) -> String {
+        let command = self.command();
+        let program = command
+            .iter()
+            .rfind(|it| Path::new(it).is_file())
+            .or(command.first());
+        program
+            .and_then(|it| it.rsplit('/').next())
+            .unwrap_or_default()
+            .to_owned()
     }
 
     fn command(&self) -> Vec<String> {

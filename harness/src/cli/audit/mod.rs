@@ -46,6 +46,7 @@ const COMMON_FLAGS: &[&str] = &[
     "real-time",
     "seed",
     "seeds",
+    "runs",
     "jobs",
     "quiet",
     "verbose",

@@ -1,7 +1,7 @@
 //! The verdict of a campaign, which combines the files of its shards in any order.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
@@ -10,6 +10,7 @@ use tribunal_engine::command::{of_trace, program};
 use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::evidence::Omission;
 use tribunal_engine::quantity::{counted, grouped};
+use tribunal_engine::regression::Standing;
 use tribunal_engine::sweep::Run;
 use tribunal_exploration::{ShardSummary, this_build};
 use tribunal_histories::{Digest, SortedMap, SortedSet};
@@ -61,6 +62,9 @@ pub(super) struct Merged {
     /// The runs that were different when they were repeated.
     #[serde(skip)]
     differing: SortedSet<Run>,
+    /// The kept and accepted failures.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    regressions: Vec<Standing>,
 }
 
 /// Returns the length of a failure's trace. If there is no trace, failures are compared by their first seed.
@@ -228,6 +232,9 @@ impl Merged {
                 .insert(why.unwrap_or(headline.trim()).to_owned());
         }
         self.limits.add(part.cell, &part.conclusion);
+        for standing in field::<Vec<Standing>>(&part.conclusion, "regressions") {
+            self.add_standing(standing);
+        }
 
         if let Some(share) = &part.share {
             self.add_share(part.cell, share);
@@ -243,13 +250,34 @@ impl Merged {
         if part.findings.is_empty() && answer == Answer::Invalid {
             // Shards of earlier releases have only the text of a search.
             let finding = json!({"headline": headline, "seeds": []});
-            let trace = None;
-            self.fail(part.cell.to_string(), FindingResult { finding, trace });
+            let (trace, regression) = (None, None);
+            self.fail(
+                part.cell.to_string(),
+                FindingResult {
+                    finding,
+                    trace,
+                    regression,
+                },
+            );
         }
 
         for found in part.findings {
             let fingerprint = found.finding["fingerprint"].as_str().unwrap_or_default();
             self.fail(fingerprint.to_owned(), found);
+        }
+    }
+
+    fn add_standing(&mut self, new: Standing) {
+        match self
+            .regressions
+            .iter_mut()
+            .find(|it| (&it.id, &it.accepted) == (&new.id, &new.accepted))
+        {
+            Some(known) => {
+                known.seen += new.seen;
+                known.state = new.state.max(known.state.clone());
+            }
+            None => self.regressions.push(Standing { logs: None, ..new }),
         }
     }
 
@@ -361,34 +389,8 @@ impl Merged {
     pub(super) fn report<'a>(&self, directory: &Path) -> Report<'a> {
         let (place, program) = (shell_word(directory), program());
         let mut report = Report::of_decision("campaign", &self.decision(), self.headline());
-
-        for (fingerprint, failure) in &self.failures {
-            let finding = &failure.shortest.finding;
-            let what = finding["sentence"]
-                .as_str()
-                .or(finding["headline"].as_str());
-            let mut text = escape::line(what.unwrap_or_default()).into_owned();
-            if finding["seed"].is_u64() {
-                text += &format!(
-                    " ({}, first: seed {})",
-                    counted(failure.seeds, "run"),
-                    failure.first
-                );
-            }
-            report.facts.push(Fact::new("failure", text));
-            if failure.shortest.trace.is_some() {
-                let trace = directory
-                    .join("failures")
-                    .join(fingerprint)
-                    .join("trace.jsonl");
-                let command = if trace.exists() {
-                    of_trace(&trace)
-                } else {
-                    format!("{program} campaign merge {place}; {}", of_trace(&trace))
-                };
-                report.links.push(Fact::new("reproduce", command));
-            }
-        }
+        report.add_standings(&self.regressions);
+        self.list_failures(directory, &mut report);
 
         let untested = Vec::from_iter(self.limits.untested());
         if !untested.is_empty() {
@@ -434,6 +436,41 @@ impl Merged {
         report
     }
 
+    fn list_failures(&self, directory: &Path, report: &mut Report<'_>) {
+        let (place, program) = (shell_word(directory), program());
+        for (fingerprint, failure) in &self.failures {
+            let finding = &failure.shortest.finding;
+            let what = finding["sentence"]
+                .as_str()
+                .or(finding["headline"].as_str());
+            let mut text = escape::line(what.unwrap_or_default()).into_owned();
+            if finding["seed"].is_u64() {
+                text += &format!(
+                    " ({}, first: seed {})",
+                    counted(failure.seeds, "run"),
+                    failure.first
+                );
+            }
+            report.facts.push(Fact::new("failure", text));
+            if failure.shortest.trace.is_some() {
+                let trace = directory
+                    .join("failures")
+                    .join(fingerprint)
+                    .join("trace.jsonl");
+                let command = if trace.exists() {
+                    of_trace(&trace)
+                } else {
+                    format!("{program} campaign merge {place}; {}", of_trace(&trace))
+                };
+                report.links.push(Fact::new("reproduce", command));
+            } else if failure.shortest.regression.is_some() {
+                report
+                    .links
+                    .push(Fact::new("keep", format!("{program} keep {fingerprint}")));
+            }
+        }
+    }
+
     fn saturation(&self) -> String {
         match self.news().iter().sum::<usize>() {
             0 => "the second half of the shards added no coverage, so more seeds are unlikely to help".to_owned(),
@@ -441,24 +478,26 @@ impl Merged {
         }
     }
 
-    /// Returns the shortest trace of each failure that has one, with its folder below `failures`.
-    pub(super) fn traces(&self, failures: &Path) -> Vec<(PathBuf, &str)> {
-        let traces = self.failures.iter();
-        traces
-            .filter_map(|(name, failure)| {
-                Some((failures.join(name), failure.shortest.trace.as_deref()?))
-            })
-            .collect()
-    }
-
-    /// Writes `merged.json`, and the shortest trace of each failure.
-    pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
-        write_json(&directory.join("merged.json"), self)?;
-        for (folder, trace) in self.traces(&directory.join("failures")) {
-            fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder))?;
-            write_text(&folder.join("trace.jsonl"), trace)?;
+    /// Writes the shortest trace and the regression entry of each failure, to its folder in `failures` of a directory.
+    pub(super) fn write_failures(&self, directory: &Path) -> Result<(), Failure> {
+        for (name, MergedFailure { shortest, .. }) in &self.failures {
+            let folder = directory.join("failures").join(name);
+            if let Some(trace) = &shortest.trace {
+                fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder))?;
+                write_text(&folder.join("trace.jsonl"), trace)?;
+            }
+            shortest
+                .regression
+                .iter()
+                .try_for_each(|it| it.write(&folder))?;
         }
         Ok(())
+    }
+
+    /// Writes `merged.json`, and the files of the failures.
+    pub(super) fn write(&self, directory: &Path) -> Result<(), Failure> {
+        write_json(&directory.join("merged.json"), self)?;
+        self.write_failures(directory)
     }
 }
 

@@ -15,14 +15,13 @@ mod shard;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::quantity::counted;
-use tribunal_report::directory::{kept, write_text};
+use tribunal_report::directory::kept;
 use tribunal_report::progress::note;
 use tribunal_report::terminal::{Detail, print, print_report};
 
 use super::answer::ReportArgs;
 use super::help::{Help, WithHelp};
 use super::publish::Publisher;
-use super::recording::TRACE_FILE;
 use super::{Exit, Failure, MessageFormat, Resolved, in_parallel, interrupt, unless_interrupted};
 use merged::Merged;
 use numbers::{Numbers, numbers};
@@ -235,10 +234,8 @@ fn publish(
     exit: Exit,
 ) -> Exit {
     let mut publisher = Publisher::begin(args, "campaign", resolved, &[]);
-    let failures = publisher.path().map(|folder| folder.join("failures"));
-    for (folder, trace) in failures.iter().flat_map(|failures| merged.traces(failures)) {
-        kept(std::fs::create_dir_all(&folder).map_err(Failure::cannot("create", &folder)));
-        kept(write_text(&folder.join(TRACE_FILE), trace));
+    if let Some(folder) = publisher.path() {
+        kept(merged.write_failures(folder));
     }
     publisher.runs = merged.runs();
     publisher.conclusion = merged.conclusion();

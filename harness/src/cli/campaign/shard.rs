@@ -17,6 +17,7 @@ use tribunal_report::directory::{refuse_newer, write_whole};
 
 use super::plan::ShardPlan;
 use crate::cli::explore::SHARD_FILE;
+use crate::cli::keep::Keepable;
 use crate::cli::{Failure, corpus};
 
 /// The format version of the file of a shard.
@@ -71,6 +72,8 @@ pub(super) struct FindingResult {
     /// Its entry in `verdict.json`.
     pub(super) finding: Json,
     pub(super) trace: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) regression: Option<Keepable>,
 }
 
 fn file(directory: &Path, shard: usize) -> PathBuf {
@@ -241,6 +244,7 @@ fn read_verdict(directory: &Path) -> anyhow::Result<(Json, Vec<FindingResult>)> 
         FindingResult {
             // Other machines see only the shard's file, so the trace must be in it.
             trace: fs::read_to_string(folder.join("trace.jsonl")).ok(),
+            regression: Keepable::read(&folder),
             finding,
         }
     };

@@ -24,13 +24,13 @@ const DESCRIBING: Duration = Duration::from_secs(8);
 /// The time for describing the smallest run so far after Ctrl-C.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Investigates a failing run. `seeds` are all seeds that fail the same way.
+/// Investigates a failing run. `by_work` is true if the sweep had a number of runs instead of a time.
 pub(super) fn investigate(
     answer: &AnswerArgs,
     status: &mut StatusFile,
     subject: &dyn Subject,
     run: Outcomes,
-    seeds: Vec<u64>,
+    by_work: bool,
 ) -> anyhow::Result<Finding> {
     let (seed, invalid) = (run.seed, Status::Invalid);
     let verdict = format!("{} {}  seed {seed}", invalid.symbol(), invalid.word());
@@ -42,7 +42,7 @@ pub(super) fn investigate(
     status.set(&first);
 
     let has_steps = subject.repeat().has_steps();
-    let budget = answer.shrink_budget(has_steps);
+    let (budget, attempts_max) = answer.shrink_limits(has_steps, by_work);
     let (shrinking, all) = (Deadline::in_time(budget), budget + DESCRIBING);
     let (describing, grace) = (Deadline::in_time(all), OnceCell::new());
     // Without steps, describing a run takes as long as the run itself, which has its own limit.
@@ -55,6 +55,7 @@ pub(super) fn investigate(
     let shown = RefCell::new((progress, status));
     let investigator = Investigator {
         effort: answer.shrink,
+        attempts_max,
         stop: &|| interrupted() || shrinking.is_over(),
         interrupted: &is_over,
         progress: &|state| {
@@ -63,7 +64,7 @@ pub(super) fn investigate(
             status.set(&text);
         },
     };
-    let finding = investigator.investigate(subject, run, seeds);
+    let finding = investigator.investigate(subject, run, Vec::new());
     shown.borrow().0.finish();
 
     let lacks_steps = finding.as_ref().is_ok_and(|it| it.story.is_none());

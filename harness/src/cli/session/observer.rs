@@ -11,10 +11,11 @@ use tribunal_engine::assertions::{Assertions, VIOLATED};
 use tribunal_engine::deadline::Deadline;
 use tribunal_engine::finding::Finding;
 use tribunal_engine::judge::{LIVENESS, Outcomes, violated_by};
-use tribunal_engine::subject::{Description, Subject};
+use tribunal_engine::regression::known_in;
+use tribunal_engine::subject::{Description, Sampling, Subject};
 use tribunal_engine::sweep::{Ended, Run};
 use tribunal_engine::totals::Totals;
-use tribunal_histories::SortedSet;
+use tribunal_histories::{SortedMap, SortedSet};
 use tribunal_report::Checked;
 use tribunal_report::directory::kept;
 use tribunal_report::event::{Event, EventLog};
@@ -25,7 +26,11 @@ use tribunal_report::progress::{Progress, note};
 use tribunal_report::sentences;
 
 use super::RUNS;
+use super::groups::Groups;
 use crate::cli::interrupted;
+
+/// The number of passing runs in virtual time whose files are kept. Their seeds bring the others back.
+const PASSING_KEPT: u64 = 20;
 
 pub(super) struct Observer<'a> {
     subjects: &'a [&'a dyn Subject],
@@ -36,6 +41,9 @@ pub(super) struct Observer<'a> {
     checkers: SortedSet<String>,
     /// The run with the most successful operations. The page draws it if nothing fails.
     busiest: Option<(Run, Outcomes)>,
+    pub(super) groups: Groups,
+    /// For each accepted failure, the number of runs that have shown it.
+    pub(super) known: SortedMap<String, u64>,
 }
 
 impl<'a> Observer<'a> {
@@ -47,6 +55,8 @@ impl<'a> Observer<'a> {
             verbose,
             checkers: SortedSet::new(),
             busiest: None,
+            groups: Groups::default(),
+            known: SortedMap::new(),
         }
     }
 
@@ -67,6 +77,16 @@ impl<'a> Observer<'a> {
             return ControlFlow::Continue(());
         };
 
+        let subject = self.subjects[ended.run.plan];
+        // Workloads with the same seed share its folder.
+        let has_own_folder = self.subjects.len() == 1 || description.sampling == Sampling::Search;
+        if subject.groups_failures() {
+            self.groups.add(ended.run, outcomes);
+        }
+        for id in known_in(outcomes) {
+            *self.known.entry(id.clone()).or_default() += 1;
+        }
+
         self.add_checkers(&outcomes.verdict);
         let is_busier = |(run, busiest): &(Run, Outcomes)| {
             (outcomes.operations.ok, *run) > (busiest.operations.ok, ended.run)
@@ -76,8 +96,17 @@ impl<'a> Observer<'a> {
         }
 
         // Without a trace, a run is slow to repeat or cannot be repeated at all, so it is stored and announced now.
-        if !self.subjects[ended.run.plan].repeat().has_steps() {
+        if !subject.repeat().has_steps() {
             events.flush();
+            if totals.valid > PASSING_KEPT
+                && outcomes.verdict.answer() == Answer::Valid
+                && has_own_folder
+                && let Some(recording) = subject.artifacts(outcomes).recording
+            {
+                // A folder that remains does no harm.
+                let _ = std::fs::remove_dir_all(recording);
+                return ControlFlow::Continue(());
+            }
             kept(write_history(
                 &self.folder.join(RUNS).join(outcomes.seed.to_string()),
                 &outcomes.history,

@@ -4,18 +4,19 @@
 
 mod cleanup;
 mod output;
+mod programs;
 mod redelivery;
 mod stored;
 mod success;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
-use tribunal_checkers::{Answer, CheckRequest, CheckerEntry, Verdict};
+use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::evidence::{Effect, Evidence, Omission};
 use tribunal_engine::judge::RunStats;
 use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
+use tribunal_engine::regression::with_signature;
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
 use tribunal_report::directory::kept;
@@ -23,20 +24,16 @@ use tribunal_report::exit::Failure;
 use tribunal_report::summary;
 
 use self::cleanup::tidy;
+use self::programs::Programs;
+pub(super) use self::programs::check_again;
 use self::stored::JudgedFiles;
 use self::success::{succeeded, unanswered_final};
 use super::assertions::store;
-use super::failure::{PROCESSES, failed};
+use super::failure::{PROCESSES, violated_by_report};
 use super::plan::Plan;
-use super::plugins::{checker, model};
 use super::run::EndedRun;
-use crate::config::error::{CommandLine, Text};
-use crate::config::settings::variables::TemplateVars;
 use crate::config::tables::test_template::NO_CLIENTS;
-use crate::config::topology::ProcessOwner;
 use crate::ending::judge_availability;
-use crate::platform::process::owner::Processes;
-use crate::platform::process::program::{Inside, ProgramStart};
 use crate::{Time, embedded, events, timeline};
 
 /// The properties that need the final reads. If a run was cut short, what it has not read is not lost.
@@ -123,6 +120,16 @@ pub(super) fn judge(
     Observed::new(outcomes, evidence)
 }
 
+/// Adds a violation. A report shows only the first, but the others count if that is an accepted one.
+fn add_violation(judged: &mut Judged, name: &str, verdict: Verdict) {
+    if judged.violated.is_empty() {
+        judged.parts.insert(0, verdict);
+        name.clone_into(&mut judged.violated);
+    } else {
+        judged.parts.push(verdict);
+    }
+}
+
 /// Removes the test commands from the events of a run, because the checker of the clients does not know them.
 fn drop_commands(plan: &Plan, run: &mut EndedRun) {
     let is_kept = |event: &EventRecord| !matches!(event.process, Process::Client(it) if it as usize % plan.threads() >= plan.clients());
@@ -202,9 +209,11 @@ impl Judge<'_> {
                 judged.violated = crashed.violated();
             }
         }
-        if let Some((name, verdict)) = output.filter(|_| judged.violated.is_empty()) {
-            judged.parts.insert(0, verdict);
-            judged.violated = name;
+        if let Some((name, verdict)) = output {
+            let signature = name
+                .strip_prefix(&violated_by_report(""))
+                .unwrap_or_default();
+            add_violation(&mut judged, &name, with_signature(verdict, signature));
         }
 
         self.add_hang(&mut judged);
@@ -247,21 +256,22 @@ impl Judge<'_> {
         (verdict, violated, exercised)
     }
 
-    /// Adds the verdict on a hang, unless something else explains it.
+    /// Adds the verdict on a hang, unless a crash explains it.
     fn add_hang(&self, judged: &mut Judged) {
         let Some(hang) = self
             .run
             .hang
             .as_ref()
-            .filter(|_| judged.violated.is_empty())
+            .filter(|_| self.run.crashed.is_none())
         else {
             return;
         };
         let verdict = hang.judge(&self.plan.settings, &self.folder);
         if verdict.answer() == Answer::Invalid {
-            LIVENESS.clone_into(&mut judged.violated);
+            add_violation(judged, LIVENESS, verdict);
+        } else {
+            judged.parts.insert(0, verdict);
         }
-        judged.parts.insert(0, verdict);
     }
 
     /// Returns whether the run lacks its final reads because of a fault that needs an operator.
@@ -367,11 +377,7 @@ impl Judge<'_> {
     ) -> (Judged, Exercised, Vec<String>) {
         let monitor = files.tables.as_ref().map(|tables| &tables.monitor);
         let model = self.plan.workload.model;
-        let request = CheckRequest {
-            isolation: self.plan.isolation.clone(),
-            limits: self.plan.limits,
-            ..CheckRequest::new(model)
-        };
+        let request = programs::request(self.plan);
         let mut judged = match CheckerEntry::named(model) {
             Some(_) => Judged::asked(monitor, history, &request, stop),
             // The user's own model or checkers judge the history.
@@ -400,70 +406,21 @@ impl Judge<'_> {
 
     /// Adds the verdicts of the user's own model and checkers.
     fn run_plugins(&self, history: &History, judged: &mut Judged, stop: &dyn Fn() -> bool) {
-        let mut add = |name: &str, verdict: Result<Verdict, String>| {
-            let verdict = verdict.unwrap_or_else(failed);
+        for (name, verdict) in self.programs().check(history, &|_| true, stop) {
             if verdict.answer() == Answer::Invalid && judged.violated.is_empty() {
-                name.clone_into(&mut judged.violated);
+                judged.violated = name;
             }
             judged.parts.push(verdict);
-        };
-        let (tables, name) = (&self.plan.settings.tables, self.plan.workload.model);
-
-        if let Some(table) = tables.model.get(name) {
-            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-            let start = self.program(None, &table.command, &format!("model-{name}"));
-            let limits = self.plan.limits;
-            add(
-                name,
-                start.map(|start| model::check(name, &start, timeout, history, limits, stop)),
-            );
-        }
-
-        for (name, table) in &tables.checker {
-            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
-            let start = self.program(None, &table.command, &format!("checker-{name}"));
-            add(
-                name,
-                start.map(|start| checker::check(name, &start, timeout, history)),
-            );
         }
     }
 
-    /// Prepares a program that runs in the folder of the run. `log` is the name of its log.
-    fn program(
-        &self,
-        owner: Option<ProcessOwner>,
-        command: &CommandLine,
-        log: &str,
-    ) -> Result<ProgramStart, String> {
-        let command = command
-            .get_ref()
-            .iter()
-            .map(|text| self.filled(owner, text));
-        Ok(ProgramStart {
-            command: command.collect::<Result<_, _>>()?,
-            environment: BTreeMap::new(),
-            owner: None,
-            processes: Processes::new(false),
-            folder: self.folder.clone(),
-            log: self.folder.join(format!("{log}.log")),
-            host: None,
-            remote: None,
-            inside: Inside::default(),
-        })
-    }
-
-    /// Returns a text of the file with its placeholders filled in.
-    fn filled(&self, owner: Option<ProcessOwner>, text: &Text) -> Result<String, String> {
-        let vars = TemplateVars {
-            owner,
+    fn programs(&self) -> Programs<'_> {
+        Programs {
+            plan: self.plan,
             seed: self.seed,
-            workload: self.plan.workload.name,
-            folder: &self.folder,
-            settings: &self.plan.settings,
+            folder: self.folder.clone(),
             addresses: &self.run.addresses,
-        };
-        vars.fill(text.get_ref())
+        }
     }
 
     /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.

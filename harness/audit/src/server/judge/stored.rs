@@ -45,7 +45,8 @@ impl Judge<'_> {
             return Ok(());
         };
         let folder = |node: &NodeId| {
-            self.filled(Some(ProcessOwner::Node(*node)), folder)
+            self.programs()
+                .filled(Some(ProcessOwner::Node(*node)), folder)
                 .map(PathBuf::from)
         };
         let folders = settings
@@ -83,7 +84,7 @@ impl Judge<'_> {
         let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
 
         let dumps = settings.served.iter().map(|node| {
-            let start = self.program(
+            let start = self.programs().program(
                 Some(ProcessOwner::Node(*node)),
                 command,
                 &format!("{node}.dump"),

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
-use tribunal_audit::server::{NODES_MAX, NetworkKind, PROCESSES, Technique, inside};
+use tribunal_audit::server::{NODES_MAX, NetworkKind, Technique, inside};
 use tribunal_audit::world::{FirstRun, as_search, in_virtual_time, inner_run};
 use tribunal_checkers::Answer;
 use tribunal_engine::guide::Corpus;
@@ -23,8 +23,8 @@ use super::{COMMON_FLAGS, LoadArgs, NODES, Nodes, VIRTUAL_TIME_ALIASES, nodes};
 use crate::cli::help::{Help, LIMITS, WORKLOAD, WithHelp};
 use crate::cli::values::seconds;
 use crate::cli::{
-    AnswerArgs, Exit, Failure, Resolved, SeedArgs, SweepCommand, corpus, interrupt, interrupted,
-    jobs,
+    AnswerArgs, Exit, Failure, Regressions, Resolved, SeedArgs, SweepCommand, corpus, interrupt,
+    interrupted, jobs,
 };
 
 const HELP: Help = Help {
@@ -54,8 +54,8 @@ const HELP: Help = Help {
             "",
         ),
         (
-            "tribunal audit subject.toml --seeds 0.. --budget 10m",
-            "search for ten minutes",
+            "tribunal audit subject.toml --runs 200",
+            "the same search on every machine",
         ),
     ],
     common: COMMON_FLAGS,
@@ -221,7 +221,7 @@ impl Args {
             audit.settings.warnings.iter().for_each(|it| note(it));
             self.warn_of_late_faults(&audit);
         }
-        let name = format!("file-{}", audit.settings.name);
+        let (name, regressions) = (format!("file-{}", audit.settings.name), self.regressions()?);
         let mut clock = self.clock(&audit)?;
         let corpus = self
             .corpus
@@ -250,7 +250,8 @@ impl Args {
             return self.run_self_test(&audit, &clock, resolved);
         }
 
-        let mut session = SweepCommand::begin_in(directory, &self.answer, name, resolved)?;
+        let mut session =
+            SweepCommand::begin_in(directory, &self.answer, name, regressions, resolved)?;
         let folder = session.directory().join(NODES);
         let mut plans = self.plans(&audit, &clock, &folder)?;
         let what = self.described(&plans, &clock);
@@ -277,11 +278,26 @@ impl Args {
         session.run(&plans, what, &self.seeds, &options)
     }
 
+    /// Reads the kept failures, which are beside the subject file, or in the working directory for a built-in server.
+    fn regressions(&self) -> Result<Regressions, Failure> {
+        let own = self
+            .file
+            .parent()
+            .zip(self.file.file_name())
+            .filter(|_| self.file.is_file());
+        let (folder, name) = own.unwrap_or((Path::new(""), self.file.as_os_str()));
+        Regressions::read(&self.answer, folder, &name.to_string_lossy())
+    }
+
     /// Returns whether the guide chooses the runs. Otherwise, they are those of the seeds.
     fn is_search(&self, clock: &Clock) -> bool {
         let is_one_run = self.seeds.is_usual() && self.time_limit.is_some();
         let is_open = !self.seeds.names_seeds() && !is_one_run && self.schedule_from.is_none();
-        *clock == Clock::Virtual && (is_open || self.corpus.is_some() && self.seeds.seed.is_none())
+        *clock == Clock::Virtual
+            && (is_open
+                || self.corpus.is_some()
+                    && self.seeds.seed.is_none()
+                    && self.seeds.quota().listed.is_empty())
     }
 
     /// Refuses `--jobs` in real time. A value from the environment or a profile is meant for all commands, and only
@@ -377,13 +393,12 @@ impl Args {
         let mut options = self.seeds.sweep(1, run_limit, &self.answer)?;
         if self.is_search(clock) && !self.seeds.names_seeds() {
             options.seeds = options.seeds.start.max(corpus.next_seed)..u64::MAX;
-            if options.budget.is_none() {
+            if options.budget.is_none() && self.seeds.runs.is_none() {
                 (options.budget, options.until) = (Some(USUAL_SEARCH), Some(Answer::Invalid));
             }
         }
         Ok(sweep::Options {
             jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
-            until_violated: Some(PROCESSES),
             ..options
         })
     }

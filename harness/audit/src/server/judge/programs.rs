@@ -1,0 +1,133 @@
+//! Runs the user's programs that judge a run: models and checkers.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tribunal_checkers::{CheckRequest, Verdict, check_history};
+use tribunal_histories::History;
+
+use crate::config::error::{CommandLine, Text};
+use crate::config::settings::variables::TemplateVars;
+use crate::config::topology::{Addresses, ProcessOwner};
+use crate::platform::process::owner::Processes;
+use crate::platform::process::program::{Inside, ProgramStart};
+use crate::server::failure::failed;
+use crate::server::plan::Plan;
+use crate::server::plugins::{checker, model};
+
+pub(super) struct Programs<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) seed: u64,
+    pub(super) folder: PathBuf,
+    pub(super) addresses: &'a Addresses,
+}
+
+pub(super) fn request(plan: &Plan) -> CheckRequest {
+    CheckRequest {
+        isolation: plan.isolation.clone(),
+        limits: plan.limits,
+        ..CheckRequest::new(plan.workload.model)
+    }
+}
+
+/// Has one checker judge a history, apart from its run. The nodes have ended, so their ports are 0.
+pub(crate) fn check_again(
+    plan: &Plan,
+    seed: u64,
+    checker: &str,
+    history: &History,
+    stop: &dyn Fn() -> bool,
+) -> Option<Verdict> {
+    let ports = vec![vec![0; plan.settings.ports.len()]; plan.nodes];
+    let addresses = &Addresses {
+        listen: ports.clone(),
+        proxy_ports: ports,
+        hosts: vec![Ipv4Addr::UNSPECIFIED; plan.nodes],
+    };
+    let folder = plan.directory.join(seed.to_string()).canonicalize();
+    let folder = folder.or(plan.directory.canonicalize()).ok()?;
+
+    let programs = Programs {
+        plan,
+        seed,
+        folder,
+        addresses,
+    };
+    match programs.check(history, &|name| name == checker, stop).pop() {
+        Some((_, verdict)) => Some(verdict),
+        None => check_history(history, &request(plan), stop)
+            .ok()
+            .filter(|it| it.checker == checker),
+    }
+}
+
+impl Programs<'_> {
+    /// Returns the names and the verdicts of the programs that are wanted.
+    pub(super) fn check(
+        &self,
+        history: &History,
+        is_wanted: &dyn Fn(&str) -> bool,
+        stop: &dyn Fn() -> bool,
+    ) -> Vec<(String, Verdict)> {
+        let (tables, name) = (&self.plan.settings.tables, self.plan.workload.model);
+        let mut verdicts = Vec::new();
+        if let Some(table) = tables.model.get(name).filter(|_| is_wanted(name)) {
+            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+            let start = self.program(None, &table.command, &format!("model-{name}"));
+            let check =
+                |start| model::check(name, &start, timeout, history, self.plan.limits, stop);
+            verdicts.push((name.to_owned(), start.map_or_else(failed, check)));
+        }
+
+        for (name, table) in tables.checker.iter().filter(|it| is_wanted(it.0)) {
+            let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+            let start = self.program(None, &table.command, &format!("checker-{name}"));
+            let check = |start| checker::check(name, &start, timeout, history);
+            verdicts.push((name.clone(), start.map_or_else(failed, check)));
+        }
+        verdicts
+    }
+
+    /// Prepares a program that runs in the folder of the run. `log` is the name of its log.
+    pub(super) fn program(
+        &self,
+        owner: Option<ProcessOwner>,
+        command: &CommandLine,
+        log: &str,
+    ) -> Result<ProgramStart, String> {
+        let command = command
+            .get_ref()
+            .iter()
+            .map(|text| self.filled(owner, text));
+        Ok(ProgramStart {
+            command: command.collect::<Result<_, _>>()?,
+            environment: BTreeMap::new(),
+            owner: None,
+            processes: Processes::new(false),
+            folder: self.folder.clone(),
+            log: self.folder.join(format!("{log}.log")),
+            host: None,
+            remote: None,
+            inside: Inside::default(),
+        })
+    }
+
+    /// Returns a text of the file with its placeholders filled in.
+    pub(super) fn filled(
+        &self,
+        owner: Option<ProcessOwner>,
+        text: &Text,
+    ) -> Result<String, String> {
+        let vars = TemplateVars {
+            owner,
+            seed: self.seed,
+            workload: self.plan.workload.name,
+            folder: &self.folder,
+            settings: &self.plan.settings,
+            addresses: self.addresses,
+        };
+        vars.fill(text.get_ref())
+    }
+}

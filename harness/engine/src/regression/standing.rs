@@ -1,0 +1,83 @@
+//! What a test has found out about a kept failure.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::Regression;
+use crate::conclusion::Doubt;
+use crate::evidence::Omission;
+
+/// The result of running a kept failure, from the least to the most telling.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "kebab-case")]
+pub enum State {
+    /// The user has asked for one other seed.
+    Skipped,
+    NotRun {
+        lacks: String,
+    },
+    /// Hardly any run has a verdict, the first of them for this reason.
+    Undecided {
+        why: String,
+    },
+    /// No run made the call at which its last fault is aimed.
+    NotTriggered {
+        runs: usize,
+    },
+    /// It has no script, so only its seed has run.
+    SeedPasses,
+    Passes {
+        runs: usize,
+        undecided: usize,
+    },
+    FailsDifferently,
+    Fails,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Standing {
+    pub id: String,
+    pub symptom: String,
+    pub accepted: Option<String>,
+    #[serde(flatten)]
+    pub state: State,
+    /// The number of other runs that have shown it, if it is accepted.
+    pub seen: u64,
+    pub logs: Option<PathBuf>,
+}
+
+impl Standing {
+    pub fn of(entry: &Regression) -> Self {
+        Self {
+            id: entry.id.clone(),
+            symptom: entry.symptom.to_string(),
+            accepted: entry.accepted.clone(),
+            state: State::Skipped,
+            seen: 0,
+            logs: None,
+        }
+    }
+
+    pub fn has_verdict(&self) -> bool {
+        self.state >= State::SeedPasses
+    }
+
+    pub fn fails_test(&self) -> bool {
+        self.state == State::FailsDifferently
+            || self.state == State::Fails && self.accepted.is_none()
+    }
+
+    /// Returns the doubt if a regression test has run, but shows nothing.
+    pub fn doubt(&self) -> Option<Doubt> {
+        let id = self.id.clone();
+        match &self.state {
+            _ if self.accepted.is_some() => None,
+            State::Undecided { why } => Some(Doubt::Incomplete(format!(
+                "the kept failure {id} has no verdict: {why}"
+            ))),
+            State::NotTriggered { .. } => Some(Doubt::Omitted(Omission::TriggerNotReached { id })),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The lines about kept and accepted failures.
+
+use tribunal_checkers::Answer;
+use tribunal_engine::quantity::counted;
+use tribunal_engine::regression::{Standing, State};
+
+use crate::report::{Fact, Report};
+
+impl Report<'_> {
+    /// Lists the failures of a regression file. A pass says in its headline if it rests on accepted ones.
+    pub fn add_standings(&mut self, standings: &[Standing]) {
+        self.facts.splice(..0, standings.iter().map(fact));
+
+        let known = standings.iter().filter(|it| is_known(it)).count();
+        if known > 0 && self.status.answer() == Answer::Valid {
+            self.headline = format!(
+                "apart from {}: {}",
+                counted(known as u64, "known failure"),
+                self.headline
+            );
+        }
+    }
+
+    /// Removes the facts about a sweep that was skipped, because only kept failures were to run or one of them fails.
+    pub fn without_sweep(&mut self, standings: &[Standing]) {
+        self.facts
+            .retain(|fact| ["also", "untested", "to accept"].contains(&fact.label));
+        self.statistics.clear();
+        self.tested.clear();
+        if self.failures.is_empty() {
+            let logs = standings.iter().filter_map(|it| it.logs.as_ref());
+            self.links
+                .extend(logs.map(|folder| Fact::new("logs", folder.display())));
+        }
+
+        if self.status.answer() == Answer::Valid {
+            self.headline = match standings {
+                [only] if !is_known(only) => state(&only.state),
+                _ => "no kept failure fails".to_owned(),
+            };
+        }
+    }
+}
+
+fn is_known(standing: &Standing) -> bool {
+    standing.accepted.is_some() && (standing.seen > 0 || standing.state == State::Fails)
+}
+
+fn fact(standing: &Standing) -> Fact {
+    let name = match &*standing.symptom {
+        "" => standing.id.clone(),
+        symptom => format!("{} ({symptom})", standing.id),
+    };
+    let Some(reason) = &standing.accepted else {
+        return Fact::new("kept", format!("{name}: {}", state(&standing.state)));
+    };
+
+    let what = match standing.seen {
+        0 => state(&standing.state),
+        runs => format!("seen in {}", counted(runs, "run")),
+    };
+    let label = if is_known(standing) {
+        "known"
+    } else {
+        "no longer seen"
+    };
+    Fact::new(label, format!("{name}: {what}; accepted: {reason}"))
+}
+
+fn state(state: &State) -> String {
+    let nearby = |runs: &usize| counted(*runs as u64, "nearby run");
+    match state {
+        State::Skipped => "not in this run".to_owned(),
+        State::NotRun { lacks } => format!("not run, because it needs {lacks}"),
+        State::Undecided { .. } => "no verdict".to_owned(),
+        State::NotTriggered { runs } => {
+            format!("its trigger was never reached in {}", nearby(runs))
+        }
+        State::SeedPasses => "its seed no longer fails".to_owned(),
+        State::Passes { runs, undecided: 0 } => format!("no longer fails in {}", nearby(runs)),
+        State::Passes { runs, undecided } => format!(
+            "no longer fails in {} ({undecided} more had no verdict)",
+            nearby(runs)
+        ),
+        State::FailsDifferently => "fails in another way".to_owned(),
+        State::Fails => "still fails".to_owned(),
+    }
+}

@@ -1,0 +1,151 @@
+//! `tribunal keep`: adds a failure to a regression file.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::regression::file;
+use tribunal_report::directory::write_text;
+use tribunal_report::exit::{Exit, Failure};
+use tribunal_report::progress::note;
+use tribunal_report::terminal::print;
+
+use super::answer::OUT_DIR;
+use super::help::{Help, WithHelp};
+use super::recording::{REGRESSION_FILE, subfolders};
+
+/// The file in a failure's folder with the path of the regression file that its test reads.
+const DESTINATION_FILE: &str = "regression-path.txt";
+
+const HELP: Help = Help {
+    examples: &[
+        ("tribunal keep", "keep the latest run's failures as tests"),
+        (
+            "tribunal keep 3fa2c1 --accept 'issue 12'",
+            "let later runs pass in spite of this one",
+        ),
+    ],
+    common: &["accept", "regressions"],
+    notes: "Commit the file. Audits run its failures first, and search near them if the program has changed. To remove a \
+            failure or its `accepted` line, edit the file. See docs/guides/regressions.md.",
+};
+
+/// Keep a failure as a regression test, or accept it as known
+#[derive(Debug, clap::Args)]
+#[command(with_help = HELP)]
+pub(crate) struct Args {
+    /// A run folder, a failure's folder, or the ID of a failure in the latest run [default: the latest run]
+    #[arg(value_name = "FAILURE")]
+    failure: Option<PathBuf>,
+
+    /// Accept the failure for this reason, so that only new ones fail a test
+    #[arg(long, value_name = "REASON")]
+    accept: Option<String>,
+
+    /// The file to add it to [default: the one that its test reads]
+    #[arg(long, value_name = "FILE")]
+    regressions: Option<PathBuf>,
+
+    /// The directory that holds the run folders
+    #[arg(long, value_name = "DIR", default_value = OUT_DIR, env = "TRIBUNAL_OUT_DIR")]
+    out_dir: PathBuf,
+}
+
+/// A failure that can be kept: its entry, and the file to which that belongs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Keepable {
+    pub(crate) entry: String,
+    pub(crate) destination: String,
+}
+
+impl Keepable {
+    pub(crate) fn read(folder: &Path) -> Option<Self> {
+        let read = |name| fs::read_to_string(folder.join(name)).ok();
+        Some(Self {
+            entry: read(REGRESSION_FILE)?,
+            destination: read(DESTINATION_FILE).unwrap_or(file::NAME.to_owned()),
+        })
+    }
+
+    pub(crate) fn write(&self, folder: &Path) -> Result<(), Failure> {
+        fs::create_dir_all(folder).map_err(Failure::cannot("create", folder))?;
+        write_text(&folder.join(REGRESSION_FILE), &self.entry)?;
+        write_text(&folder.join(DESTINATION_FILE), &self.destination)
+    }
+}
+
+pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
+    let latest = args.out_dir.join("latest");
+    let place = match &args.failure {
+        Some(id) if !id.exists() => latest.join("failures").join(id),
+        Some(folder) => folder.clone(),
+        None => latest,
+    };
+    let folders = subfolders(&place.join("failures"))
+        .into_iter()
+        .chain([place.clone()]);
+    let failures: Vec<_> = folders
+        .filter_map(|it| Some((Keepable::read(&it)?, it)))
+        .collect();
+
+    let why = match (&failures[..], &args.accept) {
+        ([], _) => format!(
+            "{} has no failure to keep; name a failure of an audit, a simulation or a campaign",
+            place.display()
+        ),
+        (_, Some(reason)) if reason.trim().is_empty() => {
+            "--accept needs a reason, such as the number of an issue".to_owned()
+        }
+        ([_, _, ..], Some(_)) => {
+            let folders = failures.iter().map(|it| format!("\n  {}", it.1.display()));
+            format!(
+                "the run has several failures; name the one to accept:{}",
+                String::from_iter(folders)
+            )
+        }
+        _ => {
+            failures
+                .iter()
+                .try_for_each(|(failure, folder)| args.keep(failure, folder))?;
+            return Ok(Exit::Valid);
+        }
+    };
+    Err(Failure::usage(why).into())
+}
+
+impl Args {
+    fn keep(&self, failure: &Keepable, folder: &Path) -> Result<(), Failure> {
+        let entries = file::read(&folder.join(REGRESSION_FILE))
+            .map_err(|error| Failure::usage(format!("{error:#}")))?;
+        let path = self
+            .regressions
+            .as_deref()
+            .unwrap_or(Path::new(&failure.destination));
+        let has_changed =
+            file::add(path, &failure.entry, self.accept.as_deref()).map_err(|error| {
+                Failure::io(format!(
+                    "cannot add the failure to {}: {error:#}",
+                    path.display()
+                ))
+            })?;
+
+        let (entry, already) = (&entries[0], if has_changed { "" } else { "already " });
+        let verb = if self.accept.is_some() {
+            "accepted"
+        } else {
+            "kept"
+        };
+        print(&format!(
+            "{already}{verb} {} in {} ({})",
+            entry.id,
+            path.display(),
+            entry.symptom
+        ));
+        if self.accept.is_some() && entry.needs.is_none() {
+            note(
+                "note: the faults that it needs are unknown, so this accepts the symptom under any faults",
+            );
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,147 @@
+//! Replays kept failures on today's programs, by running their commands with nothing but the regression file.
+
+use std::path::{Path, absolute};
+use std::process::Command;
+
+use tribunal_audit::world::recorded_command;
+use tribunal_engine::regression::file;
+use tribunal_report::exit::{Exit, Failure};
+
+use crate::cli::profile::Resolved;
+use crate::cli::recording::REGRESSION_FILE;
+use crate::cli::{again, interrupt};
+
+/// The flags of `replay` that also apply to these commands.
+const PASSED_ON: [&str; 6] = [
+    "accept-untested",
+    "color",
+    "expect",
+    "fail-on",
+    "message-format",
+    "set",
+];
+
+/// The exit codes of a command, from the best to the worst.
+const EXITS: [Exit; 9] = [
+    Exit::Valid,
+    Exit::Unknown,
+    Exit::Nondeterministic,
+    Exit::Usage,
+    Exit::Unavailable,
+    Exit::Io,
+    Exit::Internal,
+    Exit::Invalid,
+    Exit::Interrupted,
+];
+
+pub(super) struct Rerun<'a> {
+    pub(super) args: &'a super::Args,
+    pub(super) resolved: &'a Resolved,
+}
+
+impl Rerun<'_> {
+    /// Runs the failure of a recorded world.
+    pub(super) fn world(&self, folder: &Path) -> anyhow::Result<Exit> {
+        let recorded = recorded_command(folder)?;
+        let words = recorded
+            .get_args()
+            .map(|it| it.to_string_lossy().into_owned());
+        let mut command = self.command(words, &folder.join(REGRESSION_FILE), true)?;
+        command.current_dir(recorded.get_current_dir().unwrap_or(Path::new(".")));
+        // Of the recorded settings, those about the report do not apply to a replay.
+        let settings = recorded
+            .get_envs()
+            .filter(|it| !again::is_left_out(&it.0.to_string_lossy()));
+        command.envs(settings.filter_map(|(name, value)| Some((name, value?))));
+        Ok(EXITS[rank(&mut command)?])
+    }
+
+    /// Runs all failures in a file.
+    pub(super) fn file(&self, path: &Path) -> anyhow::Result<Exit> {
+        let args = self.args;
+        if args.inspect.is_given() || args.original || args.until.is_some() || args.html.is_some() {
+            return Err(Failure::usage("these flags need a recorded run; replay the file without them, and then name the new run's folder").into());
+        }
+
+        let mut entries = file::read(path).map_err(|error| Failure::usage(format!("{error:#}")))?;
+        if entries.is_empty() || entries.iter().any(|it| it.command.is_empty()) {
+            let why = "each failure needs a `command` line; those of Rust tests have none, and run with `cargo test`";
+            return Err(Failure::usage(format!("{}: {why}", path.display())).into());
+        }
+        entries.sort_by(|one, other| one.command.cmp(&other.command));
+        entries.dedup_by(|one, other| one.command == other.command);
+
+        let (mut worst, file) = (0, absolute(path)?);
+        for entry in entries {
+            let words = shell_words::split(&entry.command).map_err(Failure::usage)?;
+            let subject = words.iter().find(|word| word.ends_with(&entry.test));
+            let mut folders = [Path::new(".")].into_iter().chain(file.ancestors());
+            let folder =
+                folders.find(|it| subject.is_some_and(|subject| it.join(subject).is_file()));
+
+            let mut command = self.command(words, path, entry.script.is_some())?;
+            worst = worst.max(rank(command.current_dir(folder.unwrap_or(Path::new("."))))?);
+        }
+        Ok(EXITS[worst])
+    }
+
+    fn command(
+        &self,
+        words: impl IntoIterator<Item = String>,
+        file: &Path,
+        is_virtual: bool,
+    ) -> anyhow::Result<Command> {
+        let (report, mut flags) = (
+            &self.args.report,
+            vec!["--replaying".to_owned(), "--runs=0".to_owned()],
+        );
+        for (flag, path) in [
+            ("regressions", Some(file)),
+            ("out-dir", Some(&report.out)),
+            ("junit", report.junit.as_deref()),
+        ] {
+            flags.extend(
+                path.map(absolute)
+                    .transpose()?
+                    .map(|it| format!("--{flag}={}", it.display())),
+            );
+        }
+        for (flag, is_set) in [
+            ("--quiet", report.quiet),
+            ("--verbose", report.verbose),
+            ("--virtual-time", is_virtual),
+        ] {
+            flags.extend(is_set.then(|| flag.to_owned()));
+        }
+        for flag in PASSED_ON
+            .into_iter()
+            .filter(|it| self.resolved.is_typed(it))
+        {
+            if flag == "set" {
+                flags.extend(
+                    self.args
+                        .plan
+                        .set
+                        .iter()
+                        .map(|(name, value)| format!("--set={name}={value}")),
+                );
+            } else {
+                flags.push(format!("--{flag}={}", self.resolved.0[flag].value));
+            }
+        }
+
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(again::with_flags(words, &flags));
+        Ok(command)
+    }
+}
+
+/// Runs a command, and returns the index of its exit code in [`EXITS`].
+fn rank(command: &mut Command) -> anyhow::Result<usize> {
+    interrupt::listen()?;
+    let status = command.status()?;
+    let rank = EXITS
+        .iter()
+        .position(|exit| Some(exit.code().into()) == status.code());
+    rank.ok_or_else(|| anyhow::anyhow!("the audit has ended with {status}"))
+}

@@ -1,0 +1,275 @@
+//! The regression file of a command: runs its failures first, and prepares new ones for `tribunal keep`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use tribunal_checkers::Answer;
+use tribunal_engine::command::quoted;
+use tribunal_engine::finding::Finding;
+use tribunal_engine::investigate::{Effort, Investigator};
+use tribunal_engine::judge::Outcomes;
+use tribunal_engine::regression::{Regression, Standing, State, file, known_in};
+use tribunal_engine::script::{Nearby, search_near};
+use tribunal_engine::subject::{Repeat, Subject};
+use tribunal_histories::History;
+use tribunal_report::directory::kept;
+use tribunal_report::exit::Failure;
+use tribunal_report::progress::Progress;
+
+use crate::cli::again;
+use crate::cli::answer::AnswerArgs;
+use crate::cli::interrupt::interrupted;
+use crate::cli::keep::Keepable;
+use crate::cli::recording::KEPT;
+
+/// The entries of one test in a regression file.
+pub(crate) struct Regressions {
+    path: PathBuf,
+    test: String,
+    entries: Vec<Regression>,
+}
+
+/// A failure, and the index of its subject.
+pub(super) struct Found {
+    pub(super) finding: Finding,
+    pub(super) plan: usize,
+    /// The ID of the entry whose run it is, if it is one.
+    pub(super) entry: Option<String>,
+}
+
+/// Returns a word of a command without the folders of this machine.
+fn portable(word: &str) -> String {
+    let (flag, value) = word.split_at(word.find("=/").map_or(0, |index| index + 1));
+    let (path, here) = (
+        Path::new(value),
+        std::env::current_dir().unwrap_or_default(),
+    );
+    match path.strip_prefix(here) {
+        _ if path.is_relative() || !path.exists() => word.to_owned(),
+        Ok(inside) => format!("{flag}./{}", inside.display()),
+        Err(_) => format!("{flag}{}", path.file_name().unwrap_or_default().display()),
+    }
+}
+
+impl Regressions {
+    /// Reads the entries of a test. Unless the user names another, the file is in `folder`.
+    pub(crate) fn read(answer: &AnswerArgs, folder: &Path, test: &str) -> Result<Self, Failure> {
+        let flags = &answer.regressions;
+        let is_off = flags.file.as_deref() == Some(Path::new("off"));
+        let path = flags
+            .file
+            .clone()
+            .filter(|_| !is_off)
+            .unwrap_or(folder.join(file::NAME));
+        let test = flags.test_name.as_deref().unwrap_or(test).to_owned();
+        if flags.file.is_some() && !is_off && flags.test_name.is_none() && !path.is_file() {
+            return Err(Failure::usage(format!(
+                "--regressions: {} is not a file; create it, or correct the path",
+                path.display()
+            )));
+        }
+
+        let entries = if is_off {
+            Ok(Vec::new())
+        } else {
+            file::read(&path)
+        };
+        let mut entries = entries.map_err(|error| Failure::usage(format!("{error:#}")))?;
+        entries.retain(|it| it.test == test);
+        for entry in entries.iter_mut().filter(|it| it.id.is_empty()) {
+            entry.id = format!("seed {}", entry.seed);
+        }
+        Ok(Self {
+            path,
+            test,
+            entries,
+        })
+    }
+
+    pub(super) fn accepted(&self) -> Vec<Regression> {
+        self.entries
+            .iter()
+            .filter(|it| it.accepted.is_some())
+            .cloned()
+            .collect()
+    }
+
+    /// Runs each entry, unless the user has asked for `one_seed`. Returns their standings, and those that fail the test.
+    pub(super) fn run(
+        &self,
+        subjects: &[&dyn Subject],
+        answer: &AnswerArgs,
+        one_seed: bool,
+    ) -> anyhow::Result<(Vec<Standing>, Vec<Found>)> {
+        let (mut standings, mut found) = (Vec::new(), Vec::new());
+        let mut progress = Progress::without_end(answer.quiet);
+        for entry in self
+            .entries
+            .iter()
+            .filter(|it| !one_seed || it.accepted.is_some())
+        {
+            let mut standing = Standing::of(entry);
+            match subject_for(entry, subjects) {
+                _ if one_seed => {}
+                Err(lacks) => standing.state = State::NotRun { lacks },
+                Ok(plan) => {
+                    progress.tick(&format!("running the kept failure {}", entry.id));
+                    let finding = self.run_entry(
+                        entry,
+                        subjects[plan],
+                        answer.regressions.nearby_runs.into(),
+                        &mut standing,
+                    )?;
+                    let finding = finding.filter(|new| {
+                        found
+                            .iter()
+                            .all(|it: &Found| it.finding.fingerprint() != new.fingerprint())
+                    });
+                    found.extend(finding.map(|finding| Found {
+                        finding,
+                        plan,
+                        entry: Some(entry.id.clone()),
+                    }));
+                }
+            }
+            standings.push(standing);
+        }
+        progress.finish();
+        Ok((standings, found))
+    }
+
+    fn run_entry(
+        &self,
+        entry: &Regression,
+        subject: &dyn Subject,
+        count: usize,
+        standing: &mut Standing,
+    ) -> anyhow::Result<Option<Finding>> {
+        let is_new = |run: &Outcomes| run.verdict.answer() == Answer::Invalid;
+        let fails = |run: &Outcomes| {
+            is_new(run) || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
+        };
+        let (state, run, script) = match (&entry.script, subject.repeat()) {
+            (Some(script), Repeat::Script(scripted)) => {
+                let Nearby { state, run, script } =
+                    search_near(scripted, (entry.seed, script), count, &fails, &interrupted);
+                (state, run, Some(script))
+            }
+            _ => {
+                let run = subject.observe(entry.seed, &interrupted).outcomes;
+                let state = match run.verdict.answer() {
+                    _ if fails(&run) => State::Fails,
+                    Answer::Valid => State::SeedPasses,
+                    _ => State::Undecided {
+                        why: run.verdict.sentences.join("\n"),
+                    },
+                };
+                (state, run, None)
+            }
+        };
+        let recording = subject
+            .artifacts(&run)
+            .recording
+            .filter(|it| it.exists() && script.is_some());
+        standing.state = state;
+
+        let mut finding = None;
+        if is_new(&run) {
+            let investigator = Investigator {
+                effort: Effort::Off,
+                attempts_max: 0,
+                stop: &interrupted,
+                interrupted: &interrupted,
+                progress: &|_| {},
+            };
+            let finding =
+                finding.insert(investigator.investigate(subject, run, vec![entry.seed])?);
+            finding.script = script;
+            if entry.accepted.is_none() && entry.symptom.group() == finding.symptom.group() {
+                (finding.symptom, finding.needs) = (entry.symptom.clone(), entry.needs.clone());
+            } else if !entry.symptom.property.is_empty() {
+                standing.state = State::FailsDifferently;
+            }
+        }
+
+        // The sweep may need the folder of this seed.
+        if let Some(recording) = recording {
+            let id = finding
+                .as_ref()
+                .map_or(entry.id.clone(), Finding::fingerprint);
+            let folder = recording.with_file_name(format!("{KEPT}{id}"));
+            if fs::rename(&recording, &folder).is_err() {
+                kept(fs::remove_dir_all(&recording));
+            }
+            kept(self.keepable(entry, &History::default()).write(&folder));
+            standing.logs = Some(folder);
+            if let Some(artifacts) = finding.as_mut().map(|it| &mut it.artifacts) {
+                (artifacts.logs, artifacts.recording) =
+                    (standing.logs.clone(), standing.logs.clone());
+            }
+        }
+        Ok(finding)
+    }
+
+    fn keepable(&self, entry: &Regression, history: &History) -> Keepable {
+        let here = std::env::current_dir().unwrap_or_default();
+        Keepable {
+            entry: file::render(entry, history),
+            destination: self
+                .path
+                .strip_prefix(here)
+                .unwrap_or(&self.path)
+                .display()
+                .to_string(),
+        }
+    }
+
+    /// Writes the entry for a failure to its folder, and to that of its recording.
+    pub(super) fn prepare(&self, finding: &Finding, subject: &dyn Subject, folder: &Path) {
+        // Only its test can run the audit of a Rust test.
+        let words = again::with_flags(again::arguments(), &[])
+            .into_iter()
+            .filter(|_| tribunal_audit::embedded::host().is_none());
+        let entry = Regression {
+            seed: finding.run.seed,
+            test: self.test.clone(),
+            id: finding.fingerprint(),
+            symptom: finding.symptom.clone(),
+            needs: finding.needs.clone(),
+            accepted: None,
+            command: Vec::from_iter(words.map(|word| quoted(&portable(&word)))).join(" "),
+            setup: subject.setup(),
+            script: finding.script.clone(),
+        };
+
+        let keepable = self.keepable(&entry, &finding.history);
+        for folder in finding
+            .artifacts
+            .recording
+            .as_deref()
+            .into_iter()
+            .chain([folder])
+        {
+            kept(keepable.write(folder));
+        }
+    }
+}
+
+/// Returns the index of the subject that can run an entry, or what is missing for that.
+fn subject_for(entry: &Regression, subjects: &[&dyn Subject]) -> Result<usize, String> {
+    let fits = |subject: &&dyn Subject| entry.setup.is_empty() || subject.setup() == entry.setup;
+    let plan = subjects.iter().position(fits).ok_or(entry.setup.clone())?;
+    let Some(script) = &entry.script else {
+        return Ok(plan);
+    };
+
+    match script
+        .faults
+        .iter()
+        .find(|it| !subjects[plan].can_inject(&it.1))
+    {
+        Some((_, fault)) => Err(format!("the fault `{fault}`")),
+        None if matches!(subjects[plan].repeat(), Repeat::Script(_)) => Ok(plan),
+        None => Err("virtual time".to_owned()),
+    }
+}
