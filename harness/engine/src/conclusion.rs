@@ -43,6 +43,8 @@ pub struct Conclusion {
     pub elapsed: Duration,
     /// The sum of all runs.
     pub totals: Totals,
+    /// The number of kept failures, whose runs are not among them.
+    pub kept: usize,
 }
 
 /// What the user expects of a sweep.
@@ -103,6 +105,7 @@ impl Conclusion {
             finish,
             elapsed,
             totals,
+            kept: 0,
         }
     }
 
@@ -123,6 +126,7 @@ impl Conclusion {
         if standings.iter().any(Standing::fails_test) {
             answer = Answer::Invalid;
         }
+        self.kept = standings.len();
         self.decision = decide(answer, doubts, accepted);
     }
 

@@ -101,7 +101,11 @@ impl From<&Conclusion> for Exit {
     fn from(conclusion: &Conclusion) -> Self {
         match conclusion.answer() {
             _ if conclusion.finish == Finish::Interrupted => Self::Interrupted,
-            _ if conclusion.totals.runs == 0 && conclusion.finish == Finish::Complete => {
+            Answer::Unknown
+                if conclusion.totals.runs == 0
+                    && conclusion.kept == 0
+                    && conclusion.finish == Finish::Complete =>
+            {
                 Self::NothingRan
             }
             Answer::Invalid => Self::Invalid,

@@ -308,7 +308,12 @@ impl<'a> SweepCommand<'a> {
             finding.subject.flags, finding.run.seed
         ));
         if let Some(id) = &found.entry {
-            failure.context[0] = format!("from the kept failure {id}");
+            let how = if *id == failure.id {
+                "still fails"
+            } else {
+                "fails in another way"
+            };
+            failure.context[0] = format!("the kept failure {id} {how}");
             reproduce = if is_test {
                 again::with_seeds("")
             } else {

@@ -59,12 +59,12 @@ fn fact(standing: &Standing) -> Fact {
         0 => state(&standing.state),
         runs => format!("seen in {}", counted(runs, "run")),
     };
-    let label = if is_known(standing) {
-        "known"
-    } else {
-        "no longer seen"
+    let label = match standing.state {
+        _ if is_known(standing) => "known",
+        State::Skipped | State::FailsDifferently => "accepted",
+        _ => "no longer seen",
     };
-    Fact::new(label, format!("{name}: {what}; accepted: {reason}"))
+    Fact::new(label, format!("{name}: {what}; reason: {reason}"))
 }
 
 fn state(state: &State) -> String {

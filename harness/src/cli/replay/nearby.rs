@@ -22,9 +22,10 @@ const PASSED_ON: [&str; 6] = [
 ];
 
 /// The exit codes of a command, from the best to the worst.
-const EXITS: [Exit; 9] = [
+const EXITS: [Exit; 10] = [
     Exit::Valid,
     Exit::Unknown,
+    Exit::NothingRan,
     Exit::Nondeterministic,
     Exit::Usage,
     Exit::Unavailable,
