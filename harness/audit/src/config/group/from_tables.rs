@@ -6,10 +6,11 @@ use std::time::Duration;
 use toml::Spanned;
 
 use super::container::{ContainerSpec, Volume};
-use super::{Condition, Dependency, Group, Health, Probe, STOP_TIMEOUT, signal_named};
+use super::{Condition, Dependency, Group, Health, Probe, STOP_TIMEOUT, Timing, signal_named};
 use crate::config::error::{CommandLine, ConfigError, Text, ensure, named, wrong};
 use crate::config::image::HealthCheckConfig;
 use crate::config::placeholders::is_node_name;
+use crate::config::tables::schedule::names;
 use crate::config::tables::{HealthTable, NodeTable, Tables, check_command, is_word};
 
 impl Tables {
@@ -69,6 +70,11 @@ impl Tables {
             let group = Group::new(text, name.span().start, table.count.unwrap_or(1));
             groups.push(self.filled(group, table, &mut ports, here)?);
         }
+        for (index, (_, table)) in tables.iter().enumerate() {
+            if self.is_worker(&groups[index], table, &groups) {
+                groups[index].change_versions(|it| it.health = Health::of_worker());
+            }
+        }
         for (name, _) in tables {
             let why = format!(
                 "`{name}` is also the name of a port, so {{all.{name}}} would be ambiguous; rename one of them"
@@ -76,6 +82,39 @@ impl Tables {
             ensure(!ports.contains(name.get_ref()), name, why)?;
         }
         Ok((groups, ports))
+    }
+
+    /// Returns whether a group is a background worker: no table asks for its port, and no program is told it.
+    fn is_worker(&self, group: &Group, table: &NodeTable, all: &[Group]) -> bool {
+        let has_clients = match &self.client.get_ref().on {
+            Some(on) => names(on).any(|(name, _)| name == group.name),
+            None => all[0].name == group.name,
+        };
+        let asks_for_port = table.ports.is_some()
+            || table
+                .health
+                .as_ref()
+                .is_some_and(|it| it.get_ref().tcp.is_some());
+
+        let own = [
+            "{listen",
+            "{port}",
+            "{port.client",
+            "{all}",
+            "{all ",
+            "{all.client",
+        ];
+        let by_name = ["port", "all"]
+            .map(|word| ['}', '.', ' '].map(|end| format!("{{{word}.{}{end}", group.name)));
+        let is_told = own.iter().any(|part| group.mentions(part))
+            || by_name
+                .iter()
+                .flatten()
+                .any(|part| all.iter().any(|it| it.mentions(part)));
+
+        matches!(group.health.probe, Probe::Port(_))
+            && group.command.is_some()
+            && !(has_clients || asks_for_port || is_told)
     }
 
     /// Completes a group from its table. Adds its ports to `all`.
@@ -173,15 +212,25 @@ fn health(
         (None, None) if has_image && !group.mentions("{listen") => {
             Probe::Image(HealthCheckConfig::default())
         }
-        (None, None) => {
-            let why = "node.ports is empty, so [health] needs `command = [\"PROGRAM\", …]`";
-            Probe::Port(*group.ports.first().ok_or_else(|| wrong(table, why))?)
-        }
+        (None, None) => match group.ports.first() {
+            Some(port) => Probe::Port(*port),
+            None => return Ok(Health::of_worker()),
+        },
     };
     Ok(Health {
         timeout: Duration::from_millis(*timeout_ms.get_ref()),
         ..Health::of(probe)
     })
+}
+
+impl Health {
+    /// A node without a port is healthy while it runs.
+    fn of_worker() -> Self {
+        Self {
+            timing: Some(Timing::GRACE),
+            ..Self::of(Probe::None)
+        }
+    }
 }
 
 impl NodeTable {
@@ -231,5 +280,35 @@ impl NodeTable {
             volumes: self.volumes.iter().map(volume).collect::<Result<_, _>>()?,
             ..ContainerSpec::new(image.clone())
         }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+
+    #[test]
+    fn a_group_whose_port_nobody_uses_is_a_worker() {
+        for (of_api, of_jobs, more, is_worker) in [
+            ("", "{all.api}", "", true),
+            ("", "", "ports = []", true),
+            ("", "", "[health]\ntcp = 'client'", true),
+            ("", "", "health = { tcp = 'client' }", false),
+            ("", "", "health = { command = ['true'] }", false),
+            ("", "{listen}", "", false),
+            ("", "{port}", "", false),
+            ("{all.jobs}", "", "", false),
+        ] {
+            let text = format!(
+                "[client]\ncommand = ['client']\n[group.api]\ncommand = ['api', '{of_api}']\n\
+                 [group.jobs]\ncommand = ['jobs', '{of_jobs}']\n{more}"
+            );
+            let groups = Settings::parse("a.toml", text.clone()).unwrap().groups;
+            let workers = groups
+                .iter()
+                .map(|it| matches!(it.health.probe, Probe::None));
+            assert!(workers.eq([false, is_worker]), "{text}");
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::Settings;
 use crate::config::error::Text;
-use crate::config::group::Group;
+use crate::config::group::{Group, Probe};
 use crate::config::network_kind::NetworkKind;
 
 impl Settings {
@@ -22,7 +22,10 @@ impl Settings {
 
         texts.extend(node.environment.values());
         let has = |part| texts.iter().any(|text| text.get_ref().contains(part));
-        let hint = if texts.is_empty() || node.ports.is_empty() {
+        let hint = if texts.is_empty()
+            || node.ports.is_empty()
+            || matches!(node.health.probe, Probe::None)
+        {
             return None;
         } else if has("{port}") && !has("{listen") {
             "node.command has {port}, where others reach the node, but not {listen}. The server must listen on {listen}."
