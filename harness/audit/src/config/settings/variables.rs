@@ -126,10 +126,18 @@ impl TemplateVars<'_> {
 
         let client = tables.client.get_ref();
         let mut texts = Vec::new();
-        for text in client.address().into_iter().chain(client.headers.values()) {
+        if let Some(text) = client.address() {
             texts.push((text.span().start, text.get_ref().as_str(), false));
         }
+        for text in client.headers.values() {
+            // A parameter may be called `key`.
+            let is_request = self.fill(text.get_ref()).is_err();
+            texts.push((text.span().start, text.get_ref(), is_request));
+        }
         for (name, operation) in &tables.operation {
+            for text in operation.headers.values() {
+                texts.push((text.span().start, text.get_ref(), true));
+            }
             for text in templates(&operation.request, operation.content()) {
                 texts.push((name.span().start, text, true));
             }

@@ -46,6 +46,9 @@ pub(crate) struct ClientTable {
 pub(crate) struct OperationTable {
     /// An HTTP method and a path, or a Redis command and its arguments.
     pub(crate) request: CommandLine,
+    /// HTTP headers that add to those of the client, or replace them.
+    #[serde(default)]
+    pub(crate) headers: BTreeMap<String, Text>,
     /// The JSON body of an HTTP request.
     #[serde(default)]
     pub(crate) body: Value,
@@ -240,6 +243,11 @@ impl ClientTable {
 
     fn check_operation(&self, name: &Text, operation: &OperationTable) -> Result<(), ConfigError> {
         self.check_request(&operation.request, &operation.body)?;
+        ensure(
+            self.http.is_some() || operation.headers.is_empty(),
+            name,
+            "`headers` needs client.http",
+        )?;
         if !operation.form.is_nil() {
             ensure(self.http.is_some(), name, "`form` needs client.http")?;
             ensure(

@@ -42,8 +42,7 @@ impl Request {
     ) -> Result<Self, String> {
         let (mut headers, mut has_host, mut content_type) =
             (String::new(), false, "application/json".to_owned());
-        for (name, value) in &client.headers {
-            let value = placeholders.fill(value.get_ref())?;
+        for (name, value) in fill_headers(client, template, placeholders)? {
             has_host |= name.eq_ignore_ascii_case("host");
             if name.eq_ignore_ascii_case("content-type") {
                 content_type = value;
@@ -87,6 +86,32 @@ impl Request {
         [&start, &self.headers, "\r\n", &self.body]
             .concat()
             .into_bytes()
+    }
+}
+
+/// Returns the headers of a request. One of the client's is left out if it needs a part that this operation lacks.
+fn fill_headers<'a>(
+    client: &'a ClientTable,
+    template: &Template<'a>,
+    placeholders: &Placeholders<'_>,
+) -> Result<Vec<(&'a String, String)>, String> {
+    let common = client.headers.iter();
+    let mut headers: Vec<_> = common
+        .filter_map(|(name, text)| Some((name, placeholders.fill(text.get_ref()).ok()?)))
+        .collect();
+    for (name, text) in template.headers {
+        headers.retain(|(other, _)| !other.eq_ignore_ascii_case(name));
+        headers.push((name, placeholders.fill(text.get_ref())?));
+    }
+
+    match headers
+        .iter()
+        .find(|(_, value)| value.contains(['\r', '\n']))
+    {
+        Some((name, _)) => Err(format!(
+            "the header {name} would contain a line break; use `as base64`"
+        )),
+        None => Ok(headers),
     }
 }
 

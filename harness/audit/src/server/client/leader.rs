@@ -50,6 +50,7 @@ pub(super) fn watch(tables: &Tables, variables: &[String]) -> anyhow::Result<()>
 
     let template = Template {
         words: request,
+        headers: &BTreeMap::new(),
         body,
         is_form: false,
     };

@@ -100,6 +100,7 @@ impl Client<'_> {
             Some(operation) => {
                 let template = Template {
                     words: &operation.request,
+                    headers: &operation.headers,
                     body: operation.content(),
                     is_form: !operation.form.is_nil(),
                 };

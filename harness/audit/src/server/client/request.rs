@@ -8,16 +8,19 @@
 //! | `{key as base64}` | `eA==` |
 //! | `{reads is stale}` | `true` if the parameter `reads` has that value |
 
+use std::collections::BTreeMap;
+
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Json;
 use tribunal_histories::Value;
 
-use crate::config::error::CommandLine;
+use crate::config::error::{CommandLine, Text};
 use crate::config::placeholders::replace_placeholders;
 
 /// A request as the subject file describes it.
 pub(super) struct Template<'a> {
     pub(super) words: &'a CommandLine,
+    pub(super) headers: &'a BTreeMap<String, Text>,
     pub(super) body: &'a Value,
     pub(super) is_form: bool,
 }

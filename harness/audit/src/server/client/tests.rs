@@ -367,3 +367,25 @@ fn the_next_address_is_tried_if_one_refuses() {
         open.local_addr().unwrap()
     );
 }
+
+#[test]
+fn headers_have_the_parts_of_their_operation() {
+    let file = HTTP
+        .replace("[client]", "[client]\nheaders = { Id = '{key}-{value}' }")
+        .replace("[operation.cas]", "[operation.cas]\nheaders.ID = '{old}'");
+    for (call, header) in [
+        (WRITE, Some("id: register-3")),
+        (CAS, Some("id: 3")),
+        (READ, None),
+    ] {
+        let request = exchange(&file, call, DONE).0.to_lowercase();
+        let sent = request.lines().filter(|line| line.starts_with("id:"));
+        assert!(!request.is_empty() && sent.eq(header), "{request}");
+    }
+
+    let (request, outcome) = exchange(&file, r#"{"f":"write","value":"a\nb"}"#, DONE);
+    assert!(
+        request.is_empty() && outcome.starts_with("fail"),
+        "{outcome}"
+    );
+}
