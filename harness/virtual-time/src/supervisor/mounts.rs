@@ -9,7 +9,7 @@
 //! | `/sys` | one processor, and no other devices or control groups |
 //! | others | files that are [shown](World::show) at another path |
 
-use std::fs::{self, File};
+use std::fs::{self, DirEntry, File};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{chroot, symlink};
@@ -63,13 +63,16 @@ pub(super) fn mount_all(world: &World) -> io::Result<File> {
     mount_memory(hidden)?;
     let layers = File::open(hidden)?;
     let temporary = Path::new("/tmp");
-    mount_changeable(temporary, temporary, &hidden.join("tmp"))?;
+    if mount_changeable(temporary, temporary, &hidden.join("tmp")).is_err() {
+        mount_in_pieces(temporary, &world.directory, hidden)?;
+    }
     for (index, (real, (_, at))) in shown.iter().zip(&world.shown).enumerate() {
         let is_folder = real.metadata()?.is_dir();
         make_place(at, is_folder)?;
-        if is_folder && at.starts_with(temporary) {
-            mount_changeable(&path_of(real), at, &hidden.join(index.to_string()))?;
-        } else {
+        let is_mounted = is_folder
+            && at.starts_with(temporary)
+            && mount_changeable(&path_of(real), at, &hidden.join(index.to_string())).is_ok();
+        if !is_mounted {
             bind(&path_of(real), at)?;
         }
     }
@@ -118,7 +121,7 @@ pub(crate) fn bind(real: &Path, at: &Path) -> nix::Result<()> {
 /// Mounts a folder so that its changes are stored in another, which is created.
 fn mount_changeable(real: &Path, at: &Path, changes: &Path) -> io::Result<()> {
     fs::create_dir_all(changes.join("upper"))?;
-    fs::create_dir(changes.join("work"))?;
+    fs::create_dir_all(changes.join("work"))?;
     let (real, changes) = (real.display(), changes.display());
     let layers =
         format!("userxattr,lowerdir={real},upperdir={changes}/upper,workdir={changes}/work");
@@ -129,6 +132,36 @@ fn mount_changeable(real: &Path, at: &Path, changes: &Path) -> io::Result<()> {
         MsFlags::empty(),
         Some(&*layers),
     )?)
+}
+
+/// Makes `/tmp` changeable although there are mounts below it. In a user namespace, overlayfs refuses such a layer.
+///
+/// The lower layer then has only a mount point for each entry. The entries stay read-only, apart from the largest
+/// folder around the working `directory` that can be a layer.
+fn mount_in_pieces(temporary: &Path, directory: &Path, changes: &Path) -> io::Result<()> {
+    let old = File::open(temporary)?;
+    mount_memory(temporary)?;
+
+    // Other programs remove their files at any time, and the mounts of other users may be inaccessible.
+    let place = |entry: &DirEntry| temporary.join(entry.file_name());
+    let mut entries: Vec<_> = fs::read_dir(path_of(&old))?.flatten().collect();
+    entries.retain(|entry| create_like(entry, &place(entry)).unwrap_or(false));
+    mount_changeable(temporary, temporary, &changes.join("tmp"))?;
+    for entry in &entries {
+        let _ = bind(&entry.path(), &place(entry));
+    }
+
+    let mut folder = temporary.to_owned();
+    for name in directory.strip_prefix(temporary).into_iter().flatten() {
+        folder.push(name);
+        let mounted = File::open(&folder).and_then(|real| {
+            mount_changeable(&path_of(&real), &folder, &changes.join("directory"))
+        });
+        if mounted.is_ok() {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// Makes sure that there is a folder or a file to mount on, although the machine's files are read-only.
@@ -151,14 +184,8 @@ fn make_place(at: &Path, is_folder: bool) -> io::Result<()> {
     let missing = at.strip_prefix(known).map_err(io::Error::other)?;
     for entry in fs::read_dir(path_of(&old))? {
         let entry = entry?;
-        let (kind, copy) = (entry.file_type()?, new.join(entry.file_name()));
-        if missing.starts_with(entry.file_name()) {
-            continue;
-        }
-        if kind.is_symlink() {
-            symlink(fs::read_link(entry.path())?, copy)?;
-        } else {
-            create(&copy, kind.is_dir())?;
+        let copy = new.join(entry.file_name());
+        if !missing.starts_with(entry.file_name()) && create_like(&entry, &copy)? {
             bind(&entry.path(), &copy)?;
         }
     }
@@ -174,6 +201,17 @@ fn make_place(at: &Path, is_folder: bool) -> io::Result<()> {
         chroot(new)?;
     }
     Ok(())
+}
+
+/// Copies a symbolic link, or creates a mount point for any other entry. Returns whether it is a mount point.
+fn create_like(entry: &DirEntry, copy: &Path) -> io::Result<bool> {
+    let kind = entry.file_type()?;
+    if kind.is_symlink() {
+        symlink(fs::read_link(entry.path())?, copy)?;
+    } else {
+        create(copy, kind.is_dir())?;
+    }
+    Ok(!kind.is_symlink())
 }
 
 fn create(path: &Path, is_folder: bool) -> io::Result<()> {
