@@ -62,6 +62,39 @@ impl Moved {
         best
     }
 
+    /// Finds the folders of the recorded `PATH` that are gone, such as a virtual environment, among the `candidates`.
+    pub(super) fn find_programs(
+        &mut self,
+        path: &str,
+        files: &BTreeMap<PathBuf, Digest>,
+        candidates: &[PathBuf],
+    ) {
+        for folder in std::env::split_paths(path).filter(|it| it.is_absolute()) {
+            let then = installation(&folder);
+            if self.now(&folder).exists() || !files.keys().any(|it| it.starts_with(then)) {
+                continue;
+            }
+
+            // A new virtual environment may have only files that contain its own path.
+            let score = |moved: &Self| {
+                let present = files.keys().filter(|it| moved.now(it).exists()).count();
+                (files.len() - inputs::changed(files, moved).len(), present)
+            };
+            let before = self.clone();
+            for candidate in candidates.iter().filter_map(|it| fs::canonicalize(it).ok()) {
+                let mut moved = before.clone();
+                moved
+                    .0
+                    .push((then.to_owned(), installation(&candidate).to_owned()));
+                // A folder must come before those inside it.
+                moved.0.sort();
+                if score(&moved) > score(self) {
+                    *self = moved;
+                }
+            }
+        }
+    }
+
     /// Returns where a recorded path is now.
     pub(super) fn now(&self, path: &Path) -> PathBuf {
         let moved = self.0.iter().rev().find_map(|(then, now)| {
@@ -70,6 +103,12 @@ impl Moved {
         });
         moved.unwrap_or_else(|| path.to_owned())
     }
+}
+
+/// Returns the folder that moves together with one of the `PATH`: `/app/venv` for `/app/venv/bin`.
+fn installation(folder: &Path) -> &Path {
+    let parent = folder.parent().filter(|it| it.parent().is_some());
+    parent.filter(|_| folder.ends_with("bin")).unwrap_or(folder)
 }
 
 #[cfg(test)]
@@ -89,5 +128,30 @@ mod tests {
 
         fs::rename(&then, &now).unwrap();
         assert_eq!(find(&now).0, [(then.clone(), now.clone())]);
+    }
+
+    #[test]
+    fn a_virtual_environment_that_is_gone_is_found_on_the_path() {
+        let folder = tempfile::tempdir().unwrap();
+        let [then, other, now] =
+            [("ci", "1"), ("other", "2"), ("laptop", "1")].map(|(name, text)| {
+                let root = folder.path().canonicalize().unwrap().join(name);
+                fs::create_dir_all(root.join("bin")).unwrap();
+                fs::write(root.join("library.py"), text).unwrap();
+                root
+            });
+        let files = inputs::digests(&[then.join("library.py")].into());
+        let find = || {
+            let (mut moved, path) = (Moved::default(), format!("{}/bin", then.display()));
+            moved.find_programs(&path, &files, &[other.join("bin"), now.join("bin")]);
+            moved.0
+        };
+
+        // An old copy must not hide a change.
+        fs::write(then.join("library.py"), "fixed").unwrap();
+        assert!(find().is_empty());
+
+        fs::remove_dir_all(&then).unwrap();
+        assert_eq!(find(), [(then.clone(), now.clone())]);
     }
 }

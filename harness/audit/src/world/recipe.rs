@@ -153,6 +153,15 @@ fn digest(value: &str) -> Digest {
     Digest::default().then(value)
 }
 
+/// Returns the folders of the `PATH`, and that of this program, whose virtual environment may not be activated.
+fn program_folders() -> Vec<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let own = std::env::current_exe().unwrap_or_default();
+    std::env::split_paths(&path)
+        .chain(own.parent().map(Path::to_owned))
+        .collect()
+}
+
 impl Recipe {
     /// Returns the recipe of a world in which this command runs again.
     pub(super) fn of_this_command(run: String, seed: u64, limit: Duration) -> io::Result<Self> {
@@ -204,6 +213,11 @@ impl Recipe {
         let candidates =
             [std::env::current_dir(), fs::canonicalize(folder)].map(Result::unwrap_or_default);
         recipe.moved = Moved::find(&recipe.directory, &recipe.files, &candidates);
+        let path = recipe.search_path();
+        recipe
+            .moved
+            .find_programs(&path, &recipe.files, &program_folders());
+
         // This program stands in for the recorded one, unless that is still there, or was a test with its own name.
         let recorded = recipe.moved.now(&recipe.program);
         let is_changed = inputs::changed(&recipe.files, &recipe.moved).contains(&&recipe.program);
@@ -226,6 +240,12 @@ impl Recipe {
                 .splice(..0, images.map_err(Failure::unavailable)?);
         }
         Ok(recipe)
+    }
+
+    /// Returns the recorded `PATH`.
+    fn search_path(&self) -> String {
+        let mut variables = self.variables.restore(&BTreeMap::new());
+        variables.remove("PATH").unwrap_or_default()
     }
 
     /// Gives parameters of the subject file other values. The run is then no longer expected to be the recorded one.
@@ -279,6 +299,17 @@ impl Recipe {
                 .into_iter()
                 .filter(|(name, _)| name.starts_with(OWN)),
         );
+
+        // The user's checkers need the interpreter that the run had.
+        let recorded = self.search_path();
+        let folders = std::env::split_paths(&recorded)
+            .filter(|it| it.is_absolute())
+            .map(|it| self.moved.now(&it));
+        if self.is_replay
+            && let Ok(path) = std::env::join_paths(folders.chain(program_folders()))
+        {
+            command.env("PATH", path);
+        }
     }
 
     pub(super) fn write(&self, folder: &Path) -> Result<(), Failure> {
