@@ -11,6 +11,18 @@ use tribunal_engine::quantity::{counted, grouped};
 use tribunal_engine::system::drive::{Driven, End};
 use tribunal_histories::{History, NodeId};
 
+/// The part of a verdict that says that one of the user's scripts has failed, such as a client or a workload.
+pub(crate) const SCRIPTS: &str = "scripts";
+
+/// The same for a failure while the cluster starts.
+pub(crate) const STARTUP_SCRIPTS: &str = "startup-scripts";
+
+/// Gives a verdict the name of another part.
+pub(crate) fn attributed_to(part: &str, mut verdict: Verdict) -> Verdict {
+    part.clone_into(&mut verdict.checker);
+    verdict
+}
+
 /// The property that enough operations succeed.
 pub const AVAILABILITY: &str = "availability";
 

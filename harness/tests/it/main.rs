@@ -1,6 +1,7 @@
 //! Tests the harness as its users see it.
 
 mod answers;
+mod applications;
 mod audit;
 mod audit_as_published;
 mod audit_file;

@@ -157,7 +157,7 @@ impl SharedRecovery {
 }
 
 /// Makes a generator last until its operations have ended.
-fn to_the_end(operations: Box<dyn Generator>) -> Box<dyn Generator> {
+pub(super) fn to_the_end(operations: Box<dyn Generator>) -> Box<dyn Generator> {
     phases([operations, seq([])])
 }
 

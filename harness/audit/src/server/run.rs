@@ -1,6 +1,7 @@
 //! Makes the run of a seed: starts the nodes, and runs clients and a nemesis against them. The run is judged
 //! [separately](super::judge).
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -22,8 +23,9 @@ use super::failure::{Crash, failed};
 use super::hang::Hang;
 use super::logs::lines::LogLengths;
 use super::plan::{Plan, Technique};
+use super::plugins::checker::Wait;
 use crate::config::topology::Addresses;
-use crate::ending::ending;
+use crate::ending::{SCRIPTS, attributed_to, ending};
 use crate::events::JudgedEvents;
 use crate::world::{as_scripted, keep_script};
 
@@ -44,6 +46,9 @@ pub struct EndedRun {
     /// The first node that exited unexpectedly, if any did.
     pub(super) crashed: Option<Crash>,
     pub(super) hang: Option<Hang>,
+    /// The completed waits for checkers that must hold eventually, by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) waits: BTreeMap<String, Wait>,
     /// The finding about nodes that communicated in spite of cuts, if there were any.
     pub(super) bypass: Option<Verdict>,
     pub(super) traffic: RunStats,
@@ -77,7 +82,8 @@ pub(super) fn make(
         Ok(workload) => workload,
         Err(why) => {
             cluster.stop();
-            return Err(Box::new(failed(why)));
+            let own = attributed_to(SCRIPTS, failed(why));
+            return Err(Box::new(cluster.failure.unwrap_or(own)));
         }
     };
 
@@ -101,7 +107,8 @@ pub(super) fn make(
         options.nemesis = Nemesis::default();
     }
     let mut options = as_scripted(plan.time, options);
-    options.final_generator = cluster.recovery.extend(options.final_generator);
+    options.final_generator =
+        cluster.until_checkers_hold(cluster.recovery.extend(options.final_generator));
 
     let mut driven = drive(&mut cluster, options, stop);
     let folder = plan.directory.join(seed.to_string());
@@ -161,6 +168,7 @@ impl EndedRun {
             ending: cluster.failure.unwrap_or_else(|| ending(&driven)),
             crashed: cluster.first_crash,
             hang: cluster.hang,
+            waits: cluster.waits,
             had_disk_errors: cluster.damages.had_errors,
             feedback: cluster.triggers.map(|_| feedback),
             received: cluster.channels.received,

@@ -4,6 +4,8 @@
 //! first run then has no result, or no client of `n2` succeeds in it. In that case, real time may work. Otherwise, the
 //! first run counts like any other, even if a checker cannot judge what clients saw.
 //!
+//! If one of the user's scripts fails, such as a client, that is reported instead. Real time would only hide the mistake.
+//!
 //! A run that stalls may be bad luck. Real time is tried only if the next seeds stall too.
 
 use std::fs;
@@ -22,6 +24,7 @@ use tribunal_virtual_time::{Ending, REFUSED_CALLS};
 
 use super::recipe::Recipe;
 use super::{Extras, InVirtualTime, outcomes};
+use crate::ending::{SCRIPTS, STARTUP_SCRIPTS};
 
 /// How long a thread may compute without a system call before its run is given up.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
@@ -35,6 +38,27 @@ pub struct FirstRun {
     observed: Observed,
     /// How long it took in real time.
     pub took: Duration,
+}
+
+impl FirstRun {
+    /// Returns whether one of the user's scripts has failed.
+    pub fn has_script_error(&self) -> bool {
+        self.error_of(SCRIPTS).or(self.startup_error()).is_some()
+    }
+
+    /// Returns the error of a script that has prevented the run from beginning.
+    pub fn startup_error(&self) -> Option<&str> {
+        self.error_of(STARTUP_SCRIPTS)
+    }
+
+    fn error_of(&self, name: &str) -> Option<&str> {
+        let verdict = &self.observed.outcomes.verdict;
+        let mut parts = verdict.parts.iter().chain([verdict]);
+        parts.find_map(|part| match &part.judgement {
+            Judgement::Unknown { why, .. } if part.checker == name => Some(&**why),
+            _ => None,
+        })
+    }
 }
 
 impl<E: Subject> InVirtualTime<E> {
@@ -80,6 +104,7 @@ impl<E: Subject> InVirtualTime<E> {
         let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
+            _ if run.has_script_error() => Ok(run),
             Judgement::Unknown { why, .. } if !stop() && outcomes.simulated_us == 0 => {
                 Err(why.clone())
             }
@@ -97,6 +122,7 @@ impl<E: Subject> InVirtualTime<E> {
         let other = self.replace_stalled(&run, stop);
         let outcomes = &other.as_ref().unwrap_or(&run.observed).outcomes;
         match &outcomes.verdict.judgement {
+            _ if run.has_script_error() => Ok(run),
             Judgement::Unknown { why, .. } if !stop() && !was_complete(&outcomes.verdict) => {
                 Err(why.lines().next().unwrap_or_default().to_owned())
             }

@@ -367,6 +367,16 @@ impl Settings {
         Duration::from_micros(self.tables.faults.recovery_us())
     }
 
+    /// Returns the longest time for which a run waits until its checkers hold.
+    pub(crate) fn eventually_limit(&self) -> Duration {
+        let limits_ms = self
+            .tables
+            .checker
+            .values()
+            .filter_map(|it| it.eventually_ms);
+        Duration::from_millis(limits_ms.max().map_or(0, |it| it.get().into()))
+    }
+
     /// Returns the longest possible time of a run outside its time limit, as far as the file decides it.
     pub fn start_limit(&self) -> Duration {
         let setup = self.tables.setup.as_ref();
@@ -387,6 +397,7 @@ impl Settings {
             + self.health_timeout()
             + Duration::from_millis(setup_ms)
             + commands
+            + self.eventually_limit()
     }
 
     /// Returns how long a client waits for an answer, in microseconds.

@@ -10,6 +10,7 @@ pub(crate) mod test_template;
 pub(crate) mod workload;
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use serde::Deserialize;
 use toml::Spanned;
@@ -150,6 +151,8 @@ pub(crate) struct SetupTable {
 #[serde(deny_unknown_fields)]
 pub(crate) struct CheckerTable {
     pub(crate) command: CommandLine,
+    /// How long after the faults it may take until the checker holds.
+    pub(crate) eventually_ms: Option<NonZeroU32>,
     #[serde(default = "default_ms::<60_000>")]
     pub(crate) timeout_ms: Spanned<u64>,
 }

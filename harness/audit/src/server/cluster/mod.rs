@@ -4,6 +4,7 @@ mod assertions;
 pub(super) mod client;
 mod commands;
 mod damages;
+mod eventually;
 mod evidence;
 mod faults;
 mod hang;
@@ -39,6 +40,7 @@ use tribunal_report::progress::note;
 use self::client::{ClientLine, ClientThread};
 use self::commands::Commands;
 use self::damages::Damages;
+use self::eventually::SharedPhase;
 use self::sabotage::Sabotage;
 use self::triggers::CallTriggers;
 use super::assertions::Channels;
@@ -49,6 +51,7 @@ use super::hang::Hang;
 use super::logs::lines::LogLengths;
 use super::plan::Plan;
 use super::plugins;
+use super::plugins::checker::Wait;
 use super::plugins::fault::OwnFaults;
 use super::plugins::leader::LeaderWatch;
 use super::plugins::workload::Listing;
@@ -58,6 +61,7 @@ use crate::config::error::Text;
 use crate::config::network_kind::NetworkKind;
 use crate::config::settings::variables::TemplateVars;
 use crate::config::topology::ProcessOwner;
+use crate::ending::{SCRIPTS, STARTUP_SCRIPTS, attributed_to};
 use crate::events::EventTail;
 use crate::platform::container;
 use crate::platform::disk::DiskOrder;
@@ -103,6 +107,9 @@ pub(super) struct Cluster {
     pub(super) triggers: Option<CallTriggers>,
     pub(super) steering: Steering,
     pub(super) recovery: SharedRecovery,
+    final_phase: SharedPhase,
+    /// The completed waits for checkers that must hold eventually, by their names.
+    pub(super) waits: BTreeMap<String, Wait>,
     /// The failure of a health check after the faults, until the final reads have shown whether the cluster hangs.
     unhealthy: Option<Verdict>,
     pub(super) hang: Option<Hang>,
@@ -191,21 +198,21 @@ fn follow_events(plan: &Plan, folder: &Path) -> EventTail {
     EventTail::new(checker, settings.events.patterns.clone(), logs)
 }
 
+/// Creates the folder of a run, without the files of an earlier run of the same seed. Returns its canonical path.
+fn create_empty(folder: &Path) -> io::Result<PathBuf> {
+    if folder.exists() {
+        fs::remove_dir_all(folder)?;
+    }
+    fs::create_dir_all(folder)?;
+    fs::canonicalize(folder)
+}
+
 impl Cluster {
     /// Returns the cluster for a seed. Apart from the network, nothing runs yet.
     pub(super) fn new(plan: &Plan, seed: u64) -> Result<Self, String> {
         let folder = plan.directory.join(seed.to_string());
-        let empty = || {
-            // Files of an earlier run of the same seed must not be found again.
-            if folder.exists() {
-                fs::remove_dir_all(&folder)?;
-            }
-            fs::create_dir_all(&folder)?;
-            fs::canonicalize(&folder)
-        };
-
-        let folder =
-            empty().map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
+        let folder = create_empty(&folder)
+            .map_err(|error| format!("cannot create {}: {error}", folder.display()))?;
         let is_client_cut = plan.settings.tables.client.get_ref().cut.unwrap_or(true);
         let (processes, clock_backend) = match plan.time {
             Time::Virtual => (Processes::in_world(is_client_cut), ClockBackend::World),
@@ -247,6 +254,8 @@ impl Cluster {
             triggers: None,
             steering: Steering::default(),
             recovery: SharedRecovery::new(plan.client_nodes()),
+            final_phase: SharedPhase::default(),
+            waits: BTreeMap::new(),
             unhealthy: None,
             hang: None,
             has_overlap: false,
@@ -374,6 +383,16 @@ impl Cluster {
             .ok()
     }
 
+    /// Returns the verdict on a failure of one of the user's scripts.
+    fn script_failed(&self, sentences: impl Into<Vec<String>>, log: &Path) -> Verdict {
+        let part = if self.has_begun {
+            SCRIPTS
+        } else {
+            STARTUP_SCRIPTS
+        };
+        attributed_to(part, failed_with_log(sentences, log))
+    }
+
     /// Starts the nodes, waits for their health checks, runs the setup, and starts the clients.
     pub(super) fn start(&mut self, stop: &dyn Fn() -> bool) {
         self.declare_commands();
@@ -488,7 +507,7 @@ impl Cluster {
             let mut sentences = vec![format!("[setup] failed: {why}")];
             let mut words = setup.command.get_ref().iter();
             sentences.extend(words.find_map(|word| settings.path_hint(word.get_ref())));
-            self.failure = Some(failed_with_log(sentences, &self.log("setup")));
+            self.failure = Some(self.script_failed(sentences, &self.log("setup")));
         }
     }
 

@@ -24,7 +24,6 @@ use crate::config::topology::ProcessOwner;
 use crate::output::shown;
 use crate::platform::process::program::TICK;
 use crate::server::codec::{self, CRASH, is_read};
-use crate::server::failure::failed_with_log;
 use crate::server::plugins::leader::LeaderWatch;
 use crate::{Time, embedded};
 
@@ -45,7 +44,12 @@ impl Cluster {
         // After the run is over, the receiver is gone.
         let listener = Box::new(move |line| drop(sender.send(Some((thread, began, line)))));
         let started = start.and_then(|start| start.spawn(Some(listener)));
-        let program = self.needed(started);
+        let program = started
+            .map_err(|why| {
+                let failure = self.script_failed([why], &self.client_log(thread));
+                self.failure.get_or_insert(failure);
+            })
+            .ok();
         let client = &mut self.clients[thread];
         (client.program, client.began, client.has_answered) = (program, began, false);
     }
@@ -114,7 +118,7 @@ impl Cluster {
                 if *silent_exits >= SILENT_EXITS_MAX.min(self.plan.clients()) {
                     let what = format!("the client exited before its first reply ({status})");
                     let log = self.client_log(thread);
-                    self.failure = Some(failed_with_log([what], &log));
+                    self.failure = Some(self.script_failed([what], &log));
                 }
             }
             return call.map(|_| self.unanswered(thread, &format!("the client exited ({status})")));
@@ -154,7 +158,7 @@ impl Cluster {
                 // What it wrote to its log may arrive shortly after the line.
                 std::thread::sleep(TICK);
                 let log = self.client_log(thread);
-                self.failure = Some(failed_with_log(sentences, &log));
+                self.failure = Some(self.script_failed(sentences, &log));
                 None
             }
         }
@@ -333,6 +337,7 @@ impl SystemUnderTest for Cluster {
             self.poll_nodes();
         }
         self.note_begun();
+        self.poll_checkers();
         let ended = self.poll_commands();
         if !ended.is_empty() {
             return ended;

@@ -195,7 +195,8 @@ impl Cluster {
         if let Some(leader) = &mut self.leader
             && let Err(why) = leader.poll(may_have_ended)
         {
-            let failure = failed_with_log(why, &leader.start.log);
+            let log = leader.start.log.clone();
+            let failure = self.script_failed(why, &log);
             self.failure.get_or_insert(failure);
         }
 

@@ -15,11 +15,11 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
-use serde::Deserialize;
-use tribunal_checkers::Verdict;
+use serde::{Deserialize, Serialize};
 use tribunal_checkers::verdict::{Counterexample, Judgement};
+use tribunal_checkers::{Answer, Verdict};
 use tribunal_engine::judge::holds;
-use tribunal_histories::{Format, History, Value};
+use tribunal_histories::{Format, History, Process, Value};
 
 use crate::output::shown;
 use crate::platform::process::program::ProgramStart;
@@ -46,22 +46,75 @@ struct CheckerReply {
     lines: Vec<usize>,
 }
 
-/// A history, and the text of its file.
+/// The time for which a run has repeated its final operations for a checker that must hold eventually.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Wait {
+    /// When the faults ended.
+    pub(crate) since_us: u64,
+    /// When the checker held, or the last round ended.
+    pub(crate) until_us: u64,
+    /// The number of threads. A client that replaces another has a number that is greater by this.
+    pub(crate) threads: usize,
+    /// True if the last round began after the checker's time was up.
+    pub(crate) is_overdue: bool,
+    /// True if each operation of that round succeeded for some client. Otherwise, a checker may hold for lack of data.
+    pub(crate) is_answered: bool,
+}
+
+impl Wait {
+    /// Returns the events that the checker does not get: later rounds, and final operations that the same client has
+    /// repeated.
+    fn hidden(&self, history: &History) -> BTreeSet<usize> {
+        let operations: Vec<_> = history.operations().collect();
+        let (mut latest, mut hidden) = (Vec::new(), BTreeSet::new());
+        for it in operations.iter().rev() {
+            let began_us = history.events()[it.invoked].time_ns().unwrap_or_default() / 1_000;
+            let thread = match it.process {
+                Process::Client(client) if began_us >= self.since_us => {
+                    client as usize % self.threads
+                }
+                _ => continue,
+            };
+
+            let call = (thread, it.function, it.key, it.input);
+            if began_us > self.until_us || latest.contains(&call) {
+                hidden.insert(it.invoked);
+                hidden.extend(history.pair(it.invoked));
+            } else {
+                latest.push(call);
+            }
+        }
+        hidden
+    }
+}
+
+/// A history, and the text that a checker gets.
 struct WrittenHistory<'a> {
     history: &'a History,
+    /// The positions of the events in the text.
+    events: Vec<usize>,
     text: Arc<str>,
 }
 
 impl<'a> WrittenHistory<'a> {
-    fn new(history: &'a History) -> io::Result<Self> {
+    fn new(history: &'a History, hidden: &BTreeSet<usize>) -> io::Result<Self> {
+        let events: Vec<_> = (0..history.len())
+            .filter(|it| !hidden.contains(it))
+            .collect();
+
         let mut text = Vec::new();
         let mut writer = Format::Jsonl.writer(&mut text).map_err(io::Error::other)?;
-        history
-            .records()
-            .try_for_each(|event| writer.write(&event))?;
+        for event in &events {
+            writer.write(&history.record(*event))?;
+        }
         writer.finish()?;
+
         let text = String::from_utf8(text).map_err(io::Error::other)?.into();
-        Ok(Self { history, text })
+        Ok(Self {
+            history,
+            events,
+            text,
+        })
     }
 }
 
@@ -72,7 +125,50 @@ pub(crate) fn check(
     timeout: Duration,
     history: &History,
 ) -> Verdict {
-    let history = WrittenHistory::new(history).expect("writing to memory cannot fail");
+    check_without(name, start, timeout, history, &BTreeSet::new())
+}
+
+/// Runs a checker that must hold eventually. It is violated only if the run has waited for as long as it allows.
+pub(crate) fn check_eventually(
+    name: &str,
+    start: &ProgramStart,
+    timeout: Duration,
+    history: &History,
+    wait: Option<&Wait>,
+) -> Verdict {
+    let unknown = |why: &str| {
+        let why = format!("checker `{name}` {why}");
+        Verdict::unknown(name, why, vec![format!("what {name} checks")])
+    };
+    let Some(wait) = wait else {
+        return unknown("must hold eventually, but the run ended early");
+    };
+
+    let mut verdict = check_without(name, start, timeout, history, &wait.hidden(history));
+    if verdict.answer() == Answer::Valid && !wait.is_answered {
+        return unknown("cannot decide, because a final operation failed for all clients");
+    }
+    if verdict.answer() == Answer::Invalid {
+        if !wait.is_overdue {
+            return unknown("held during the run, but not after the nodes were stopped");
+        }
+
+        let waited_s = (wait.until_us - wait.since_us) as f64 / 1e6;
+        verdict.sentences.push(format!(
+            "The checker still failed {waited_s:.1} s after all faults had ended."
+        ));
+    }
+    verdict
+}
+
+fn check_without(
+    name: &str,
+    start: &ProgramStart,
+    timeout: Duration,
+    history: &History,
+    hidden: &BTreeSet<usize>,
+) -> Verdict {
+    let history = WrittenHistory::new(history, hidden).expect("writing to memory cannot fail");
     ask(start, &history.text, timeout)
         .and_then(|reply| verdict(name, &reply, &history))
         .unwrap_or_else(|why| {
@@ -168,10 +264,14 @@ fn refuted(
     name: &str,
     why: String,
     lines: &[usize],
-    WrittenHistory { history, text }: &WrittenHistory<'_>,
+    WrittenHistory {
+        history,
+        events,
+        text,
+    }: &WrittenHistory<'_>,
 ) -> Result<Verdict, String> {
     let first = HEADER_LINES + 1;
-    let last = HEADER_LINES + history.len();
+    let last = HEADER_LINES + events.len();
     if let Some(line) = lines.iter().find(|line| !(first..=last).contains(line)) {
         return Err(format!(
             "refers to line {line}, but the history's events are on lines {first} to {last}"
@@ -180,12 +280,15 @@ fn refuted(
 
     let written: Vec<&str> = text.lines().collect();
     let named = lines.iter().take(LINES_MAX);
-    let named = named.map(|line| format!("Line {line}: {}", shown(written[line - 1])));
+    let named = named.map(|line| {
+        let in_file = first + events[line - first];
+        format!("Line {in_file}: {}", shown(written[line - 1]))
+    });
     let sentences = [why].into_iter().chain(named).collect();
 
     // An operation is identified by its invocation, even if the answer names the line of its completion.
     let begun = lines.iter().filter_map(|line| {
-        let event = line - first;
+        let event = events[line - first];
         let mut both = [Some(event), history.pair(event)].into_iter().flatten();
         both.find(|event| history.operation(*event).is_some())
     });
@@ -204,7 +307,7 @@ fn refuted(
 #[cfg(test)]
 mod tests {
     use tribunal_engine::judge::history_of;
-    use tribunal_histories::{EventRecord, Kind, Process};
+    use tribunal_histories::{EventRecord, Kind};
 
     use super::*;
 
@@ -230,7 +333,7 @@ mod tests {
             "",
         ];
         let history = history();
-        let history = WrittenHistory::new(&history).unwrap();
+        let history = WrittenHistory::new(&history, &BTreeSet::new()).unwrap();
         let told = answers.map(|answer| match verdict("mine", answer, &history) {
             Ok(verdict) => format!(
                 "{}: {}",
@@ -254,7 +357,7 @@ mod tests {
     fn the_operations_of_the_lines_are_the_counterexample() {
         let answer = r#"{"valid": false, "lines": [2, 3]}"#;
         let history = history();
-        let history = WrittenHistory::new(&history).unwrap();
+        let history = WrittenHistory::new(&history, &BTreeSet::new()).unwrap();
         let verdict = verdict("mine", answer, &history).unwrap();
         let Judgement::Invalid { counterexample } = verdict.judgement else {
             panic!("it is invalid");
@@ -264,5 +367,38 @@ mod tests {
             counterexample,
             Counterexample::Contradiction { key, operations }
         );
+    }
+
+    #[test]
+    fn a_checker_gets_only_the_latest_final_read_of_each_client() {
+        use Kind::{Fail, Invoke, Ok};
+
+        let reads = [(0, Ok), (0, Ok), (1, Ok), (2, Ok), (1, Fail), (1, Ok)];
+        let events = (0..).zip(reads).flat_map(|(at_us, (client, end))| {
+            [Invoke, end].map(|kind| EventRecord {
+                time_ns: Some(1_000 * at_us),
+                ..EventRecord::new(
+                    Process::Client(client),
+                    kind,
+                    "read",
+                    Value::Nil,
+                    Value::Nil,
+                )
+            })
+        });
+        let history = history_of(events.collect());
+        let wait = Wait {
+            since_us: 1,
+            until_us: 4,
+            threads: 2,
+            is_overdue: true,
+            is_answered: true,
+        };
+        let hidden = wait.hidden(&history);
+        assert_eq!(hidden, [2, 3, 4, 5, 10, 11].into());
+
+        let written = WrittenHistory::new(&history, &hidden).unwrap();
+        let verdict = verdict("mine", r#"{"valid": false, "lines": [5]}"#, &written).unwrap();
+        assert!(verdict.sentences[1].starts_with(r#"Line 9: {"time":3000"#));
     }
 }

@@ -20,6 +20,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::nemesis::OwnFault;
 use tribunal_histories::NodeId;
 
+use crate::ending::{SCRIPTS, attributed_to};
 use crate::platform::process::program::{Program, ProgramStart};
 use crate::server::failure::failed_with_log;
 
@@ -77,9 +78,10 @@ impl Order {
 
         let (what, node) = (&self.what, self.node);
         let failed = |why: String| {
-            Box::new(failed_with_log(
-                [format!("{what} failed at {node}: {why}")],
-                &self.start.log,
+            let why = format!("{what} failed at {node}: {why}");
+            Box::new(attributed_to(
+                SCRIPTS,
+                failed_with_log([why], &self.start.log),
             ))
         };
         let (program, began) = match &mut self.running {

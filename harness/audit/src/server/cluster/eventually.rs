@@ -1,0 +1,219 @@
+//! Repeats the final operations until the checkers with `eventually_ms` hold, or their time is up.
+//!
+//! For example, one second after the faults a receipt is missing. The clients read again after two seconds, and after
+//! four, when it is there. The operations to repeat are those that this run has made, so a shrunk script gets the same
+//! time to catch up. The checkers are asked here only to decide when to stop: the run is judged after its end.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tribunal_checkers::Answer;
+use tribunal_engine::generator::{Call, Context, Generator, Next, Update, scripted, seq, sleep};
+use tribunal_engine::judge::history_of;
+use tribunal_engine::system::SystemUnderTest;
+use tribunal_histories::{EventRecord, Kind, Process};
+
+use super::Cluster;
+use crate::config::tables::CheckerTable;
+use crate::server::plugins::checker::{Wait, check_eventually};
+use crate::server::recovery::to_the_end;
+
+/// The shortest pause between two rounds.
+const PAUSE_MIN_US: u64 = 500_000;
+
+/// How long after a deadline operations that fail are still repeated. A server may have closed idle connections.
+const RETRY_US: u64 = 2_000_000;
+
+/// The final operations of built-in workloads that can be repeated without confusing their models.
+const REPEATABLE: [&str; 4] = ["read", "final-read", "local-read", "txn"];
+
+/// The latest attempt of a client at a final operation.
+#[derive(Clone)]
+struct Attempt {
+    thread: usize,
+    call: Call,
+    began_us: u64,
+    has_succeeded: bool,
+}
+
+#[derive(Default)]
+enum Phase {
+    #[default]
+    Reading,
+    /// A round has ended, and the cluster must ask the checkers.
+    Checking(Vec<Attempt>),
+    Repeating(Box<dyn Generator>),
+    Done,
+}
+
+/// The state that the cluster shares with the generator of its final operations.
+#[derive(Clone, Default)]
+pub(super) struct SharedPhase(Arc<Mutex<Phase>>);
+
+impl SharedPhase {
+    fn lock(&self) -> MutexGuard<'_, Phase> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[derive(Clone)]
+struct Rounds {
+    phase: SharedPhase,
+    current: Box<dyn Generator>,
+    attempts: Vec<Attempt>,
+}
+
+impl Generator for Rounds {
+    fn op(&mut self, context: &mut Context) -> Next {
+        let mut phase = self.phase.lock();
+        loop {
+            match &*phase {
+                Phase::Reading => match self.current.op(context) {
+                    Next::Done => *phase = Phase::Checking(self.attempts.clone()),
+                    next => return next,
+                },
+                Phase::Checking(_) => {
+                    let until_us = Some(context.time_us + 1);
+                    return Next::Pending { until_us };
+                }
+                Phase::Repeating(round) => {
+                    self.current = to_the_end(round.clone());
+                    *phase = Phase::Reading;
+                }
+                Phase::Done => return Next::Done,
+            }
+        }
+    }
+
+    fn update(&mut self, context: &mut Context, event: &Update<'_>) {
+        self.current.update(context, event);
+
+        let (thread, call) = (event.invocation.thread, &event.invocation.call);
+        let mut attempts = self.attempts.iter_mut();
+        match attempts.find(|it| it.thread == thread && it.call == *call) {
+            Some(attempt) if event.kind == Kind::Invoke => attempt.began_us = context.time_us,
+            Some(attempt) => attempt.has_succeeded = event.kind == Kind::Ok,
+            None => self.attempts.push(Attempt {
+                thread,
+                call: call.clone(),
+                began_us: context.time_us,
+                has_succeeded: false,
+            }),
+        }
+    }
+}
+
+/// Returns whether each operation has succeeded for some client.
+fn are_answered(attempts: &[Attempt]) -> bool {
+    let succeeded = || attempts.iter().filter(|it| it.has_succeeded);
+    attempts
+        .iter()
+        .all(|attempt| succeeded().any(|it| it.call == attempt.call))
+}
+
+impl Cluster {
+    /// Extends the final operations by as many rounds as the checkers need.
+    pub(in crate::server) fn until_checkers_hold(
+        &self,
+        operations: Box<dyn Generator>,
+    ) -> Box<dyn Generator> {
+        if self.plan.settings.eventually_limit().is_zero() {
+            return operations;
+        }
+
+        Box::new(Rounds {
+            phase: self.final_phase.clone(),
+            current: to_the_end(operations),
+            attempts: Vec::new(),
+        })
+    }
+
+    /// If a round of final operations has ended, decides whether another follows.
+    pub(super) fn poll_checkers(&mut self) {
+        let mut attempts = match &mut *self.final_phase.lock() {
+            Phase::Checking(attempts) => std::mem::take(attempts),
+            _ => return,
+        };
+        let is_own = self
+            .plan
+            .settings
+            .own_workload(self.plan.workload)
+            .is_some();
+        attempts.retain(|it| {
+            it.thread < self.plan.clients() && (is_own || REPEATABLE.contains(&it.call.function))
+        });
+
+        let is_hung = !self.recovery.lock().hung.is_empty();
+        let deadline_us = if is_hung {
+            None
+        } else {
+            self.ask_checkers(&attempts)
+        };
+        *self.final_phase.lock() = deadline_us.map_or(Phase::Done, |deadline_us| {
+            let now_us = self.now_us();
+            let waited_us = now_us - self.run_log.healed_us();
+            let pause_us = waited_us
+                .max(PAUSE_MIN_US)
+                .min(deadline_us.saturating_sub(now_us));
+            let calls = attempts.into_iter().map(|it| (0, it.thread, it.call));
+            Phase::Repeating(seq([sleep(pause_us), scripted(calls)]))
+        });
+    }
+
+    /// Ends the wait of each checker that holds or is overdue. Returns the earliest deadline of the others.
+    fn ask_checkers(&mut self, attempts: &[Attempt]) -> Option<u64> {
+        let settings = Arc::clone(&self.plan.settings);
+        let (since_us, until_us) = (self.run_log.healed_us(), self.now_us());
+        let oldest_us = attempts
+            .iter()
+            .map(|it| it.began_us)
+            .min()
+            .unwrap_or(until_us);
+
+        let mut deadlines_us = Vec::new();
+        for (name, table) in &settings.tables.checker {
+            let Some(limit_ms) = table
+                .eventually_ms
+                .filter(|_| !self.waits.contains_key(name))
+            else {
+                continue;
+            };
+            let deadline_us = since_us + 1_000 * u64::from(limit_ms.get());
+            let wait = Wait {
+                since_us,
+                until_us,
+                threads: self.plan.threads(),
+                is_overdue: oldest_us >= deadline_us,
+                is_answered: are_answered(attempts),
+            };
+
+            let is_decided =
+                wait.is_answered && (wait.is_overdue || self.holds(name, table, &wait));
+            if is_decided || oldest_us >= deadline_us + RETRY_US {
+                self.waits.insert(name.clone(), wait);
+            } else if wait.is_overdue {
+                deadlines_us.push(until_us + PAUSE_MIN_US);
+            } else {
+                deadlines_us.push(deadline_us);
+            }
+        }
+        deadlines_us.into_iter().min()
+    }
+
+    fn holds(&self, name: &str, table: &CheckerTable, wait: &Wait) -> bool {
+        let is_command = |event: &EventRecord| match event.process {
+            Process::Client(it) => it as usize % wait.threads >= self.plan.clients(),
+            _ => false,
+        };
+        let events = self.run_log.events().iter().filter(|it| !is_command(it));
+        let history = history_of(events.cloned().collect());
+
+        let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
+        let log = format!("checker-{name}");
+        let start = self.program(None, table.command.get_ref(), &BTreeMap::new(), &log);
+        start.is_ok_and(|start| {
+            check_eventually(name, &start, timeout, &history, Some(wait)).answer() == Answer::Valid
+        })
+    }
+}
