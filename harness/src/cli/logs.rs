@@ -13,6 +13,7 @@ use tribunal_report::timeline::{place, rows, what};
 use tribunal_report::{escape, terminal};
 
 use super::answer::OUT_DIR;
+use super::clean::latest_run;
 use super::help::{Help, WithHelp};
 use super::recording::{self, WORLD_FILE};
 use super::{Exit, Failure, interrupt, interrupted};
@@ -88,7 +89,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     let run = args
         .run
         .clone()
-        .unwrap_or_else(|| args.out_dir.join("latest"));
+        .unwrap_or_else(|| latest_run(&args.out_dir));
     let mut folder = recording::folder_of_nodes(&run)?;
     if args.original {
         folder = recording::before_shrinking(&folder);

@@ -129,7 +129,7 @@ fn file(root: &Path, path: &str) -> Reply {
         // The report of a run is written at its end.
         let run = place.parent().filter(|_| place.ends_with(REPORT));
         let run = run.and_then(|run| fs::canonicalize(run).ok());
-        let run = run.filter(|run| run.parent() == Some(root) && run.join("run.json").exists());
+        let run = run.filter(|run| run.starts_with(root) && run.join("run.json").exists());
         let page = run.map(|run| Unfinished::of(&run, &read(&run, "run.json")).page(&run));
         return Ok((HTML, page.ok_or(missing)?.into_bytes()));
     };
@@ -162,6 +162,11 @@ fn name_of(run: &Path) -> String {
     name.to_string_lossy().into_owned()
 }
 
+/// Returns the path of a run below the served directory.
+fn link_to(root: &Path, run: &Path) -> String {
+    run.strip_prefix(root).unwrap_or(run).display().to_string()
+}
+
 fn list(root: &Path) -> String {
     let runs = runs(root).unwrap_or_default();
     let records = runs.iter().map(|run| read(run, "run.json"));
@@ -176,7 +181,7 @@ fn list(root: &Path) -> String {
             }
             table.runs.list {
                 tr { th {} th { "Started" } th { "Verdict" } th { "Summary" } th {} th { "Runs" } th { "Duration" } }
-                @for (run, record) in runs.iter().zip(&records) { (row(run, record)) }
+                @for (run, record) in runs.iter().zip(&records) { (row(root, run, record)) }
             }
         }
         script {
@@ -199,12 +204,12 @@ row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase())
 });
 "#;
 
-fn row(run: &Path, record: &Json) -> Markup {
+fn row(root: &Path, run: &Path, record: &Json) -> Markup {
     if let Err(newer) = check_version(run) {
         return html! { tr { td colspan="7" { (newer.message) } } };
     }
 
-    let (name, verdict) = (name_of(run), read(run, "verdict.json"));
+    let (name, verdict) = (link_to(root, run), read(run, "verdict.json"));
     let conclusion = &verdict["conclusion"];
     let answer = conclusion["answer"].as_str();
     let unfinished = answer.is_none().then(|| Unfinished::of(run, record));
@@ -261,7 +266,7 @@ fn command_of(record: &Json) -> String {
 /// Returns a page that compares two runs: their results, and the numbers that differ.
 fn compared(root: &Path, query: &str) -> Result<String, (u16, &'static str)> {
     let all = runs(root).unwrap_or_default();
-    let named = |name: &str| all.iter().find(|run| name_of(run) == decoded(name));
+    let named = |name: &str| all.iter().find(|run| link_to(root, run) == decoded(name));
     let parts = query.split('&');
     let wanted = parts.filter_map(|part| part.strip_prefix("run="));
     let found: Vec<_> = wanted.filter_map(named).collect();
@@ -297,7 +302,7 @@ fn compared(root: &Path, query: &str) -> Result<String, (u16, &'static str)> {
         table.runs.compared {
             tr {
                 th {}
-                @for run in [one, other].map(|run| name_of(run)) { th { a href={ (run) "/index.html" } { (run) } } }
+                @for run in [one, other].map(|run| link_to(root, run)) { th { a href={ (run) "/index.html" } { (run) } } }
             }
             @for (name, [one, other]) in &rows {
                 tr.differs { td { (name) } td { (one) } td { (other) } }
@@ -371,5 +376,15 @@ mod tests {
         for path in ["../secret", "..%2Fsecret", "link", "", "/etc/hostname"] {
             assert_eq!(file(&root, path).unwrap_err().0, 404, "{path}");
         }
+    }
+
+    #[test]
+    fn the_runs_of_tests_are_listed() {
+        let root = tempfile::tempdir().unwrap();
+        let test = root.path().join("test");
+        fs::create_dir_all(test.join("1")).unwrap();
+        fs::write(test.join("1/run.json"), "{}").unwrap();
+        std::os::unix::fs::symlink("1", test.join("latest")).unwrap();
+        assert!(list(root.path()).contains("href=\"test/1/index.html"));
     }
 }

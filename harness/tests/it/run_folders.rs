@@ -79,3 +79,18 @@ fn a_file_name_cannot_control_the_terminal() {
         ended.with(1).says("a\\u001b]0;b");
     }
 }
+
+#[test]
+fn the_runs_of_tests_are_replayed_and_cleaned() {
+    let place = Place::with("bad.jsonl", [WRITE, READ_2].concat());
+    place.write("good.jsonl", WRITE);
+    place.run_all(
+        "1 check bad.jsonl -m register --out-dir target/tribunal/test_a
+         0 check good.jsonl -m register --out-dir target/tribunal/test_b
+         1 replay => test_a/latest
+         0 simulate --seeds 0..2
+         64 replay => no recorded failure
+         0 clean --keep 0 => removed 4 runs",
+    );
+    assert!(!place.path().join("target/tribunal/test_a").exists());
+}
