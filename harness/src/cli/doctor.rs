@@ -3,6 +3,7 @@
 //! A tool that finds nothing must show that it can find something. So the doctor plants bugs and looks for them, judges
 //! a valid and an invalid history with known verdicts, and runs seeds twice.
 
+use std::fmt;
 use std::fs;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
@@ -34,7 +35,7 @@ const HELP: Help = Help {
     common: &["out-dir"],
     notes: "\
 Exit codes:
-  0   all checks passed
+  0   all checks passed, apart from optional features marked with !
   69  this machine or build lacks something
   70  a bug in Tribunal; please report it
   74  the output directory is not writable",
@@ -50,8 +51,18 @@ pub(crate) struct Args {
 }
 
 /// A test: its name, and a function that returns what it showed. A [`Failure`] is a problem of this machine or build,
-/// and any other error is one of the tool.
+/// [`Missing`] is a warning, and any other error is one of the tool.
 type Test = (&'static str, fn(&Args) -> anyhow::Result<String>);
+
+/// A feature that this machine lacks. Audits work without it, but test less.
+#[derive(Debug)]
+struct Missing(String);
+
+impl fmt::Display for Missing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
 
 const TESTS: [Test; 11] = [
     ("simulator", simulator),
@@ -60,9 +71,9 @@ const TESTS: [Test; 11] = [
     ("protocols", sound_protocols),
     ("verdicts", verdicts),
     ("loopback", loopback),
-    ("namespaces", |_| Ok(namespaces())),
-    ("faults", |_| Ok(faults())),
-    ("virtual time", |_| Ok(virtual_time())),
+    ("namespaces", namespaces),
+    ("faults", faults),
+    ("virtual time", virtual_time),
     ("run directory", run_directory),
     ("machine", |_| Ok(machine())),
 ];
@@ -73,6 +84,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
     for (name, test) in TESTS {
         let (mark, color, text) = match test(args) {
             Ok(text) => ("✓", AnsiColor::Green, text),
+            Err(error) if error.is::<Missing>() => ("!", AnsiColor::Yellow, error.to_string()),
             Err(error) => {
                 let remedy = "do not trust the verdicts of this build; please report this with the output of \
                               `tribunal --version`";
@@ -239,31 +251,38 @@ fn judged(value: u8) -> anyhow::Result<Judgement> {
 
 /// Says whether this machine has namespaces, which give the nodes of an audit their own addresses. Audits also work
 /// without them.
-fn namespaces() -> String {
-    match has_namespaces(NetworkKind::Namespaces) {
-        Ok(()) => "available: each audited node can have its own IP address".to_owned(),
-        Err(why) => format!("unavailable, so audited nodes share the loopback address: {why}"),
+fn namespaces(_: &Args) -> anyhow::Result<String> {
+    if let Err(why) = has_namespaces(NetworkKind::Namespaces) {
+        bail!(Missing(format!(
+            "unavailable, so audited nodes share the loopback address: {why}"
+        )));
     }
+    Ok("available: each audited node can have its own IP address".to_owned())
 }
 
 /// Says which faults of disks and clocks audits can inject in real time. Virtual time needs nothing for them.
-fn faults() -> String {
-    let text = |what, has: Result<(), String>| match has {
+fn faults(_: &Args) -> anyhow::Result<String> {
+    let results = [("disk faults", has_disks()), ("clock faults", has_clocks())];
+    let texts = results.each_ref().map(|(what, result)| match result {
         Ok(()) => format!("{what}: yes"),
         Err(why) => format!("{what}: no, {why}"),
-    };
-    let disks = text("disk faults", has_disks());
-    format!("{disks}; {}", text("clock faults", has_clocks()))
+    });
+
+    let text = texts.join("; ");
+    if results.iter().any(|(_, result)| result.is_err()) {
+        bail!(Missing(format!("in real time, {text}")));
+    }
+    Ok(text)
 }
 
 /// Says whether runs of real programs can be replayed, or what this machine would have to allow for that.
-fn virtual_time() -> String {
-    match can_run_worlds() {
-        Ok(()) => "available: audits of real programs can be replayed".to_owned(),
-        Err(why) => {
-            format!("unavailable, so audits run in real time and cannot be replayed: {why}")
-        }
+fn virtual_time(_: &Args) -> anyhow::Result<String> {
+    if let Err(why) = can_run_worlds() {
+        bail!(Missing(format!(
+            "unavailable, so audits run in real time, without search, shrinking or replay: {why}"
+        )));
     }
+    Ok("available: audits of real programs can be replayed".to_owned())
 }
 
 /// Opens a connection to this machine itself, which live clusters need.

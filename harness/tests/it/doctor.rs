@@ -9,8 +9,8 @@ use crate::invocation::{Ended, Place};
 fn a_sound_tool_on_a_sound_machine_passes() {
     let place = Place::new();
     let ended = place.run("doctor --out .").with(0).says("RD1 (seed ");
-    let marks = ["✓", "✗"].map(|mark| ended.out.matches(mark).count());
-    assert_eq!(marks, [11, 0], "{ended:?}");
+    let [passed, missing, failed] = ["✓", "\n! ", "✗"].map(|mark| ended.out.matches(mark).count());
+    assert_eq!([passed + missing, failed], [11, 0], "{ended:?}");
     let left = fs::read_dir(place.path()).unwrap().count();
     assert_eq!(left, 0, "the doctor leaves nothing behind");
 }
@@ -39,6 +39,16 @@ fn a_namespace_without_powers_is_none() {
     let path = format!("{}:{path}", place.path().display());
     let doctor = place.command("doctor").env("PATH", path).output();
     let ended = Ended::from(doctor.unwrap()).with(0);
-    let ended = ended.says("unavailable, so audited nodes share the loopback address: ");
+    let ended =
+        ended.says("! namespaces       unavailable, so audited nodes share the loopback address: ");
     ended.says("disk faults: no, ");
+}
+
+#[test]
+fn virtual_time_is_not_ticked_off_if_its_probe_fails() {
+    let place = Place::new();
+    // The probe runs `true`.
+    let doctor = place.command("doctor").env("PATH", place.path()).output();
+    let ended = Ended::from(doctor.unwrap()).with(0);
+    ended.says("! virtual time     unavailable");
 }
