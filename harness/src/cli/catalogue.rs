@@ -305,6 +305,16 @@ const SERVER_FAULTS: &[(&str, &str)] = &[
         "Stops one node at a time, and starts it as the version in its `upgrade` table. Finds changes of formats and \
          messages that break a mixed cluster. Only for servers.",
     ),
+    (
+        "sync-error",
+        "Makes one fsync fail with EIO, and later restarts the node. Finds servers that ignore the error, or trust a \
+         second attempt. Only for servers.",
+    ),
+    (
+        "corruption",
+        "Damages one sector in the files of one node, and restarts it. Finds servers that return or replicate damaged \
+         data. Only for servers.",
+    ),
 ];
 
 fn faults() -> Vec<Entry> {
