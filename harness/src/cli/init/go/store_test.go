@@ -20,5 +20,5 @@ func TestStoreIsLinearizable(t *testing.T) {
 	}
 	run(t, "go", "build", "-o", "target/", "./...")
 	run(t, "tribunal", "audit", "subject.toml", "--set", "bug="+bug,
-		"--keys", "2", "--time-limit", "6", "--shrink-budget", "20")
+		"--keys", "2", "--time-limit", "6", "--virtual-time", "--runs", "5", "--shrink-runs", "40")
 }

@@ -9,7 +9,7 @@ class StoreTest {
         var bug = System.getenv().getOrDefault("BUG", "none");
         var audit = new ProcessBuilder(
                         "tribunal", "audit", "subject.toml", "--set", "bug=" + bug,
-                        "--keys", "2", "--time-limit", "6", "--shrink-budget", "20")
+                        "--keys", "2", "--time-limit", "6", "--virtual-time", "--runs", "5", "--shrink-runs", "40")
                 .redirectErrorStream(true)
                 .start();
         var report = new String(audit.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -8,4 +8,5 @@ SUBJECT = Path(__file__).with_name("subject.toml")
 
 def test_the_store_is_linearizable(tribunal: Tribunal) -> None:
     bug = os.environ.get("BUG", "none")
-    tribunal.audit(SUBJECT, set={"bug": bug}, keys=2, time_limit=6, shrink_budget=20).assert_valid()
+    result = tribunal.audit(SUBJECT, set={"bug": bug}, keys=2, time_limit=6, virtual_time=True, runs=5, shrink_runs=40)
+    result.assert_valid()
