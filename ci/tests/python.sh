@@ -30,4 +30,10 @@ finds_bug() {
 finds_bug || { cat failure.txt && exit 1; }
 echo "from the wheel to the planted bug: $((SECONDS - began)) s"
 
+# The command line finds pytest's run, and replays it with the virtual environment in another folder.
+mv "$folder/venv" "$folder/moved"
+PATH=$folder/moved/bin:$folder/bin exits 1 tribunal replay >replay.txt
+grep identical replay.txt
+mv "$folder/moved" "$folder/venv"
+
 pytest --quiet -p no:cacheprovider --rootdir "$folder" "$root/python/tests"

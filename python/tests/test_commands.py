@@ -1,10 +1,14 @@
 import json
+import os
+import select
+import signal
+import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from tribunal_harness import Event, Tribunal, TribunalError
+from tribunal_harness import Event, RealTimeWarning, Tribunal, TribunalError
 
 EXAMPLES = Path(__file__).parents[2] / "harness" / "examples"
 
@@ -49,7 +53,48 @@ def test_a_profile_cannot_invert_the_verdict(tribunal: Tribunal, tmp_path: Path)
 
 
 def test_keyword_arguments_become_flags(tribunal: Tribunal) -> None:
-    echo = [sys.executable, EXAMPLES / "maelstrom" / "python" / "echo.py"]
+    echo: list[str | Path] = [sys.executable, EXAMPLES / "maelstrom" / "python" / "echo.py"]
     result = tribunal.audit_maelstrom(echo, "echo", nodes=1, seeds=range(2), faults=["none"], verbose=True, ops=5)
     result.assert_valid()
     assert "2 seeds" in result.report
+
+
+def write_subject(folder: Path, script: str) -> Path:
+    """Describes a node that runs a script, and a client that reads nil."""
+    (folder / "client.sh").write_text("""while read -r line; do echo '{"type": "ok", "value": null}'; done""")
+    subject = folder / "subject.toml"
+    subject.write_text(f"""
+        nodes = 1
+        node = {{ command = ["sh", "-c", "{script}"], ports = [] }}
+        client = {{ command = ["sh", "{{here}}/client.sh"], workloads = ["reads"] }}
+        workload.reads = {{ mix = [{{ f = "read" }}], model = "register" }}
+        faults.settle_ms = 0
+    """)
+    return subject
+
+
+@pytest.mark.filterwarnings("error")
+def test_real_time_is_a_warning_unless_it_was_asked_for(tribunal: Tribunal, tmp_path: Path) -> None:
+    subject = write_subject(tmp_path, "test $(uname -n) != world && exec sleep 60")
+    tribunal.audit(subject, faults="none", time_limit=0.2, real_time=True)
+
+    with pytest.warns(RealTimeWarning, match="n1 exited") as caught:
+        tribunal.audit(subject, faults="none", time_limit=0.2)
+    assert caught[0].filename == __file__
+
+
+@pytest.mark.parametrize("ending", [signal.SIGTERM, signal.SIGKILL])
+def test_an_audit_ends_with_its_caller(ending: signal.Signals, tmp_path: Path) -> None:
+    write_subject(tmp_path, "exec >{here}/pipe; echo; exec sleep 60")
+    os.mkfifo(tmp_path / "pipe")
+    code = (
+        "import tribunal_harness as t; t.Tribunal().audit('subject.toml', faults='none', real_time=True, time_limit=60)"
+    )
+
+    with (
+        open(os.open(tmp_path / "pipe", os.O_RDONLY | os.O_NONBLOCK), "rb", buffering=0) as pipe,
+        subprocess.Popen([sys.executable, "-c", code], cwd=tmp_path) as caller,
+    ):
+        assert select.select([pipe], [], [], 30)[0] and pipe.read(1), "the node starts"
+        caller.send_signal(ending)
+        assert select.select([pipe], [], [], 30)[0] and not pipe.read(1), "the node ends"

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,6 +25,10 @@ _VERDICT_CODES = range(4)
 
 class TribunalError(Exception):
     """The command reached no verdict, for example because a flag is wrong or the server did not start."""
+
+
+class RealTimeWarning(UserWarning):
+    """An audit fell back to real time, where it cannot search, shrink or replay."""
 
 
 @dataclass(frozen=True)
@@ -90,24 +95,44 @@ class Tribunal:
         path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath)])
         latest = self.out_dir / "latest"
         previous = latest.resolve()
-        ended = subprocess.run(
-            [find_binary(), *command, *words, "--", *operands],
-            input=stdin,
-            capture_output=True,
-            encoding="utf-8",
-            errors="replace",
-            env={**os.environ, "PATH": path, "NO_COLOR": "1"},
-            check=False,
-        )
+        environment = {**os.environ, "PATH": path, "NO_COLOR": "1"}
+        ended = _run_guarded([str(find_binary()), *command, *words, "--", *operands], stdin, environment)
         folder = latest.resolve()
         if ended.returncode not in _VERDICT_CODES or folder == previous:
             raise TribunalError(f"no result (exit code {ended.returncode})\n{ended.stdout}{ended.stderr}".rstrip())
 
         # The exit code is not enough, because `expect` and `fail-on` in a profile change its meaning.
         conclusion = json.loads((folder / "verdict.json").read_text(encoding="utf-8"))["conclusion"]
+        for omission in conclusion.get("omissions", []):
+            if omission["kind"] == "real-time":
+                message = (
+                    f"the audit ran in real time, without search, shrinking or replay ({omission['why']}); "
+                    "pass virtual_time=True to fail instead, or real_time=True to accept that"
+                )
+                warnings.warn(message, RealTimeWarning, stacklevel=3)
+
         is_nondeterministic = conclusion["nondeterministic"] and conclusion["answer"] != "invalid"
         verdict: Verdict = "nondeterministic" if is_nondeterministic else conclusion["answer"]
         return Result(verdict, ended.stdout.rstrip(), folder / "index.html")
+
+
+def _run_guarded(command: list[str], stdin: str, environment: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+    """Runs a command that cannot outlive this call, even if this process is killed."""
+    pipe = subprocess.PIPE
+    with subprocess.Popen(
+        command, stdin=pipe, stdout=pipe, stderr=pipe, encoding="utf-8", errors="replace", env=environment
+    ) as process:
+        # The guard kills the command if its input is closed without a line. Ctrl-C must not reach it.
+        script = f"read ended || kill -9 {process.pid}"
+        with subprocess.Popen(
+            ["/bin/sh", "-c", script], stdin=pipe, stderr=subprocess.DEVNULL, start_new_session=True
+        ) as guard:
+            try:
+                stdout, stderr = process.communicate(stdin)
+            finally:
+                process.kill()
+                guard.communicate(b"\n")
+    return subprocess.CompletedProcess(command, process.returncode, stdout, stderr)
 
 
 def _flag(name: str, value: object) -> list[str]:

@@ -1,0 +1,78 @@
+"""The history that an invariant gets, and its verdict."""
+
+import json
+import traceback
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Any, Literal
+
+
+@dataclass
+class Operation:
+    """A call of a client, with its outcome."""
+
+    f: str
+    key: Any
+    value: Any
+    """The argument."""
+    client: int
+    began: int
+    """The line of its invocation in the history."""
+    ended: int | None = None
+    """The line of its completion, unless the outcome is unknown."""
+    outcome: Literal["ok", "fail", "info"] = "info"
+    result: Any = None
+    """What the client returned, if the operation succeeded."""
+
+    @property
+    def ok(self) -> bool:
+        """True if the operation succeeded. Otherwise it may still have taken effect, unless its outcome is `fail`."""
+        return self.outcome == "ok"
+
+    def precedes(self, other: "Operation") -> bool:
+        """Returns whether this operation had completed when the other began."""
+        return self.ended is not None and self.ended < other.began
+
+
+class Violation(AssertionError):
+    """An invariant does not hold. The report shows the operations that prove it."""
+
+    def __init__(self, why: str, *operations: Operation) -> None:
+        super().__init__(why)
+        self.operations = operations
+
+
+def read_history(lines: Iterable[str]) -> list[Operation]:
+    """Returns the operations of clients, in the order in which they began."""
+    history: list[Operation] = []
+    pending: dict[int, Operation] = {}
+    for line, event in enumerate(map(json.loads, lines), 1):
+        client = event.get("process")
+        if not isinstance(client, int):
+            continue
+
+        if event["type"] == "invoke":
+            pending[client] = Operation(event["f"], event.get("key"), event.get("value"), client, line)
+            history.append(pending[client])
+        elif event["type"] != "info":
+            operation = pending.pop(client)
+            operation.outcome, operation.ended = event["type"], line
+            operation.result = event.get("value") if operation.ok else None
+    return history
+
+
+def judge(invariant: Callable[[list[Operation]], object], history: list[Operation]) -> dict[str, object]:
+    """Returns the reply of a checker. Any exception but a failed assertion is a mistake in the invariant."""
+    try:
+        returned = invariant(history)
+    except Violation as error:
+        return {"valid": False, "why": str(error), "lines": [it.ended or it.began for it in error.operations]}
+    except AssertionError as error:
+        statement = traceback.extract_tb(error.__traceback__)[-1].line
+        return {"valid": False, "why": str(error) or f"`{statement}` failed"}
+
+    if returned is False:
+        return {"valid": False, "why": "the invariant returned False"}
+    if returned is None or returned is True:
+        return {"valid": True}
+    raise TypeError(f"the invariant returned {returned!r}; use `assert`, raise Violation, or return a bool")
