@@ -75,11 +75,11 @@ impl Keepable {
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<Exit> {
-    let latest = args.out_dir.join("latest");
+    let latest = || super::clean::latest_run(&args.out_dir);
     let place = match &args.failure {
-        Some(id) if !id.exists() => latest.join("failures").join(id),
+        Some(id) if !id.exists() => latest().join("failures").join(id),
         Some(folder) => folder.clone(),
-        None => latest,
+        None => latest(),
     };
     let folders = subfolders(&place.join("failures"))
         .into_iter()

@@ -61,8 +61,7 @@ pub(super) enum Recording {
 impl Recording {
     /// Finds the recording that an argument names. The default is the latest run in `out`.
     pub(super) fn find(argument: Option<&Path>, out: &Path) -> Result<Self, Failure> {
-        let latest = out.join("latest");
-        let path = argument.unwrap_or(&latest);
+        let path = &argument.map_or_else(|| super::clean::latest_run(out), Path::to_owned);
         if path.is_dir() {
             check_version(path)?;
             return in_run(path);
