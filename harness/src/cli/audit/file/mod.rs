@@ -263,6 +263,9 @@ impl Args {
                 if self.is_search(&clock) && !self.seeds.names_seeds() {
                     options.budget = options.budget.map(|budget| budget.saturating_sub(run.took));
                 }
+                if run.has_script_error() && self.is_search(&clock) {
+                    options.until = Some(Answer::Unknown);
+                }
                 worlds[0].keep(run);
             }
             if self.is_search(&clock) {
@@ -355,7 +358,10 @@ impl Args {
         };
         drop(listed);
         Ok(match tried {
-            Ok(run) => Ok(FirstWorld { directory, run }),
+            Ok(run) => match run.startup_error() {
+                Some(why) => return Err(Failure::unavailable(why).into()),
+                None => Ok(FirstWorld { directory, run }),
+            },
             Err(why) if has_containers => return Err(Failure::unavailable(why).into()),
             Err(why) => {
                 // The audit goes on even if the logs cannot be kept, or the folder cannot be removed.
