@@ -420,6 +420,7 @@ impl Judge<'_> {
             seed: self.seed,
             folder: self.folder.clone(),
             addresses: &self.run.addresses,
+            waits: Some(&self.run.waits),
         }
     }
 

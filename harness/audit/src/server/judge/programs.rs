@@ -22,6 +22,8 @@ pub(super) struct Programs<'a> {
     pub(super) seed: u64,
     pub(super) folder: PathBuf,
     pub(super) addresses: &'a Addresses,
+    /// `None` apart from a run. Checkers that must hold eventually then see all rounds of final operations.
+    pub(super) waits: Option<&'a BTreeMap<String, checker::Wait>>,
 }
 
 pub(super) fn request(plan: &Plan) -> CheckRequest {
@@ -54,6 +56,7 @@ pub(crate) fn check_again(
         seed,
         folder,
         addresses,
+        waits: None,
     };
     match programs.check(history, &|name| name == checker, stop).pop() {
         Some((_, verdict)) => Some(verdict),
@@ -84,7 +87,12 @@ impl Programs<'_> {
         for (name, table) in tables.checker.iter().filter(|it| is_wanted(it.0)) {
             let timeout = Duration::from_millis(*table.timeout_ms.get_ref());
             let start = self.program(None, &table.command, &format!("checker-{name}"));
-            let check = |start| checker::check(name, &start, timeout, history);
+            let check = |start| match table.eventually_ms.and(self.waits) {
+                Some(waits) => {
+                    checker::check_eventually(name, &start, timeout, history, waits.get(name))
+                }
+                None => checker::check(name, &start, timeout, history),
+            };
             verdicts.push((name.clone(), start.map_or_else(failed, check)));
         }
         verdicts
