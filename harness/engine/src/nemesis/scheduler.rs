@@ -123,6 +123,13 @@ impl Nemesis {
         }
     }
 
+    /// Lets new overlapping faults wait, or go on.
+    pub(crate) fn hold_back(&mut self, is_held_back: bool) {
+        if let Some(lanes) = &mut self.overlapping {
+            lanes.is_held_back = is_held_back;
+        }
+    }
+
     /// Records that an operation has succeeded. Overlapping faults leave a cluster time for that.
     pub(crate) fn note_success(&mut self, now_us: u64) {
         if let Some(lanes) = &mut self.overlapping {

@@ -16,6 +16,7 @@
 
 mod load;
 mod rare_work;
+mod silence;
 #[cfg(test)]
 mod tests;
 mod warm_up;
@@ -27,6 +28,7 @@ use tribunal_histories::NodeId;
 use tribunal_protocols::draw::{Domain, Draw};
 
 use self::load::{Client, ClientRole, Load};
+use self::silence::Silence;
 use self::warm_up::WarmUp;
 use crate::generator::{Context, Generator, Next, Update};
 use crate::guide::{Depth, Profile};
@@ -81,6 +83,7 @@ pub struct WarmRun {
     /// The mean time between two operations, and the share that must be updates.
     pace: (u64, u32),
     scale_us: u64,
+    silence: Silence,
     /// The restart of all nodes that ends the run, with its time.
     last_crash: Option<(u64, DiskLoss)>,
     /// The lagging follower returns at this time, or earlier if it `awaits_work` and another node begins rare work.
@@ -121,6 +124,7 @@ impl WarmRun {
             spares: BTreeMap::new(),
             pace: (0, 0),
             scale_us: 0,
+            silence: Silence::default(),
             last_crash: None,
             lag_ends_us: 0,
             awaits_work: false,
@@ -275,14 +279,24 @@ impl WarmRun {
     ) {
         let now_us = context.time_us;
         self.end_lag(nemesis, now_us, file_changes);
-        if let Some((_, loss)) = self.last_crash.take_if(|it| it.0 <= now_us + 60_000) {
+
+        let clients = &mut self.load.lock().clients;
+        let mut absent = &nemesis.cut_off | &context.paused;
+        absent.extend(NodeId::all(context.nodes).filter(|it| !context.up.contains(it)));
+        let may_hang = self
+            .silence
+            .is_suspicious(clients, &absent, now_us, self.scale_us);
+        nemesis.hold_back(may_hang);
+        if let Some((_, loss)) = self
+            .last_crash
+            .take_if(|it| !may_hang && it.0 <= now_us + 60_000)
+        {
             let nodes = NodeId::all(context.nodes).collect();
             nemesis.add_round(vec![(now_us + 1_000, Fault::Kill { nodes, loss })]);
         }
 
-        let clients = &mut self.load.lock().clients;
         for thread in 0..clients.len() {
-            clients[thread].role = self.role(clients, thread, nemesis, context);
+            clients[thread].role = self.role(clients, thread, !absent.is_empty(), nemesis, context);
         }
     }
 
@@ -292,6 +306,7 @@ impl WarmRun {
         &self,
         clients: &[Client],
         thread: usize,
+        has_outage: bool,
         nemesis: &Nemesis,
         context: &NemesisContext,
     ) -> ClientRole {
@@ -312,9 +327,6 @@ impl WarmRun {
         let waited_us = clients[*first]
             .began_us
             .map_or(0, |it| now_us.saturating_sub(it));
-        let has_outage = !nemesis.cut_off.is_empty()
-            || !context.paused.is_empty()
-            || context.up.len() < context.nodes;
 
         match nemesis.resume_us(node) {
             Some(at_us) if at_us > now_us + BEFORE_RESUME_US => {

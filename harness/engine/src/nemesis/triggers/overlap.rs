@@ -39,6 +39,7 @@ pub(crate) struct OverlappingLanes {
     upgrades: Vec<Plan>,
     slow_network: Option<SlowNetwork>,
     focus: Focus,
+    pub(crate) is_held_back: bool,
     /// When an operation last succeeded.
     served_us: Option<u64>,
     /// When a race is given up for other lanes, because no node has shown a second thread.
@@ -89,6 +90,7 @@ impl OverlappingLanes {
             upgrades: Vec::new(),
             slow_network: None,
             focus,
+            is_held_back: false,
             served_us: None,
             gives_up_us: (focus == Focus::Race).then_some(begin_us + time_scale_us),
             rng: Draw::keyed(seed, Domain::Nemesis, 0, 11),
@@ -190,6 +192,9 @@ impl OverlappingLanes {
 
     /// Returns whether new faults wait, because the cluster has not served for a while. A chase depends on that state.
     fn awaits_progress(&self, now_us: u64) -> bool {
+        if self.is_held_back && self.focus != Focus::Chase {
+            return true;
+        }
         let Some((scale_us, served_us)) = self.allowed.time_scale_us.zip(self.served_us) else {
             return false;
         };
