@@ -182,9 +182,10 @@ impl RunFolder {
             .and_then(|(node, timeline)| timeline.lanes.get(node.index()));
         if let Some((recording, node)) = finding.artifacts.recording.as_ref().zip(node) {
             let command = tribunal_engine::command::of_trace(recording);
-            failure
-                .more_links
-                .push(Fact::new("debug", format!("{command} --debug {node}")));
+            failure.more_links.push(Fact::new(
+                "debug",
+                format!("{command} --debug {}", quoted(node)),
+            ));
         }
         let json = json::finding(finding, failure, &folder);
 
