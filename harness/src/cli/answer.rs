@@ -146,7 +146,7 @@ pub(super) struct RegressionArgs {
     pub(super) file: Option<PathBuf>,
 
     /// Number of runs near each kept failure
-    #[arg(long, value_name = "N", default_value = "24", env = "TRIBUNAL_NEARBY_RUNS", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, value_name = "N", default_value = "36", env = "TRIBUNAL_NEARBY_RUNS", value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) nearby_runs: u16,
 
     /// The name of the Rust test that runs this command

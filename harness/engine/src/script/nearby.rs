@@ -1,7 +1,7 @@
 //! Searches near the script of a failure, after the program may have changed.
 //!
 //! For example, a script cuts off the leader n1. With one more log line, n3 wins the first election, and the script
-//! passes. So further runs let the nodes swap roles, draw other random numbers, and move the operations a little.
+//! passes. So further runs let the nodes swap roles, draw other random numbers, and stretch the time.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -13,11 +13,14 @@ use tribunal_protocols::draw::{Domain, Draw};
 use super::cuts::renamings;
 use super::parts::Part;
 use super::trials::in_parallel;
-use super::{Attempt, Script, Scripted};
+use super::{Attempt, Script, Scripted, ScriptedOperation};
 use crate::judge::Outcomes;
 use crate::nemesis::log_uniform;
 use crate::regression::State;
 use crate::subject::Affinity;
+
+/// The operations of a warm-up that is worth a snapshot.
+const LONG_WARM_UP: usize = 200;
 
 /// The result of [`search_near`].
 #[derive(Debug)]
@@ -122,40 +125,91 @@ impl Seen {
 
 /// Returns a numbered variant of a script. The first is the script itself, and the next ones only rename its nodes.
 fn variant(script: &Script, number: usize, cluster: Option<Affinity>) -> (Script, Attempt) {
-    let names = renamings(cluster.map_or(1, |it| it.nodes));
-    let is_varied = number >= names.len();
-    let mut rng = Draw::keyed(number as u64, Domain::Swarm, 0, 13);
-    let jitter_us = log_uniform(&mut rng, 100, 50_000);
-
-    let (mut parts, mut previous_us) = (script.parts(), 0);
-    for part in &mut parts {
-        if let Some(affinity) = cluster {
-            part.rename(&names[number % names.len()], affinity);
-        }
-        match part {
-            _ if !is_varied => {}
-            Part::Operation(operation) if !operation.is_last => {
-                let at_us = (operation.at_us + rng.below(2 * jitter_us)).saturating_sub(jitter_us);
-                previous_us = at_us.max(previous_us);
-                operation.at_us = previous_us;
-            }
-            Part::Fault(_, Some(hold)) | Part::Hold(hold) => hold.within_us.1 += 8 * jitter_us,
-            _ => {}
-        }
+    let mut attempt = Attempt {
+        number,
+        variation: 0,
+        shared_us: 0,
+    };
+    if number == 0 {
+        return (script.clone(), attempt);
     }
 
-    let variation = if is_varied { number as u64 } else { 0 };
-    let script = if number == 0 {
-        script.clone()
-    } else {
-        script.with(&parts)
+    // A long warm-up stays as it is, so that the variants share a snapshot of it.
+    let is_long = |end_us: &u64| {
+        let early = script.operations.partition_point(|it| it.at_us < *end_us);
+        early >= LONG_WARM_UP
+            && script
+                .faults
+                .iter()
+                .any(|it| it.0 > *end_us && !it.1.is_end())
     };
-    (
-        script,
-        Attempt {
-            number,
-            variation,
-            shared_us: 0,
-        },
-    )
+    attempt.shared_us = script
+        .warm_up
+        .map(|it| it.at_us)
+        .filter(is_long)
+        .unwrap_or_default();
+    let (mut parts, mut later): (Vec<_>, Vec<_>) = script
+        .parts()
+        .into_iter()
+        .partition(|it| it.at_us() < attempt.shared_us);
+
+    let names = renamings(cluster.map_or(1, |it| it.nodes));
+    if let Some(affinity) = cluster {
+        later
+            .iter_mut()
+            .for_each(|part| part.rename(&names[number % names.len()], affinity));
+    }
+    if number >= names.len() {
+        attempt.variation = number as u64;
+        let rng = &mut Draw::keyed(attempt.variation, Domain::Swarm, 0, 13);
+        retime(&mut later, attempt.shared_us, rng);
+        repeat_last_read(&mut later, rng);
+    }
+
+    parts.append(&mut later);
+    let mut script = script.with(&parts);
+    script.operations.sort_by_key(|it| (it.is_last, it.at_us));
+    (script, attempt)
+}
+
+/// Stretches the time after `origin_us`, because a shrunk fault lasts just long enough, and delays operations a little.
+fn retime(parts: &mut [Part], origin_us: u64, rng: &mut Draw) {
+    let (percent, jitter_us) = (
+        *rng.pick(&[0, 0, 25, 50, 100]),
+        log_uniform(rng, 100, 16_000),
+    );
+    let delay_us = |at_us: u64| at_us.saturating_sub(origin_us) * percent / 100;
+
+    let mut previous_us = 0;
+    for part in parts.iter_mut().filter(|it| !it.is_last()) {
+        let by_us = delay_us(part.at_us());
+        match part {
+            Part::Operation(operation) => {
+                previous_us = previous_us.max(operation.at_us + by_us + rng.below(jitter_us));
+                operation.at_us = previous_us;
+            }
+            Part::Fault(events, _) => events.iter_mut().for_each(|it| it.0 += delay_us(it.0)),
+            Part::Hold(_) => {}
+        }
+        if let Part::Fault(_, Some(hold)) | Part::Hold(hold) = part {
+            hold.at_us += by_us;
+            hold.strikes_us = hold.strikes_us.map(|it| it + by_us);
+            hold.within_us.0 += delay_us(hold.within_us.0);
+            hold.within_us.1 += delay_us(hold.within_us.1) + 16 * jitter_us;
+        }
+    }
+}
+
+/// Repeats the last read, which shows the failure if it comes at the right moment.
+fn repeat_last_read(parts: &mut Vec<Part>, rng: &mut Draw) {
+    let last = parts.iter().filter_map(Part::operation).next_back();
+    if let Some(read) = last.filter(|it| !it.is_update()).cloned() {
+        for _ in 0..4 {
+            let at_us = read.at_us + log_uniform(rng, 10_000, 1_000_000);
+            parts.push(Part::Operation(ScriptedOperation {
+                at_us,
+                ..read.clone()
+            }));
+        }
+    }
 }
