@@ -1,7 +1,8 @@
 //! Classifies a counterexample: what kind of failure it is, and which operations show it.
 //!
-//! For example, `write 6` completes and then a read returns nil. If a later read returns 6, that is a
-//! [stale read](Anomaly::StaleRead). If none does, it is a [lost write](Anomaly::LostWrite).
+//! For example, `write 6` completes and then a read returns nil. That is a
+//! [stale read](Anomaly::StaleRead). It is a [lost write](Anomaly::LostWrite) only if nothing can have replaced the
+//! 6, and it is still missing after the last update and the last fault.
 //!
 //! Operations are named by the positions of their invocations in the history.
 
@@ -25,7 +26,7 @@ pub enum Anomaly {
         /// The write that it missed.
         write: usize,
     },
-    /// A read missed an acknowledged write, and no later read saw that write either.
+    /// A read missed an acknowledged write, and so did all later reads, including a final one.
     LostWrite {
         /// The read.
         read: usize,
@@ -160,6 +161,17 @@ impl Anomaly {
             Self::LostWrite { read, write } => Self::StaleRead { read, write },
             other => other,
         }
+    }
+
+    /// Returns the failed or future updates whose values the wrong operation has observed. A checker names them in its
+    /// headline, but its counterexample is complete without them.
+    pub fn impossible_sources(&self, history: &History) -> Vec<usize> {
+        let Self::Contradiction { last: Some(last) } = self else {
+            return Vec::new();
+        };
+
+        let observer = history.operation(*last);
+        observer.map_or_else(Vec::new, |it| reads::impossible_sources(history, &it))
     }
 
     /// Returns the name of the kind, as JSON reports give it.

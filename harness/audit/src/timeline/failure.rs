@@ -50,7 +50,8 @@ pub(super) fn mark(timeline: &mut Timeline, run: &Outcomes) {
         let last = last.filter(|_| property(&run.violated).is_none());
         failure = failure.or(culprits.last().copied()).or(last);
     } else {
-        let operations = BTreeSet::from_iter(involved(&run.history, &run.verdict));
+        let mut operations = BTreeSet::from_iter(involved(&run.history, &run.verdict));
+        operations.extend(anomaly.impossible_sources(&run.history));
         for (index, event) in events.iter().enumerate() {
             let request = match event.kind {
                 Kind::Request => event.position,

@@ -1,11 +1,12 @@
 //! Recognises the common ways in which a read is wrong.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::verdict::Core;
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use super::Anomaly;
+use crate::fault_spans::fault_spans;
 
 const READS: [&str; 3] = ["read", "r", "get"];
 
@@ -50,6 +51,11 @@ fn elements(value: &Value) -> Option<&[Value]> {
     }
 }
 
+/// Returns whether the result of a read is nil, or a collection without this element.
+fn lacks(found: &Value, element: &Value) -> bool {
+    elements(found).map_or(found.is_nil(), |all| !all.contains(element))
+}
+
 /// Classifies a read that returned too little, by the write that it missed.
 pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
     let read = history.operation(core.impossible)?;
@@ -70,20 +76,19 @@ pub(super) fn missed_write(history: &History, core: &Core) -> Option<Anomaly> {
         write: write.invoked,
     };
     let stale_or_lost = |write: &Operation| {
-        if is_seen_later(history, &read, write) || may_be_overwritten(history, &read, write) {
-            stale(write)
-        } else {
+        if is_lost(history, &read, write) {
             Anomaly::LostWrite {
                 read: read.invoked,
                 write: write.invoked,
             }
+        } else {
+            stale(write)
         }
     };
 
-    let lacks =
-        |element: &Value| elements(&found).map_or(found.is_nil(), |all| !all.contains(element));
-    let is_missed_add =
-        |other: &&Operation| is(history, other, &ADDS) && lacks(&history.value(other.input));
+    let is_missed_add = |other: &&Operation| {
+        is(history, other, &ADDS) && lacks(&found, &history.value(other.input))
+    };
     if let Some(add) = before.iter().find(is_missed_add) {
         return Some(stale_or_lost(add));
     }
@@ -144,47 +149,71 @@ fn overwrites(history: &History, operation: &Operation, value: &Value) -> bool {
     stores_another && (swaps_it || history.operations().any(held_value))
 }
 
-/// Returns whether an operation that ended after the wrong read began has observed the write.
-fn is_seen_later(history: &History, read: &Operation, write: &Operation) -> bool {
-    let value = history.value(write.input);
-    let observes = |other: &Operation| {
-        if is(history, other, &READS) {
-            let found = history.value(other.output);
-            found == value || elements(&found).is_some_and(|all| all.contains(&value))
-        } else {
-            swap(history, other).is_some_and(|(from, _)| from == value)
-        }
-    };
+/// Returns whether a write that `read` has missed is also missing from the final state, although nothing replaced it.
+///
+/// Repeated misses alone do not show that, because a replica may lag for long.
+fn is_lost(history: &History, read: &Operation, write: &Operation) -> bool {
+    let (value, is_add) = (history.value(write.input), is(history, write, &ADDS));
+    let ends_after = |other: &Operation, event| other.returned.is_none_or(|end| end > event);
+    let others = history.operations().filter(|other| {
+        other.key == write.key && other.invoked != write.invoked && other.outcome != Outcome::Fail
+    });
 
-    history.operations().any(|other| {
-        other.key == write.key
-            && other.outcome == Outcome::Ok
-            && other.returned.is_some_and(|end| end > read.invoked)
-            && observes(&other)
-    })
+    let mut last_read = read.invoked;
+    for other in others {
+        if !is(history, &other, &READS) {
+            if !is(history, &other, &ADDS) && ends_after(&other, write.invoked) {
+                return false;
+            }
+        } else if other.outcome == Outcome::Ok && ends_after(&other, read.invoked) {
+            let found = history.value(other.output);
+            let misses_it = found.is_nil() || is_add && lacks(&found, &value);
+            if !misses_it {
+                return false;
+            }
+            last_read = last_read.max(other.invoked);
+        }
+    }
+
+    is_final(history, last_read)
 }
 
-/// Returns whether another write explains why no later read returns this one. It does not if a later read repeats the
-/// wrong result.
-fn may_be_overwritten(history: &History, read: &Operation, write: &Operation) -> bool {
-    let others = || {
-        history
-            .operations()
-            .filter(|other| other.key == write.key && other.outcome != Outcome::Fail)
-    };
-    let is_later_write = |other: Operation| {
-        other.invoked != write.invoked
-            && other.returned.is_none_or(|end| end > write.invoked)
-            && (is(history, &other, &WRITES) || swap(history, &other).is_some())
-    };
-    let repeats = |other: Operation| {
-        is(history, &other, &READS)
-            && other.outcome == Outcome::Ok
-            && other.output == read.output
-            && read.returned.is_some_and(|end| end < other.invoked)
-    };
+/// Returns whether all faults have ended before an event, and clients only read after it.
+fn is_final(history: &History, event: usize) -> bool {
+    let mut later = history.operations().filter(|other| other.invoked > event);
+    let mut ends = fault_spans(history).into_iter().map(|fault| fault.ended);
 
-    others().any(is_later_write) && !others().any(repeats)
+    later.all(|other| is(history, &other, &READS))
+        && ends.all(|end| end.is_some_and(|end| end < event))
+}
+
+/// Returns the updates that an operation has observed, although they failed or began only after it had completed.
+pub(super) fn impossible_sources(history: &History, observer: &Operation) -> Vec<usize> {
+    let seen = swap(history, observer).map_or(history.value(observer.output), |(from, _)| from);
+    let values = BTreeSet::from_iter(elements(&seen).unwrap_or_default().iter().chain([&seen]));
+
+    let mut writers: BTreeMap<Value, Vec<Operation>> = BTreeMap::new();
+    for other in history
+        .operations()
+        .filter(|other| other.key == observer.key && other != observer)
+    {
+        let value = written(history, &other).unwrap_or_else(|| history.value(other.input));
+        if !value.is_nil() && values.contains(&value) {
+            writers.entry(value).or_default().push(other);
+        }
+    }
+
+    let source = |writers: &Vec<Operation>| {
+        let begun = writers.partition_point(|it| Some(it.invoked) < observer.returned);
+        let (earlier, later) = writers.split_at(begun);
+        let failed = earlier.last().filter(|it| it.outcome == Outcome::Fail);
+        let is_unexplained = earlier.iter().all(|it| it.outcome == Outcome::Fail);
+        let future = later
+            .iter()
+            .find(|it| is_unexplained && it.outcome != Outcome::Fail);
+        [failed, future].map(|source| source.map(|it| it.invoked))
+    };
+    writers.values().flat_map(source).flatten().collect()
 }
 
 /// Classifies an operation that returned a value which no operation writes.
