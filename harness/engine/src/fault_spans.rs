@@ -1,6 +1,6 @@
 //! Finds the faults in a history, each from its beginning to its end.
 
-use tribunal_histories::{History, Kind, Process};
+use tribunal_histories::{History, Kind, Process, SortedSet};
 
 use crate::nemesis::{ENDS, is_end, is_ended_by};
 
@@ -9,6 +9,10 @@ const MOMENTARY: &str = "clock bump";
 
 /// A new partition replaces the previous one.
 const PARTITION: &str = "partition";
+
+/// A kill ends a pause of its victims.
+const KILL: &str = "kill";
+const PAUSE: &str = "pause";
 
 /// A fault, with the positions of the events that began and ended it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,6 +51,18 @@ pub fn fault_spans(history: &History) -> Vec<FaultSpan> {
             }
         }
 
+        if kind == KILL {
+            let victims = targets(what);
+            let pauses = spans
+                .iter_mut()
+                .filter(|span| span.kind == PAUSE && span.ended.is_none());
+            for pause in
+                pauses.filter(|span| !victims.is_empty() && targets(&span.what).is_subset(&victims))
+            {
+                pause.ended = Some(place);
+            }
+        }
+
         let lasts = kind != MOMENTARY && ends.iter().any(|end| is_ended_by(kind, end));
         spans.push(FaultSpan {
             began: place,
@@ -58,12 +74,17 @@ pub fn fault_spans(history: &History) -> Vec<FaultSpan> {
     spans
 }
 
+/// Returns the nodes of a fault: n1 and n2 for `kill n1 n2, losing the whole disk`.
+fn targets(what: &str) -> SortedSet<&str> {
+    let action = what.split_once(',').map_or(what, |(action, _)| action);
+    action.split(' ').skip(1).collect()
+}
+
 /// Ends the faults that an event ends. `restart n1` ends that of n1 if n1 was killed, and otherwise all of that kind.
 fn end(spans: &mut [FaultSpan], kind: &str, what: &str, place: usize) {
-    let target = |what: &str| what.split_once(' ').map(|(_, target)| target.to_owned());
     let is_open = |span: &&mut FaultSpan| span.ended.is_none() && is_ended_by(&span.kind, kind);
     let mut open: Vec<_> = spans.iter_mut().filter(is_open).collect();
-    let is_meant = |span: &&mut FaultSpan| target(&span.what) == target(what);
+    let is_meant = |span: &&mut FaultSpan| targets(&span.what) == targets(what);
     if open.iter().any(is_meant) {
         open.retain(is_meant);
     }
@@ -89,18 +110,21 @@ mod tests {
         };
         let events = [
             event("kill", "kill n1"),
-            event("kill", "kill n2"),
+            event("kill", "kill n2, losing nothing"),
             event("clock bump", "clock bump n3"),
             event("restart", "restart n2"),
             event("partition", "partition n1 | n2 n3"),
             event("partition", "partition n1 n2 | n3"),
+            event("pause", "pause n2"),
+            event("pause", "pause n3"),
+            event("kill", "kill n2"),
         ];
         let history = History::from_records(events, BuildOptions::default()).expect("it is one");
         let ended = fault_spans(&history).into_iter().map(|span| span.ended);
         assert_eq!(
             ended.collect::<Vec<_>>(),
-            [None, Some(3), Some(2), Some(5), None],
-            "of kill n1, kill n2, clock bump n3 and two partitions"
+            [None, Some(3), Some(2), Some(5), None, Some(8), None, None],
+            "of kill n1, kill n2, clock bump n3, two partitions, two pauses and a kill"
         );
     }
 }

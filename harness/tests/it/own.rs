@@ -121,7 +121,7 @@ fn faults_come_when_the_file_wants_them() {
     let ended = audit(&place, &(file("", "") + schedule), "--time-limit 4");
     says(&ended.out, &["1 fault from the file's schedule", "kill 1"]);
     let history = place.file("live/0/history.jsonl");
-    says(&history, &["kill n2, losing nothing", "restart n2"]);
+    says(&history, &["kill n2", "restart n2"]);
 
     // Another run has the same, by the record of this one.
     let run = "--schedule-from target/tribunal/latest";

@@ -71,7 +71,7 @@ pub enum DiskLoss {
 impl fmt::Display for DiskLoss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Nothing => "losing nothing",
+            Self::Nothing => "keeping all writes",
             Self::All => "losing all unsynced writes",
             Self::Suffix => "losing the last unsynced writes",
             Self::Torn => "losing the last unsynced writes and tearing one",
@@ -351,6 +351,10 @@ impl Fault {
         match self {
             Self::Partition(grudge) => write!(f, "partition {}", grudge.describe(node_names)),
             Self::Heal => f.write_str("heal the network"),
+            Self::Kill {
+                nodes,
+                loss: DiskLoss::Nothing,
+            } => write!(f, "kill {}", names(nodes)),
             Self::Kill { nodes, loss } => write!(f, "kill {}, {loss}", names(nodes)),
             Self::Restart { nodes } => write!(f, "restart {}", names(nodes)),
             Self::Pause { nodes } => write!(f, "pause {}", names(nodes)),
@@ -364,18 +368,18 @@ impl Fault {
             }
             Self::ClockReset => f.write_str("reset the clocks"),
             Self::Packet(rates) => write!(f, "disturb packets: {rates}"),
-            Self::PacketCalm => f.write_str("calm the packets"),
+            Self::PacketCalm => f.write_str("stop disturbing packets"),
             Self::Late { copies_ppm } => {
                 let (whole, part) = (copies_ppm / 10_000, copies_ppm / 100 % 100);
-                write!(f, "keep copies of {whole}.{part:02} % of packets back")
+                write!(f, "send late copies of {whole}.{part:02} % of packets")
             }
-            Self::LateOver => f.write_str("keep no more copies of packets back"),
+            Self::LateOver => f.write_str("stop sending late copies of packets"),
             Self::DiskSlow { nodes, delay_us } => {
                 write!(f, "slow the disks of {} by {delay_us} us", names(nodes))
             }
-            Self::DiskFast => f.write_str("let the disks be fast"),
+            Self::DiskFast => f.write_str("stop slowing the disks"),
             Self::DiskFull { nodes } => write!(f, "fill the disks of {}", names(nodes)),
-            Self::DiskSpace => f.write_str("let the disks have space"),
+            Self::DiskSpace => f.write_str("free space on the disks"),
             Self::Own { fault, nodes } => write!(f, "{fault} {}", names(nodes)),
             Self::OwnOver { fault } => write!(f, "end {fault}"),
         }

@@ -281,14 +281,8 @@ mod tests {
             }
             faults.join("; ")
         };
-        assert_eq!(
-            first(&[1], 2),
-            "partition n1 n3 | n2; kill n2, losing nothing"
-        );
-        assert_eq!(
-            first(&[], 2),
-            "partition n1 | n2 n3; kill n2, losing nothing"
-        );
+        assert_eq!(first(&[1], 2), "partition n1 n3 | n2; kill n2");
+        assert_eq!(first(&[], 2), "partition n1 | n2 n3; kill n2");
     }
 
     #[test]

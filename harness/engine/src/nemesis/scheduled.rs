@@ -178,12 +178,12 @@ mod tests {
         ];
         insta::assert_snapshot!(played(&rounds), @r"
         2 partition n1 | n2 n3
-        5 kill n3, losing nothing
+        5 kill n3
         6 heal the network
         15 restart n3
         20 pause n1 n2
         21 resume n1 n2
-        30 kill n2, losing nothing
+        30 kill n2
         31 restart n2
         ");
     }

@@ -195,15 +195,15 @@ fn faults_and_their_times() {
     189 ms fill the disks of n1
     223 ms disturb packets: delay up to 15634 us
     229 ms partition n1 drops n2 n3 n4, n5 drops n2 n3 n4
-    296 ms keep copies of 18.12 % of packets back
+    296 ms send late copies of 18.12 % of packets
     324 ms pause n1
-    350 ms kill n1 n3, losing nothing
+    350 ms kill n1 n3
     396 ms kill n2 n4 n5, losing the last unsynced writes and tearing one
-    396 ms keep no more copies of packets back
+    396 ms stop sending late copies of packets
     400 ms heal the network
     400 ms reset the clocks
-    400 ms calm the packets
-    400 ms let the disks have space
+    400 ms stop disturbing packets
+    400 ms free space on the disks
     400 ms restart n1 n2 n3 n4 n5
     clock fast: 0 run the clocks of n1 n2 n3 n4 n5 at 2.127; 100 reset the clocks
     clock slow: 0 run the clocks of n1 n2 n3 n4 n5 at 0.505; 100 reset the clocks
@@ -213,22 +213,22 @@ fn faults_and_their_times() {
     disk suffix: 0 kill n1, losing the last unsynced writes; 97 restart n1
     disk torn: 0 kill n1, losing the last unsynced writes and tearing one; 97 restart n1
     disk reorder: 0 kill n1, losing any unsynced writes; 97 restart n1
-    disk slow: 0 slow the disks of n1 n2 n3 n4 n5 by 37158 us; 100 let the disks be fast
-    full-disk one: 0 fill the disks of n1; 100 let the disks have space
-    full-disk minority: 0 fill the disks of n1 n2; 100 let the disks have space
-    full-disk primaries: 0 fill the disks of n1; 100 let the disks have space
-    kill one: 0 kill n1, losing nothing; 35 restart n1
-    kill minority: 0 kill n1 n2, losing nothing; 36 restart n1; 70 restart n2
-    kill majority: 0 kill n1 n2 n3 n4, losing nothing; 31 restart n4; 36 restart n1; 70 restart n2; 87 restart n3
-    kill all: 0 kill n1 n2 n3 n4 n5, losing nothing; 35 restart n5; 55 restart n3; 89 restart n1; 96 restart n4; 97 restart n2
-    kill primaries: 0 kill n1, losing nothing; 89 restart n1
-    late few: 0 keep copies of 9.07 % of packets back; 100 keep no more copies of packets back
-    late many: 0 keep copies of 45.89 % of packets back; 100 keep no more copies of packets back
-    packet loss: 0 disturb packets: lose 27.02 %; 100 calm the packets
-    packet duplicate: 0 disturb packets: duplicate 44.97 %; 100 calm the packets
-    packet reorder: 0 disturb packets: reorder 44.97 %; 100 calm the packets
-    packet delay: 0 disturb packets: delay up to 89844 us; 100 calm the packets
-    packet everything: 0 disturb packets: lose 18.05 %, duplicate 29.38 %, reorder 17.08 %, delay up to 96993 us; 100 calm the packets
+    disk slow: 0 slow the disks of n1 n2 n3 n4 n5 by 37158 us; 100 stop slowing the disks
+    full-disk one: 0 fill the disks of n1; 100 free space on the disks
+    full-disk minority: 0 fill the disks of n1 n2; 100 free space on the disks
+    full-disk primaries: 0 fill the disks of n1; 100 free space on the disks
+    kill one: 0 kill n1; 35 restart n1
+    kill minority: 0 kill n1 n2; 36 restart n1; 70 restart n2
+    kill majority: 0 kill n1 n2 n3 n4; 31 restart n4; 36 restart n1; 70 restart n2; 87 restart n3
+    kill all: 0 kill n1 n2 n3 n4 n5; 35 restart n5; 55 restart n3; 89 restart n1; 96 restart n4; 97 restart n2
+    kill primaries: 0 kill n1; 89 restart n1
+    late few: 0 send late copies of 9.07 % of packets; 100 stop sending late copies of packets
+    late many: 0 send late copies of 45.89 % of packets; 100 stop sending late copies of packets
+    packet loss: 0 disturb packets: lose 27.02 %; 100 stop disturbing packets
+    packet duplicate: 0 disturb packets: duplicate 44.97 %; 100 stop disturbing packets
+    packet reorder: 0 disturb packets: reorder 44.97 %; 100 stop disturbing packets
+    packet delay: 0 disturb packets: delay up to 89844 us; 100 stop disturbing packets
+    packet everything: 0 disturb packets: lose 18.05 %, duplicate 29.38 %, reorder 17.08 %, delay up to 96993 us; 100 stop disturbing packets
     partition one: 0 partition n1 | n2 n3 n4 n5; 100 heal the network
     partition halves: 0 partition n1 n3 | n2 n4 n5; 100 heal the network
     partition majority: 0 partition n1 n5 | n2 n3 n4; 100 heal the network

@@ -8,10 +8,19 @@ use tribunal_histories::{History, Outcome, SortedMap, SortedSet, Trace, TraceLin
 use crate::pages::load::{Span, spans};
 
 /// The faults that a trace records only as remarks: a label, and the prefixes of the remarks that begin and end one.
-const REMARKS: [(&str, &str, &str); 7] = [
+const REMARKS: [(&str, &str, &str); 11] = [
     ("pause", "pause ", "resume "),
     ("clock rate", "run the clocks ", "reset the clocks"),
     ("clock bump", "bump the clocks ", ""),
+    ("packet", "disturb packets", "stop disturbing packets"),
+    (
+        "late copies",
+        "send late copies ",
+        "stop sending late copies",
+    ),
+    ("slow disk", "slow the disks ", "stop slowing the disks"),
+    ("full disk", "fill the disks ", "free space on the disks"),
+    // The words in the traces of earlier releases.
     ("packet", "disturb packets", "calm the packets"),
     ("late copies", "keep copies ", "keep no more copies"),
     ("slow disk", "slow the disks ", "let the disks be fast"),
@@ -196,3 +205,41 @@ const STYLE: &str = "\
 .run text { font: 12.5px system-ui, -apple-system, 'Segoe UI', sans-serif; fill: var(--soft, #56606f); }
 .run .fault { fill: #d9534f; } .run .ok { fill: #3f83cc; } .run .fail { fill: #b0579a; } .run .info { fill: #c07a1c; }
 </style>";
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::nemesis::{Fault, PacketRates};
+
+    use super::*;
+
+    #[test]
+    fn remarks_are_recognised_in_current_and_earlier_words() {
+        let of = |text: &str| fault_of(StepKind::Remark(text));
+        for (fault, earlier_end) in [
+            (Fault::Packet(PacketRates::default()), "calm the packets"),
+            (
+                Fault::Late { copies_ppm: 1 },
+                "keep no more copies of packets back",
+            ),
+            (
+                Fault::DiskSlow {
+                    nodes: [].into(),
+                    delay_us: 1,
+                },
+                "let the disks be fast",
+            ),
+            (
+                Fault::DiskFull { nodes: [].into() },
+                "let the disks have space",
+            ),
+        ] {
+            let end = fault.remedy().unwrap().to_string();
+
+            assert_eq!(of(&fault.to_string()), Some((fault.kind(), true)));
+            assert_eq!(
+                [of(&end), of(earlier_end)],
+                [Some((fault.kind(), false)); 2]
+            );
+        }
+    }
+}

@@ -360,8 +360,8 @@ fn seeds_keep_their_digests() {
             digests(simulate::<STAYS_DOWN>())
         ],
         [
-            "ba7abaae3fe7b99e 2c4eea1230e63be0 57b0a61e9c573b89",
-            "05fdfe32ee504014 a8df0d080342e8d0 dfe583cd6e9864fb"
+            "1dde11b9ae5b36b4 e9e6f70c3d57c999 15ffcc1f0546b8b2",
+            "e74aa99888b09cbb 01439af6e68808d8 35149dc820e51b53"
         ]
     );
 }
