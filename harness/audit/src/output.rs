@@ -34,6 +34,21 @@ pub(crate) fn shown(line: &str) -> String {
     }
 }
 
+/// Removes ANSI colour codes.
+pub(crate) fn without_colours(line: &str) -> String {
+    let mut pieces = line.split("\x1b[");
+    let mut text = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let rest =
+            piece.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ';');
+        match rest.strip_prefix('m') {
+            Some(rest) => text += rest,
+            None => text += &format!("\x1b[{piece}"),
+        }
+    }
+    text
+}
+
 /// Explains why a program could not be started, and what to do.
 pub(crate) fn cannot_start(program: &str, error: &io::Error) -> String {
     match error.kind() {

@@ -5,12 +5,13 @@
 //! | `{"type":"gossip","values":[3]}` | the text itself, with a message for each line |
 //! | `PUT /kv/x HTTP/1.1\r\n…\r\n\r\n5` | `PUT /kv/x 5` |
 //! | frames of HTTP/2 | `gRPC etcdserverpb.KV/Put, 12 bytes` |
-//! | `*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$1\r\n5\r\n` | `SET x 5` |
+//! | `*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$1\r\n5\r\n` | `SET x 5`; a pipeline is `MULTI; SET x 5; EXEC` |
+//! | records of TLS | `TLS, 120 bytes` |
 //! | `RCmb…` | `FAILOVER_AUTH_REQUEST, epoch 4`: the bus of a Redis Cluster |
 //! | `1a\r\n…` | `MsgApp, term 2, index 41, 1 entry, commit 40`: Raft as etcd speaks it |
 //! | others | the length and the printable parts: `40 bytes: /config … node-2` |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_engine::events::shape;
 use tribunal_engine::quantity::counted;
@@ -18,7 +19,7 @@ use tribunal_histories::Digest;
 use tribunal_report::explain::shortened;
 use tribunal_virtual_time::journal::Entry;
 
-use super::http2;
+use super::{http2, resp};
 use crate::protobuf;
 
 /// The longest text that is kept.
@@ -26,6 +27,12 @@ const TEXT_MAX: usize = 500;
 
 /// Fewer printable bytes in a row are probably so by chance.
 const PRINTABLE_MIN: usize = 4;
+
+/// The same in data that looks encrypted or compressed.
+const PRINTABLE_IN_RANDOM_MIN: usize = 16;
+
+/// A message that is a single word of this length is encoded data.
+const ENCODED_MIN: usize = 40;
 
 /// The Raft messages that are sent periodically, by number: `MsgHeartbeat` and `MsgHeartbeatResp`.
 const RAFT_HEARTBEATS: [u64; 2] = [8, 9];
@@ -38,6 +45,8 @@ pub(super) struct Decoded {
     pub(super) text: String,
     /// True if its protocol is known, and sends it periodically.
     pub(super) is_heartbeat: bool,
+    /// True if it is unreadable, or only sets up a connection.
+    pub(super) is_noise: bool,
     /// Digests of what messages of its type have in common, and of all of it.
     pub(super) shape: Digest,
     pub(super) content: Digest,
@@ -48,6 +57,7 @@ impl Decoded {
         Self {
             text: shortened(text, TEXT_MAX),
             is_heartbeat,
+            is_noise: false,
             shape: Digest::default().then(&shape(text)),
             content: Digest::default().then(text),
         }
@@ -95,12 +105,31 @@ const REDIS_BUS: [&str; 9] = [
 pub(super) struct Decoder {
     /// The connections so far. Those of HTTP/2 have a state.
     connections: BTreeMap<u32, Option<http2::Connection>>,
+    /// Those that use TLS. Their later writes may begin within a record.
+    encrypted: BTreeSet<u32>,
 }
 
 impl Decoder {
     /// Returns the messages in a write.
     pub(super) fn messages(&mut self, entry: &Entry) -> Vec<Decoded> {
         let (bytes, length) = (&*entry.bytes, entry.length as usize);
+        let binary = |text: &str, is_noise| Decoded {
+            shape: Digest::default().then(&length),
+            content: Digest::default().then(bytes),
+            is_noise,
+            ..Decoded::new(text, false)
+        };
+
+        if is_tls_hello(bytes) && entry.connection > 0 {
+            self.encrypted.insert(entry.connection);
+        }
+        if self.encrypted.contains(&entry.connection) {
+            return vec![binary(
+                &format!("TLS, {}", counted(entry.length, "byte")),
+                true,
+            )];
+        }
+
         let begin = || {
             (entry.connection > 0 && http2::Connection::begins_with(bytes)).then(Default::default)
         };
@@ -117,16 +146,18 @@ impl Decoder {
         }
 
         let known = http(bytes)
-            .or_else(|| redis_command(bytes))
             .or_else(|| redis_bus(bytes))
             .or_else(|| raft(bytes));
-        let binary = || Decoded {
-            shape: Digest::default().then(&length),
-            content: Digest::default().then(bytes),
-            ..Decoded::new(&printable(bytes, length), false)
-        };
-        let messages = known.map(|it| vec![it]).or_else(|| lines(bytes));
-        let mut messages = messages.unwrap_or_else(|| vec![binary()]);
+        let messages = known
+            .map(|it| vec![it])
+            .or_else(|| redis(bytes))
+            .or_else(|| lines(bytes));
+        let mut messages = messages.unwrap_or_else(|| {
+            vec![binary(
+                &printable(bytes, length),
+                printable_parts(bytes).is_empty(),
+            )]
+        });
         if let [_, .., last] = &mut messages[..]
             && length > bytes.len()
         {
@@ -139,16 +170,29 @@ impl Decoder {
     }
 }
 
+/// Recognises the record with a ClientHello or a ServerHello.
+fn is_tls_hello(bytes: &[u8]) -> bool {
+    matches!(bytes, [22, 3, 0..=4, _, _, 1 | 2, ..])
+}
+
+fn printable_parts(bytes: &[u8]) -> String {
+    // Half of all random bytes are not ASCII.
+    let high = bytes.iter().filter(|byte| !byte.is_ascii()).count();
+    let is_random = 3 * high > bytes.len();
+    let shortest = if is_random {
+        PRINTABLE_IN_RANDOM_MIN
+    } else {
+        PRINTABLE_MIN
+    };
+
+    let runs = bytes.split(|byte| !byte.is_ascii_graphic() && *byte != b' ');
+    let runs = runs.filter(|run| run.trim_ascii().len() >= shortest);
+    Vec::from_iter(runs.map(String::from_utf8_lossy)).join(" … ")
+}
+
 /// Describes binary data of this length, given its first bytes.
 pub(super) fn printable(bytes: &[u8], length: usize) -> String {
-    let runs = bytes.split(|byte| !byte.is_ascii_graphic() && *byte != b' ');
-    let runs = runs
-        .filter(|run| run.trim_ascii().len() >= PRINTABLE_MIN)
-        .map(String::from_utf8_lossy);
-    let (size, runs) = (
-        counted(length as u64, "byte"),
-        Vec::from_iter(runs).join(" … "),
-    );
+    let (size, runs) = (counted(length as u64, "byte"), printable_parts(bytes));
     if runs.is_empty() {
         size
     } else {
@@ -162,7 +206,12 @@ fn command(words: &[&str]) -> Decoded {
         words,
         [] | ["PING" | "PONG", ..] | ["REPLCONF", "ACK" | "GETACK", ..]
     );
-    Decoded::new(&words.join(" "), is_heartbeat)
+    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte);
+
+    Decoded {
+        is_noise: matches!(words, [word] if word.len() >= ENCODED_MIN && word.bytes().all(is_base64)),
+        ..Decoded::new(&words.join(" "), is_heartbeat)
+    }
 }
 
 fn number(bytes: &[u8], at: usize, length: usize) -> Option<u64> {
@@ -219,16 +268,25 @@ fn http(bytes: &[u8]) -> Option<Decoded> {
     Some(Decoded::new(format!("{head} {body}").trim_end(), false))
 }
 
-/// Returns a Redis command, which is an array of strings, each preceded by its length.
-fn redis_command(bytes: &[u8]) -> Option<Decoded> {
-    let text = str::from_utf8(bytes.strip_prefix(b"*")?).ok()?;
-    let (count, text) = text.split_once("\r\n")?;
-    let words = text
-        .split("\r\n")
-        .skip(1)
-        .step_by(2)
-        .take(count.parse().ok()?);
-    Some(command(&words.collect::<Vec<_>>()))
+/// Returns the commands or replies of Redis in a write. A pipeline is one message, unless that would be too long.
+fn redis(bytes: &[u8]) -> Option<Vec<Decoded>> {
+    let mut messages: Vec<Decoded> = Vec::new();
+    for value in resp::values(bytes)? {
+        let mut next = command(&Vec::from_iter(value.split_whitespace()));
+        next.is_noise = resp::is_handshake(&value);
+
+        match messages.last_mut() {
+            Some(last) if last.text.len() + next.text.len() + 2 <= TEXT_MAX => {
+                let text = format!("{}; {}", last.text, next.text);
+                *last = Decoded {
+                    is_noise: last.is_noise && next.is_noise,
+                    ..Decoded::new(&text, last.is_heartbeat && next.is_heartbeat)
+                };
+            }
+            _ => messages.push(next),
+        }
+    }
+    Some(messages)
 }
 
 /// Returns a message of the bus. Its header has the type at offset 12 and the epoch at offset 16.
@@ -339,6 +397,39 @@ mod tests {
         let heartbeat = b"0c\r\n\0\0\0\0\0\0\0\x04\x08\x08\x20\x02\r\n";
         for idle in [&b"PING\r\n"[..], b"1\r\n\0\r\n", heartbeat] {
             assert_eq!(described(idle), None);
+        }
+    }
+
+    #[test]
+    fn every_command_of_a_pipeline_is_shown() {
+        let (ping, increment) = ("*1\r\n$4\r\nPING\r\n", "*2\r\n$4\r\nINCR\r\n$1\r\nx\r\n");
+
+        assert_eq!(
+            described([ping, increment].concat().as_bytes()).unwrap(),
+            "PING; INCR x"
+        );
+        let long = described(increment.repeat(200).as_bytes()).unwrap();
+        assert_eq!(long.matches("INCR x").count(), 200);
+    }
+
+    #[test]
+    fn ciphertext_is_not_quoted() {
+        let mut decoder = Decoder::default();
+        for (connection, bytes, expected) in [
+            (1, &b"\x16\x03\x01\0\x09\x01abcd"[..], "TLS, 10 bytes"),
+            (1, b"k#9Qz", "TLS, 5 bytes"),
+            (2, b"\x91\xf3k#9Q\xa0\xee", "8 bytes"),
+        ] {
+            let entry = Entry {
+                connection,
+                length: bytes.len() as u64,
+                bytes: bytes.to_owned(),
+                ..Entry::default()
+            };
+
+            let message = decoder.messages(&entry).remove(0);
+
+            assert_eq!((&*message.text, message.is_noise), (expected, true));
         }
     }
 }

@@ -14,6 +14,7 @@ use tribunal_virtual_time::journal::{self, Entry};
 
 use super::describe::Decoder;
 use super::heartbeats::{self, Sent};
+use crate::output::without_colours;
 use crate::platform::hosts::node_on;
 
 /// A message that takes longer than this is delayed. Ten times as much as without faults.
@@ -271,6 +272,7 @@ impl Builder {
                 text: message.text,
                 arrived_ns: entry.arrived_ns,
                 is_heartbeat: message.is_heartbeat,
+                is_noise: message.is_noise,
                 ..Event::default()
             };
             let index = self.add(event.clone());
@@ -334,21 +336,6 @@ fn response(history: &History, operation: &Operation) -> String {
     let text = whole(history, operation);
     let is_bare = operation.outcome == Outcome::Ok && text == asked(history, operation);
     if is_bare { text + ": ok" } else { text }
-}
-
-/// Removes ANSI colour codes.
-fn without_colours(line: &str) -> String {
-    let mut pieces = line.split("\x1b[");
-    let mut text = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        let rest =
-            piece.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ';');
-        match rest.strip_prefix('m') {
-            Some(rest) => text += rest,
-            None => text += &format!("\x1b[{piece}"),
-        }
-    }
-    text
 }
 
 /// Sorts events by their times. At equal times, they keep their order.

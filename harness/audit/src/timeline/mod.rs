@@ -3,7 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | `events` | turns the history and the journal into events |
-//! | `describe`, `http2` | put messages into words |
+//! | `describe`, `http2`, `resp` | put messages into words |
 //! | `heartbeats` | finds the messages that only repeat |
 //! | `failure` | finds the events of the counterexample |
 
@@ -12,6 +12,7 @@ mod events;
 mod failure;
 mod heartbeats;
 mod http2;
+mod resp;
 
 use std::fs;
 use std::io;

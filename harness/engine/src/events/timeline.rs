@@ -64,6 +64,8 @@ pub struct Event {
     pub position: Option<usize>,
     /// True if it only repeats an earlier message.
     pub is_heartbeat: bool,
+    /// True if a message tells a reader nothing: it is encrypted or unreadable, or only sets up a connection.
+    pub is_noise: bool,
     /// True if it belongs to the counterexample.
     pub is_culprit: bool,
     /// True if it happened before an event of the counterexample, in Lamport's sense.
@@ -148,6 +150,19 @@ pub fn shape(text: &str) -> String {
 }
 
 impl Timeline {
+    /// Returns the name that faults and verdicts use for a lane: `n2` for `n2 (broker-1)`.
+    pub fn id(&self, lane: usize) -> &str {
+        let label = &self.lanes[lane];
+        label.split_once(" (").map_or(label, |(id, _)| id)
+    }
+
+    /// Returns the name that the user knows: `broker-1` for `n2 (broker-1)`.
+    pub fn name(&self, lane: usize) -> &str {
+        let label = &self.lanes[lane];
+        let names = label.split_once(" (").filter(|_| lane < self.nodes);
+        names.map_or(label, |(_, name)| name.trim_end_matches(')'))
+    }
+
     /// Returns the node that gave the wrong answer.
     pub fn answering_node(&self) -> Option<usize> {
         let event = &self.events[self.failure?];
@@ -165,7 +180,7 @@ impl Timeline {
             {
                 // A history has the victims only in the description of the fault.
                 let words: Vec<_> = event.text.split([' ', ',']).collect();
-                let victims = (0..self.nodes).filter(|node| words.contains(&&*self.lanes[*node]));
+                let victims = (0..self.nodes).filter(|node| words.contains(&self.id(*node)));
                 kills.extend(victims.map(|node| (index, node)));
             }
         }
@@ -261,7 +276,7 @@ mod tests {
     #[test]
     fn kills_are_found_with_their_victims() {
         let (mut log, mut timeline) = (RunLog::default(), Timeline::default());
-        (timeline.nodes, timeline.lanes) = (2, vec!["n1".to_owned(), "n2".to_owned()]);
+        (timeline.nodes, timeline.lanes) = (2, vec!["n1".to_owned(), "n2 (api)".to_owned()]);
         let nodes = || [NodeId::from_index(1)].into();
         let kill = Fault::Kill {
             nodes: nodes(),
