@@ -4,12 +4,14 @@
 //! `PowerFailures: 5`, `PowerFailuresWithLoss: 0` and the omission `DataOutsideDisk`. A sweep adds up the evidence of its
 //! runs, and [`decide`](crate::conclusion::decide) turns this omission into an unknown verdict.
 
+mod error_lines;
 mod omission;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::properties::events::EventCoverage;
 use tribunal_histories::{SortedMap, SortedSet};
 
+pub use self::error_lines::{ErrorLine, ErrorLines, Severity};
 pub use self::omission::Omission;
 use crate::assertions::Assertions;
 
@@ -55,6 +57,9 @@ pub struct Evidence {
     /// What protocol events have checked, if the nodes report any or were expected to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<Box<EventCoverage>>,
+    /// The errors that nodes have printed.
+    #[serde(default)]
+    pub error_lines: ErrorLines,
 }
 
 impl Evidence {
@@ -91,6 +96,7 @@ impl Evidence {
         for (effect, count) in &run.effects {
             self.count(*effect, *count);
         }
+        self.error_lines.extend(run.error_lines.iter().cloned());
         match (&mut self.events, &run.events) {
             (Some(sum), Some(events)) => sum.add(events),
             (sum @ None, events) => sum.clone_from(events),

@@ -18,6 +18,7 @@ pub mod explain;
 pub mod explanation;
 #[cfg(feature = "cli")]
 pub mod folder;
+mod hints;
 pub mod json;
 #[cfg(feature = "cli")]
 pub mod junit;

@@ -1,26 +1,10 @@
 //! Puts the events of a [`Timeline`] into words, for every medium.
 
-use serde_json::Value;
+pub mod log_line;
+
 use tribunal_engine::events::{Event, Kind, Timeline};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::script::Odds;
-
-/// The fields of a structured log line that say nothing about what happened, and those that have its message.
-const BOILERPLATE: [&str; 12] = [
-    "ts",
-    "t",
-    "time",
-    "timestamp",
-    "@timestamp",
-    "level",
-    "s",
-    "caller",
-    "logger",
-    "target",
-    "ctx",
-    "id",
-];
-const MESSAGE: [&str; 3] = ["msg", "message", "@message"];
 
 /// The number of later events that are searched for one that overtakes a message.
 const OVERTAKERS_MAX: usize = 50;
@@ -35,7 +19,7 @@ pub fn seconds(at_ns: i64) -> String {
 
 /// Returns where an event happened: `n1`, `n1 → n2`, `fault`.
 pub fn place(timeline: &Timeline, event: &Event) -> String {
-    let name = |lane: Option<usize>| lane.map_or("fault", |lane| &timeline.lanes[lane]);
+    let name = |lane: Option<usize>| lane.map_or("fault", |lane| timeline.name(lane));
     match event.to {
         Some(_) => format!("{} → {}", name(event.lane), name(event.to)),
         None => name(event.lane).to_owned(),
@@ -84,44 +68,34 @@ pub fn fate(timeline: &Timeline, index: usize) -> Option<String> {
     })
 }
 
-/// Returns the text of an event. A log line loses its timestamp, and a structured one begins with its message.
-pub fn gist(event: &Event) -> String {
-    let text = event.text.trim();
-    if event.kind != Kind::Log {
-        return text.to_owned();
+/// Returns the whole text of an event. A fault calls its nodes by the names of their services.
+pub(crate) fn text(timeline: &Timeline, event: &Event) -> String {
+    match event.kind {
+        Kind::Fault | Kind::Remedy => with_names(timeline, &event.text),
+        _ => event.text.clone(),
     }
+}
 
-    if text.starts_with('{')
-        && let Ok(Value::Object(mut fields)) = serde_json::from_str(text)
-        && let Some(Value::String(message)) = MESSAGE.iter().find_map(|name| fields.remove(*name))
-    {
-        let others = fields
-            .iter()
-            .filter(|(name, _)| !BOILERPLATE.contains(&&***name));
-        let others = others.map(|(name, value)| {
-            format!(
-                " {name}={}",
-                value.as_str().map_or(value.to_string(), str::to_owned)
-            )
-        });
-        return message + &String::from_iter(others);
-    }
-
-    // The time of day is among the first words, and ends the timestamp.
-    let is_time = |word: &str| {
-        word.split(':')
-            .filter(|part| part.ends_with(|it: char| it.is_ascii_digit()))
-            .count()
-            >= 2
-            && word.matches(':').count() >= 2
-    };
-    let mut words = text.split_inclusive(' ').take(5).scan(0, |end, word| {
-        *end += word.len();
-        Some((*end, word))
+/// Puts the names of services into the description of a fault: `kill worker` for `kill n4`.
+pub(crate) fn with_names(timeline: &Timeline, fault: &str) -> String {
+    let is_separator = |letter: char| !letter.is_alphanumeric();
+    let pieces = fault.split_inclusive(is_separator).flat_map(|piece| {
+        let word = piece.trim_end_matches(is_separator);
+        let node = (0..timeline.nodes).find(|node| timeline.id(*node) == word);
+        [
+            node.map_or(word, |node| timeline.name(node)),
+            &piece[word.len()..],
+        ]
     });
-    let end = words.find(|(end, word)| is_time(word) && *end < text.len());
-    end.map_or(text, |(end, _)| text[end..].trim_start())
-        .to_owned()
+    pieces.collect()
+}
+
+/// Returns the text of an event, without the boilerplate of a log line.
+pub(crate) fn gist(timeline: &Timeline, event: &Event) -> String {
+    match event.kind {
+        Kind::Log => log_line::gist(&event.text),
+        _ => text(timeline, event),
+    }
 }
 
 /// Returns the text of an event, and what became of it.
@@ -152,7 +126,10 @@ pub fn rows(timeline: &Timeline, indexes: &[usize], is_folded: bool) -> Vec<Stri
                 format!("… {}", counted(group.len() as u64, "heartbeat")),
             )
         } else {
-            (place(timeline, event), what(timeline, index, &event.text))
+            (
+                place(timeline, event),
+                what(timeline, index, &text(timeline, event)),
+            )
         };
         let mark = if timeline.failure == Some(index) {
             '✗'
@@ -197,7 +174,7 @@ pub fn turning_point(timeline: &Timeline) -> Option<String> {
         let text = what(
             timeline,
             index,
-            &crate::explain::shortened(&gist(event), 80),
+            &crate::explain::shortened(&gist(timeline, event), 80),
         );
         match event.kind {
             Kind::Fault | Kind::Remedy => text,
@@ -261,24 +238,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_gist_of_a_log_line_has_no_timestamp() {
-        for (line, expected) in [
-            (
-                r#"{"level":"info","ts":"2027","msg":"became leader","term":3}"#,
-                "became leader term=3",
-            ),
-            ("7:M 15 Jan 2027 08:00:01.250 * Failover", "* Failover"),
-            ("2027-01-15T08:00:01Z voted", "voted"),
-            ("peer 10.0.0.1:80 is down", "peer 10.0.0.1:80 is down"),
-        ] {
-            assert_eq!(
-                gist(&Event {
-                    text: line.to_owned(),
-                    ..Event::default()
-                }),
-                expected
-            );
-        }
+    fn a_fault_names_services() {
+        let timeline = Timeline {
+            lanes: ["n1 (control)", "n2 (n1)", "n3"].map(String::from).into(),
+            nodes: 3,
+            ..Timeline::default()
+        };
+        let fault = Event {
+            kind: Kind::Fault,
+            text: "partition n1→n2, n3 | n11".to_owned(),
+            ..Event::default()
+        };
+
+        assert_eq!(text(&timeline, &fault), "partition control→n1, n3 | n11");
     }
 
     #[test]

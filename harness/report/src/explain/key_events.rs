@@ -45,9 +45,15 @@ const BURST_NS: i64 = 30_000_000;
 const CRASH_EVENTS_MAX: usize = 200;
 
 /// Log lines with these words are more likely to matter.
-const NOTABLE: [&str; 14] = [
+const NOTABLE: [&str; 13] = [
     "lead", "elect", "primary", "master", "failover", "promot", "snapshot", "recover", "truncat",
-    "fatal", "panic", "corrupt", "error", "start",
+    "fatal", "panic", "corrupt", "error",
+];
+
+/// Log lines with these words report a role or a state, so they are news even if every start prints them.
+const STATEFUL: [&str; 12] = [
+    "lead", "elect", "follow", "primary", "master", "recover", "replay", "restor", "term ",
+    "epoch", "ballot", "entries",
 ];
 
 /// An update that the counterexample is about.
@@ -109,6 +115,7 @@ fn novelty((one, event): (&Candidate, &Event), (chosen, other): (&Candidate, &Ev
         Kind::Request | Kind::Response => 0.9,
         Kind::Remedy if is_burst && other.kind == Kind::Remedy => 0.6,
         Kind::Fault | Kind::Remedy => 0.97,
+        _ if event.is_noise && other.is_noise => 0.5,
         // All nodes say the same, or one tells all of them.
         _ if one.text == chosen.text && !is_same_place => {
             if is_burst {
@@ -140,6 +147,8 @@ struct Scale<'a> {
     anchors_ns: Vec<i64>,
     /// The operations of the updates, each with the times of its request and its response.
     spans: Vec<(&'a Update, i64, i64)>,
+    /// The shapes of the lines that nodes print whenever they start.
+    banners: BTreeSet<String>,
 }
 
 impl<'a> Scale<'a> {
@@ -188,6 +197,7 @@ impl<'a> Scale<'a> {
             kills: timeline.kills(history),
             anchors_ns,
             spans,
+            banners: banners(timeline),
         }
     }
 
@@ -202,7 +212,11 @@ impl<'a> Scale<'a> {
             {
                 continue;
             }
-            let text = gist(event);
+            if self.is_filler(index) {
+                continue;
+            }
+
+            let text = gist(self.timeline, event);
             let shape = Digest::default().then(&shape(&text));
             *counts.entry(shape).or_default() += u32::from(event.kind != Kind::Late);
             if event.is_cause
@@ -235,6 +249,23 @@ impl<'a> Scale<'a> {
         candidates
     }
 
+    /// Returns whether an event would only take up room: a banner, or a message that says nothing and was not stopped.
+    fn is_filler(&self, index: usize) -> bool {
+        let event = &self.timeline.events[index];
+        match event.kind {
+            _ if event.is_culprit || index == self.failure || self.turning.contains(&index) => {
+                false
+            }
+            Kind::Log => {
+                let line = gist(self.timeline, event);
+                let is_first_start = event.at_ns < 0 && !has_any(&line, &STATEFUL);
+                is_first_start || self.banners.contains(&shape(&line))
+            }
+            Kind::Blocked | Kind::Lost => false,
+            _ => event.is_noise,
+        }
+    }
+
     /// Weighs the events that matter because of others: the changes that a power failure undid, and the messages that an
     /// update has overtaken or that answer it.
     fn consequences(&self) -> BTreeMap<usize, f64> {
@@ -263,6 +294,10 @@ impl<'a> Scale<'a> {
                     (it.lane, it.to) == (event.to, event.lane) && it.kind != Kind::Late
                 });
                 weights.extend(reply.map(|distance| (from + distance, 55.0)));
+                // A reply means little without its request.
+                if reply.is_some() && matches!(event.kind, Kind::Message | Kind::Late) {
+                    weights.insert(index, 85.0);
+                }
             }
         }
 
@@ -279,7 +314,11 @@ impl<'a> Scale<'a> {
         let events = &self.timeline.events;
         let is_line = |index: &usize| {
             let it = &events[*index];
-            it.kind == Kind::Log && it.is_cause && it.at_ns >= 0 && is_notable(&gist(it))
+            it.kind == Kind::Log
+                && it.is_cause
+                && it.at_ns >= 0
+                && is_notable(&gist(self.timeline, it))
+                && !self.is_filler(*index)
         };
         let lines: Vec<_> = (0..self.failure).filter(is_line).collect();
         let mut raise = |index: usize, weight: f64| {
@@ -387,6 +426,8 @@ impl<'a> Scale<'a> {
             {
                 10.0
             }
+            // The headline is about these, so nothing may displace them.
+            Kind::Response if event.is_culprit && self.culprits <= CULPRITS_FEW => return 1_000.0,
             _ if event.is_culprit => return 130.0,
             Kind::Response if self.is_update(event) => return 120.0,
             Kind::Response => 10.0,
@@ -394,7 +435,7 @@ impl<'a> Scale<'a> {
             Kind::Remedy => 80.0,
             Kind::LostWrite | Kind::TornWrite | Kind::LostName => 100.0,
             Kind::Exit => 70.0,
-            Kind::Log if is_notable(&gist(event)) => 80.0 * rarity,
+            Kind::Log if is_notable(&gist(self.timeline, event)) => 80.0 * rarity,
             Kind::Log => 45.0 * rarity,
             Kind::Name if self.precedes_crash(index) => 70.0,
             Kind::Disk if self.precedes_crash(index) => 40.0,
@@ -465,76 +506,30 @@ impl<'a> Scale<'a> {
     }
 }
 
+/// Returns the shapes of the lines before the workload. The last of each node is left out: it says that the node is ready.
+fn banners(timeline: &Timeline) -> BTreeSet<String> {
+    // In real time, these lines have the time 0.
+    let start = &timeline.events[..timeline.index_at(1)];
+    let mut lanes = BTreeSet::new();
+
+    start
+        .iter()
+        .rev()
+        .filter(|event| event.kind == Kind::Log && !lanes.insert(event.lane))
+        .map(|event| gist(timeline, event))
+        .filter(|line| !has_any(line, &STATEFUL))
+        .map(|line| shape(&line))
+        .collect()
+}
+
 fn is_notable(line: &str) -> bool {
+    has_any(line, &NOTABLE) || has_any(line, &["start"]) && has_any(line, &STATEFUL)
+}
+
+fn has_any(line: &str, words: &[&str]) -> bool {
     let line = line.to_ascii_lowercase();
-    NOTABLE.iter().any(|word| line.contains(word))
+    words.iter().any(|word| line.contains(word))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn event(kind: Kind, lane: usize, to: Option<usize>, text: &str) -> Event {
-        Event {
-            kind,
-            lane: Some(lane),
-            to,
-            text: text.to_owned(),
-            is_cause: true,
-            ..Event::default()
-        }
-    }
-
-    /// Returns the key events of 3,000 ordinary messages, among which these events are.
-    fn key_events_with(special: impl IntoIterator<Item = (usize, Event)>) -> Vec<usize> {
-        let mut events: Vec<_> = (0..3_000)
-            .map(|index| event(Kind::Message, 0, Some(1), &format!("Append {index}")))
-            .collect();
-        for (index, event) in special {
-            events[index] = event;
-        }
-        events[2_999] = event(Kind::Response, 1, Some(2), "read → nil");
-        for (at_ms, event) in (0..).zip(&mut events) {
-            event.at_ns = at_ms * 1_000_000;
-            event.arrived_ns = event.to.map(|_| event.at_ns + 1);
-        }
-
-        let timeline = Timeline {
-            nodes: 2,
-            events,
-            failure: Some(2_999),
-            ..Timeline::default()
-        };
-        key_events(&timeline, &History::default(), &[])
-    }
-
-    #[test]
-    fn an_election_stands_out_among_thousands_of_messages() {
-        let key = key_events_with([
-            (1_000, event(Kind::Message, 0, Some(1), "Vote granted")),
-            (1_001, event(Kind::Log, 1, None, "became leader")),
-        ]);
-
-        assert!(
-            [1_000, 1_001, 2_999].iter().all(|it| key.contains(it)) && key.len() < 10,
-            "{key:?}"
-        );
-    }
-
-    #[test]
-    fn a_message_that_arrived_twice_is_shown_before_an_earlier_election() {
-        let elections = (1..10).map(|term| {
-            let line = event(Kind::Log, 1, None, &format!("leads in term {term}"));
-            (2_000 + 100 * term, line)
-        });
-        let repeated =
-            [2_098, 2_099].map(|index| (index, event(Kind::Message, 0, Some(1), "Append 7")));
-
-        let key = key_events_with(elections.chain(repeated));
-
-        assert!(
-            [2_098, 2_099, 2_100].iter().all(|it| key.contains(it)),
-            "{key:?}"
-        );
-    }
-}
+mod tests;

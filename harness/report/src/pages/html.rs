@@ -12,27 +12,38 @@ use super::scene::{self, capitalised};
 use super::{diagram, logs, tested, timeline};
 use crate::explain::{Difference, FailureSummary};
 use crate::explanation::Explanation;
+use crate::hints;
 use crate::report::{Fact, Report};
 
 /// Renders a report. `extra` comes between the failures and the statistics.
 pub fn render(report: &Report<'_>, extra: &Markup) -> String {
     let is_table = |fact: &Fact| report.tested.iter().any(|table| table.label == fact.label);
     let statistics = report.statistics.iter().filter(|fact| !is_table(fact));
-    let facts: Vec<_> = report.facts.iter().chain(statistics).collect();
+    let (hints, facts): (Vec<_>, Vec<_>) = report
+        .facts
+        .iter()
+        .chain(statistics)
+        .partition(|fact| fact.label == hints::LABEL);
     let ran = facts
         .iter()
         .find(|fact| fact.label == "ran")
         .map_or(&report.title, |fact| &fact.text);
-    let context = match report.failures.first() {
+    let context = match &report.failures[..] {
         // On a phone, `ran` is hidden to make room for the picture.
-        Some(first) => html! { (first.context_line()) span.ran { " · " (ran) } },
-        None => html! { (ran) },
+        [only] if !only.context.is_empty() => {
+            html! { (only.context_line()) span.ran { " · " (ran) } }
+        }
+        _ => html! { (ran) },
     };
 
     let body = html! {
+        @if report.failures.len() > 1 { (contents(&report.failures)) }
         (because(&report.notes))
         @for each in &report.failures { (failure(each)) }
         @if !report.table.is_empty() { pre { (report.table.join("\n")) } }
+        @if !hints.is_empty() {
+            section { h2 { "Hints" } div.because { @for hint in hints { p { (capitalised(&hint.text)) } } } }
+        }
         (extra)
         (tested::tables(&report.tested))
         @if !facts.is_empty() {
@@ -51,17 +62,35 @@ pub fn render(report: &Report<'_>, extra: &Markup) -> String {
     )
 }
 
+/// Lists the failures, with a link to each.
+fn contents(failures: &[Explanation<'_>]) -> Markup {
+    html! {
+        nav.failures aria-label="failures" {
+            b { (failures.len()) " failures" }
+            ol {
+                @for failure in failures {
+                    li { a href={ "#" (failure.id) } { (capitalised(failure.headline())) } " " span { (failure.context_line()) } }
+                }
+            }
+        }
+    }
+}
+
 /// Renders the picture of a failure as a separate file, which any viewer can show.
 pub fn svg(failure: &Explanation<'_>) -> String {
     if let Some(diagram) = &failure.logs {
         return logs::file(diagram);
     }
-    picture(&failure.summary, &failure.context_line())
+    scene::file(
+        &failure.summary,
+        &failure.arrow_labels,
+        &failure.context_line(),
+    )
 }
 
 /// Renders the picture of a failure with a line of context.
 pub fn picture(summary: &FailureSummary, context: &str) -> String {
-    scene::file(summary, context)
+    scene::file(summary, &[], context)
 }
 
 /// Renders a failure as a part of a page: its picture, why it is a failure, how to reproduce it, its steps, and what
@@ -74,7 +103,7 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
             h2 { (capitalised(headline)) }
             p.facts.of-one { (failure.context_line()) }
             @if let Some(diagram) = &failure.logs { (logs::part(diagram, headline)) }
-            (scene::part(&summary.scene, headline))
+            (scene::part(&summary.scene, &failure.arrow_labels, headline))
             @if let Some(node) = &summary.because { p.because { (capitalised(node)) } }
             @if let Some(values) = failure.difference.as_ref().filter(|it| it.is_hidden) { (difference(values)) }
             (because(&[&failure.reasons[..], &failure.details].concat()))
@@ -89,7 +118,7 @@ pub fn failure(failure: &Explanation<'_>) -> Markup {
                 }
             }
             @if let Some(story) = failure.story { (diagram::html(story, summary.cycle.as_deref())) }
-            @if let Some(history) = judged_history(failure) { (picture::part(&history)) }
+            @if let Some(history) = judged_history(failure) { (picture::part(&history, failure.timeline.as_ref().map(|it| it.0))) }
         }
     }
 }
@@ -147,4 +176,48 @@ fn difference(difference: &Difference) -> Markup {
 
 fn to_copy(link: &Fact) -> Markup {
     html! { p { span.label { (link.label) } " " code { (link.text) } " " button.copy { "copy" } } }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_checkers::verdict::{Counterexample, Judgement};
+    use tribunal_histories::Value;
+
+    use super::*;
+    use crate::examples::stale_read;
+
+    #[test]
+    fn several_failures_are_listed_before_the_first() {
+        let (history, verdict) = stale_read("x");
+        let failure = |id: &str| Explanation {
+            id: id.to_owned(),
+            ..Explanation::of(&history, &verdict, None)
+        };
+        let mut report = Report::of_failure("", failure("one"));
+        assert!(!render(&report, &html! {}).contains("#one"));
+
+        report.failures.push(failure("two"));
+        let page = render(&report, &html! {});
+
+        let (top, _) = page.split_once("<article").unwrap();
+        assert!(top.contains("#one") && top.contains("#two"));
+    }
+
+    #[test]
+    fn the_failure_of_a_users_checker_shows_the_operations_of_all_keys() {
+        let (history, _) = stale_read("x");
+        let counterexample = Counterexample::Contradiction {
+            key: Value::Nil,
+            operations: vec![4],
+        };
+        let verdict = Verdict::new(
+            "own",
+            Judgement::Invalid { counterexample },
+            vec!["no receipt".to_owned()],
+        );
+
+        let page = failure(&Explanation::of(&history, &verdict, None)).into_string();
+
+        assert!(page.contains("All 3 operations") && !page.contains("not linearizable"));
+    }
 }

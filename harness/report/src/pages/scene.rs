@@ -3,10 +3,13 @@
 //! It is drawn for three widths, so that text always has the right size. If there is enough space, names are on the
 //! left and labels are in the bars. On a phone, a bar is only as wide as three letters, so both are above the bars.
 
+mod captions;
+
 use maud::{Markup, PreEscaped, html};
 use tribunal_checkers::Answer;
 use tribunal_engine::verdict::word;
 
+use self::captions::{Caption, ROW};
 use super::{Arrow, ArrowLook, Bar, BarLook, FailureSummary, Mark, Scene};
 use crate::escape;
 use crate::explain::shortened;
@@ -16,7 +19,7 @@ use crate::paragraph::wrapped;
 struct Layout {
     class: &'static str,
     width: f64,
-    /// The space on the left for the names of lanes. `None` if they are above the bars.
+    /// The least space on the left for the names of lanes. `None` if they are above the bars.
     names: Option<f64>,
     /// The heights of a lane, of its bars, and of its text.
     lane: f64,
@@ -70,14 +73,14 @@ const GAP: &str = " · ";
 const LETTERS_MIN: usize = 6;
 
 /// Returns the picture as a part of a page, once for each width of a screen.
-pub(super) fn part(scene: &Scene, headline: &str) -> Markup {
+pub(super) fn part(scene: &Scene, arrow_labels: &[String], headline: &str) -> Markup {
     html! {
         @if scene.columns > 0 {
             div.glance role="img" aria-label=(headline) {
                 @for layout in [&WIDE, &MIDDLE, &NARROW] {
                     @let is_marked = scene.mark.as_ref().is_some_and(|mark| mark.lane == 0);
                     @let top = if is_marked && layout.names.is_some() { MARK } else { 0.0 };
-                    @let drawing = Drawing { scene, layout, top };
+                    @let drawing = Drawing::new(scene, arrow_labels, layout, top);
                     (svg(layout, drawing.height(), &drawing.markup()))
                 }
             }
@@ -86,18 +89,14 @@ pub(super) fn part(scene: &Scene, headline: &str) -> Markup {
 }
 
 /// Returns the picture as a separate file, with the headline above it.
-pub(super) fn file(summary: &FailureSummary, facts: &str) -> String {
+pub(super) fn file(summary: &FailureSummary, arrow_labels: &[String], facts: &str) -> String {
     let (answer, badge) = (Answer::Invalid.name(), word(Answer::Invalid));
     let badge_width = badge.chars().count() as f64 * 11.5 + 20.0;
     let indent = MARGIN + badge_width + 14.0;
     let letters = ((WIDE.width - indent - MARGIN) / (22.0 * LETTER_BOLD)) as usize;
     let lines = wrapped(&capitalised(&summary.headline.what), letters);
     let top = 40.0 + lines.len() as f64 * 28.0 + 22.0;
-    let drawing = Drawing {
-        scene: &summary.scene,
-        layout: &WIDE,
-        top,
-    };
+    let drawing = Drawing::new(&summary.scene, arrow_labels, &WIDE, top);
     let markup = html! {
         rect.ground x="0" y="0" width=(WIDE.width) height=(drawing.height()) {}
         rect class={ "badge " (answer) } x=(MARGIN) y="16" width=(badge_width) height="28" rx="5" {}
@@ -141,18 +140,53 @@ struct Drawing<'a> {
     layout: &'static Layout,
     /// The space above the lanes.
     top: f64,
+    /// The space to the left of them.
+    left: f64,
+    /// The labels of the arrows.
+    captions: Vec<Caption<'a>>,
 }
 
-impl Drawing<'_> {
+impl<'a> Drawing<'a> {
+    fn new(
+        scene: &'a Scene,
+        arrow_labels: &'a [String],
+        layout: &'static Layout,
+        top: f64,
+    ) -> Self {
+        let mut drawing = Self {
+            scene,
+            layout,
+            top,
+            left: MARGIN,
+            captions: Vec::new(),
+        };
+        if let Some(least) = layout.names {
+            let widths = scene
+                .lanes
+                .iter()
+                .map(|lane| drawing.width_of(&lane.name) + MARGIN);
+            drawing.left = widths.fold(least, f64::max).ceil();
+        }
+
+        let arrows = scene.arrows.iter().zip(arrow_labels);
+        drawing.captions = captions::place(arrows, |column| drawing.x(column), layout.width);
+        drawing
+    }
+
     fn height(&self) -> f64 {
-        self.top + self.scene.lanes.len() as f64 * self.layout.lane + MARGIN
+        self.top_of(self.scene.lanes.len()) + MARGIN
+    }
+
+    /// Returns where a lane begins: below the earlier ones and their captions.
+    fn top_of(&self, lane: usize) -> f64 {
+        let rows: usize = (0..lane).map(|it| captions::rows(&self.captions, it)).sum();
+        self.top + lane as f64 * self.layout.lane + rows as f64 * ROW
     }
 
     /// Returns the horizontal position of a column. After the last column, this is the edge.
     fn x(&self, column: usize) -> f64 {
-        let left = self.layout.names.unwrap_or(MARGIN);
-        let room = self.layout.width - MARGIN - left;
-        left + (column as f64 + 0.5) / (self.scene.columns as f64 + 0.5) * room
+        let room = self.layout.width - MARGIN - self.left;
+        self.left + (column as f64 + 0.5) / (self.scene.columns as f64 + 0.5) * room
     }
 
     /// Returns the vertical centre of a lane's bars.
@@ -167,7 +201,7 @@ impl Drawing<'_> {
             Some(_) => height / 2.0,
             None => height - bar / 2.0 - 6.0,
         };
-        self.top + lane as f64 * height + above
+        self.top_of(lane) + above
     }
 
     /// Returns the edges of a bar. Even the shortest bar is visible.
@@ -197,9 +231,10 @@ impl Drawing<'_> {
             @for bar in under { (self.bar(bar)) }
             @for arrow in arrows { (self.arrow(arrow)) }
             @for bar in over { (self.bar(bar)) }
+            @for caption in &self.captions { (self.caption(caption)) }
             @for (lane, named) in lanes.iter().enumerate() {
-                @if let Some(edge) = self.layout.names {
-                    text.name x=(edge - 10.0) y=(self.y(lane) + 5.0) text-anchor="end" { (named.name) }
+                @if self.layout.names.is_some() {
+                    text.name x=(self.left - 10.0) y=(self.y(lane) + 5.0) text-anchor="end" { (named.name) }
                 } @else {
                     (self.line_of(lane, &named.name))
                 }
@@ -246,7 +281,7 @@ impl Drawing<'_> {
             .filter(|from| *from >= right);
         let before = others.iter().map(|(_, to)| *to).filter(|to| *to <= left);
         let end = after.fold(self.layout.width, f64::min);
-        let start = before.fold(self.layout.names.unwrap_or_default(), f64::max);
+        let start = before.fold(self.left, f64::max);
         let room = [
             right - left - MARGIN,
             end - right - MARGIN,
@@ -271,7 +306,11 @@ impl Drawing<'_> {
         if is_told || letters < LABEL_MIN.min(bar.text.chars().count()) {
             return Markup::default();
         }
-        let text = shortened(&bar.text, letters);
+        // An ellipsis is as wide as two letters.
+        let text = shortened(
+            &bar.text,
+            letters - usize::from(letters < bar.text.chars().count()),
+        );
         let (x, anchor) = match place {
             0 => (left + MARGIN, "start"),
             1 => (right + MARGIN - 2.0, "start"),
@@ -393,6 +432,19 @@ impl Drawing<'_> {
         }
     }
 
+    /// Draws the label of an arrow, and a dot on the arrow that it belongs to.
+    fn caption(&self, caption: &Caption<'_>) -> Markup {
+        let Arrow { from, to, .. } = caption.arrow;
+        let y = self.top_of(caption.lane) + self.layout.lane + (caption.row as f64 + 0.5) * ROW;
+        let mut x = self.x(from.1);
+        if to.1 != Arrow::NEVER {
+            let (y1, y2) = (self.edge(from.0, to.0), self.edge(to.0, from.0));
+            x += (self.x(to.1) - x) * (y - y1) / (y2 - y1);
+        }
+
+        caption.markup(round(x), y)
+    }
+
     /// Returns where an arrow ends on a lane: at the edge of a client's bar, or in the middle of a node's bar.
     fn edge(&self, lane: usize, other: usize) -> f64 {
         let is_client = self.scene.lanes[lane].name.starts_with("client");
@@ -457,9 +509,45 @@ const STYLE: &str = "\
 .scene .arrow.matters .head { fill: #3f83cc; stroke: none; }
 .scene .arrow.wrong path { stroke: #d93636; stroke-width: 2.6; }
 .scene .arrow.wrong .head { fill: #d93636; stroke: none; }
+.scene .caption text { font: 11.5px ui-monospace, monospace; }
+.scene .caption rect { fill: var(--ground, #ffffff); opacity: .85; }
+.scene .caption circle { fill: var(--soft, #56606f); }
 .scene .wrong-step { fill: #d93636; }
 .scene .badge { fill: #c62828; } .scene .badge.valid { fill: #23744a; } .scene .badge.unknown { fill: #8a5a0b; }
 .scene .badge-text { font-weight: 700; font-size: 16px; fill: #ffffff; }
 .scene .title { font-size: 22px; font-weight: 700; }
 .scene .facts { fill: #56606f; }
 </style>";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::Lane;
+
+    #[test]
+    fn long_names_and_the_labels_of_neighbouring_arrows_get_room() {
+        let arrow = |column| Arrow {
+            from: (0, column),
+            to: (1, column),
+            look: ArrowLook::Plain,
+        };
+        let scene = Scene {
+            columns: 30,
+            lanes: ["api", "receipt-worker-primary"]
+                .map(|name| Lane {
+                    name: name.to_owned(),
+                })
+                .into(),
+            arrows: [0, 1, 29].map(arrow).into(),
+            ..Scene::default()
+        };
+        let labels = ["RPUSH ledger 8", "SET done 1", "GET done"].map(String::from);
+
+        let drawing = Drawing::new(&scene, &labels, &WIDE, 0.0);
+
+        assert!(drawing.left > drawing.width_of(&scene.lanes[1].name));
+        assert_eq!(drawing.y(1) - drawing.y(0), WIDE.lane + 2.0 * ROW);
+        let svg = drawing.markup().into_string();
+        assert!(labels.iter().all(|label| svg.contains(label)));
+    }
+}

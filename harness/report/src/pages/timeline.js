@@ -207,7 +207,10 @@
   add(heading, "span", "number", "step");
   add(heading, "span", "time", "seconds");
   const names = add(heading, "span", "track");
-  for (const name of ["cl.", ...data.lanes.slice(0, data.nodes)]) add(names, "span", "", name).title = name === "cl." ? "clients" : name;
+  const nodeNames = data.lanes.slice(0, data.nodes);
+  const isUpright = names.classList.toggle("upright", nodeNames.some((name) => name.length > 3));
+  for (const name of [isUpright ? "clients" : "cl.", ...nodeNames]) add(names, "span", "", name);
+  names.firstChild.title = "clients";
   add(heading, "span", "place", "where");
   add(heading, "span", "text", "what happened");
   if (key.size === 0) view = "all";

@@ -8,7 +8,7 @@ use tribunal_engine::script::Odds;
 use tribunal_histories::Digest;
 
 use super::page::data;
-use crate::timeline::{fate, gist, turning_events, when};
+use crate::timeline::{fate, gist, text, turning_events, when};
 
 const STYLE: &str = include_str!("timeline.css");
 const SCRIPT: &str = include_str!("timeline.js");
@@ -59,8 +59,8 @@ pub fn part(timeline: &Timeline, key: &[usize]) -> Markup {
             }
             div.tools {
                 div.chips role="group" aria-label="nodes" {
-                    @for (lane, name) in timeline.lanes[..timeline.nodes].iter().enumerate() {
-                        button data-node=(lane) aria-pressed="false" { (name) }
+                    @for lane in 0..timeline.nodes {
+                        button data-node=(lane) aria-pressed="false" { (timeline.name(lane)) }
                     }
                 }
                 div.chips role="group" aria-label="kinds" {
@@ -105,14 +105,14 @@ fn json_of(timeline: &Timeline, range: std::ops::Range<usize>, key: &[usize]) ->
             text_index(&event.kind.name()),
             optional(event.lane),
             optional(event.to),
-            text_index(&event.text),
-            text_index(&gist(event)),
+            text_index(&text(timeline, event)),
+            text_index(&gist(timeline, event)),
             text_index(&fate(timeline, index).unwrap_or_default()),
             flags,
         ]);
     }
     json!({
-        "lanes": timeline.lanes,
+        "lanes": Vec::from_iter((0..timeline.lanes.len()).map(|lane| timeline.name(lane))),
         "nodes": timeline.nodes,
         "first": range.start,
         "failure": optional(timeline.failure),

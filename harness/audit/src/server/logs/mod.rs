@@ -1,5 +1,6 @@
 //! Reads what servers have printed and stored.
 
+pub(super) mod errors;
 pub(super) mod etcd;
 pub(super) mod lines;
 pub(super) mod redis_cluster;

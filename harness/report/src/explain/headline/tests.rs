@@ -1,10 +1,12 @@
 //! Headlines of small histories.
 
 use tribunal_checkers::{CheckRequest, check_history};
+use tribunal_engine::judge::history_of;
 use tribunal_histories::{BuildOptions, EventRecord, Kind, Process};
 
 use super::*;
 use crate::examples::{Operation, judged, stale_read};
+use crate::explain::FailureSummary;
 
 fn headline(model: &str, operations: &[Operation<'_>]) -> String {
     let (history, verdict) = judged(model, operations);
@@ -58,6 +60,60 @@ fn a_write_is_lost_only_if_no_later_read_sees_it() {
         headline("append", &later),
         "stale read: read x returned [3] after append x 4 had completed"
     );
+}
+
+#[test]
+fn a_write_is_not_lost_if_the_history_does_not_show_its_fate() {
+    let delete = (1, "delete", "x", Value::Nil, Value::Nil);
+    for later in [
+        vec![
+            update("write", 7),
+            read(7),
+            delete.clone(),
+            read(Value::Nil),
+        ],
+        vec![delete, read(Value::Nil)],
+        vec![read(Value::Nil), update("write", 7), read(7)],
+        vec![(1, "write", "y", 1.into(), 1.into())],
+    ] {
+        let operations = [vec![update("write", 6), read(Value::Nil)], later].concat();
+
+        assert!(
+            headline("kv", &operations).starts_with("stale read"),
+            "{operations:?}"
+        );
+    }
+}
+
+#[test]
+fn a_write_is_not_lost_while_a_partition_may_hide_it() {
+    let (history, _) = judged("kv", &[update("write", 6), read(Value::Nil)]);
+    for (faults, expected) in [
+        (&["partition"][..], "stale-read"),
+        (&["partition", "heal"], "lost-write"),
+    ] {
+        let faults = faults
+            .iter()
+            .map(|it| EventRecord::new(Process::Nemesis, Kind::Info, it, Value::Nil, Value::Nil));
+        let history = history_of(faults.chain(history.records()).collect());
+        let verdict = check_history(&history, &CheckRequest::new("kv"), &|| false).unwrap();
+
+        assert_eq!(Anomaly::of(&history, &verdict).unwrap().kind(), expected);
+    }
+}
+
+#[test]
+fn a_failed_write_is_shown_with_the_read_that_observed_it() {
+    let (history, _) = judged("kv", &[update("write", 5), update("write", 6), read(6)]);
+    let mut events: Vec<_> = history.records().collect();
+    (events[1].kind, events[3].kind) = (Kind::Fail, Kind::Fail);
+    let history = history_of(events);
+    let verdict = check_history(&history, &CheckRequest::new("kv"), &|| false).unwrap();
+
+    let moments = FailureSummary::of(None, &history, &verdict).moments;
+
+    let shown: Vec<_> = moments.iter().map(|it| &it.what).collect();
+    assert_eq!(shown, ["write x 6: failed", "read x → 6"]);
 }
 
 #[test]

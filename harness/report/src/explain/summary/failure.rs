@@ -79,8 +79,10 @@ impl<'a> FailureSteps<'a> {
                     headline.what += &format!("; the answers came from {one} and {other}");
                 }
             }
-            (_, Some(node)) => headline.what += &format!("; {node} gave the wrong answer"),
-            (_, None) => {}
+            (_, Some(node)) if self.marked.is_wrong_known => {
+                headline.what += &format!("; {node} gave the wrong answer")
+            }
+            _ => {}
         }
         headline
     }

@@ -1,8 +1,8 @@
 //! Selects the operations of a counterexample that are shown.
 
-use tribunal_checkers::Verdict;
 use tribunal_checkers::verdict::{Counterexample, Judgement};
-use tribunal_engine::anomaly::decisive;
+use tribunal_checkers::{CheckerEntry, Verdict};
+use tribunal_engine::anomaly::{Anomaly, decisive};
 use tribunal_engine::culprits::{culprits, wrong_answer};
 use tribunal_histories::{History, Operation, Outcome};
 
@@ -22,6 +22,8 @@ pub(super) struct MarkedOperations {
     pub(super) wrong: Option<Operation>,
     /// True if they are reads that differ, and nothing shows which of them is right.
     pub(super) is_disagreement: bool,
+    /// True if the checker has singled out `wrong`. Otherwise that is only where the failure became visible.
+    pub(super) is_wrong_known: bool,
 }
 
 impl MarkedOperations {
@@ -31,6 +33,7 @@ impl MarkedOperations {
                 operations: Vec::new(),
                 wrong: None,
                 is_disagreement: false,
+                is_wrong_known: false,
             };
         };
         let most = match counterexample {
@@ -40,18 +43,37 @@ impl MarkedOperations {
 
         let wrong = wrong_answer(history, counterexample);
         let wrong = wrong.and_then(|invoked| history.operation(invoked));
-        let all = culprits(history, counterexample).into_iter();
-        let others = all.filter(|invoked| wrong.is_none_or(|wrong| wrong.invoked != *invoked));
+        let mut all = culprits(history, counterexample);
+        let anomaly = Anomaly::of(history, verdict);
+        let mut sources = anomaly.map_or_else(Vec::new, |it| it.impossible_sources(history));
+        // The steps of a failure end with the wrong answer.
+        sources
+            .retain(|it| !all.contains(it) && Some(*it) < wrong.and_then(|wrong| wrong.returned));
+        all.extend(sources);
+
+        let others = all
+            .into_iter()
+            .filter(|invoked| wrong.is_none_or(|wrong| wrong.invoked != *invoked));
         let others = others.filter_map(|invoked| history.operation(invoked));
         let mut operations: Vec<_> = others.take(most - 1).chain(wrong).collect();
         operations.sort_by_key(|operation| operation.invoked);
         let is_final_read = |it: &Operation| history.function(it.function) == "final-read";
         let is_disagreement = matches!(counterexample, Counterexample::Tables { .. })
             || operations.iter().all(is_final_read);
+        let is_wrong_known = match counterexample {
+            // A user's invariant may be broken by any node, and long before a correct read shows it.
+            Counterexample::Contradiction { operations, .. } => {
+                operations.len() == 1 && CheckerEntry::named(&decisive(verdict).checker).is_some()
+            }
+            Counterexample::Cluster { .. } | Counterexample::Tables { .. } => false,
+            _ => true,
+        };
+
         Self {
             operations,
             wrong,
             is_disagreement,
+            is_wrong_known,
         }
     }
 

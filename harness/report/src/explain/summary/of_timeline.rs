@@ -10,31 +10,31 @@ use super::marked::MarkedOperations;
 use super::{ArrowLook, BarLook, FailureSummary, Moment, Scene};
 use crate::explain::difference::{Difference, accesses};
 use crate::explain::key_events::{Update, key_events};
-use crate::explain::operation::{plain, shortened, whole};
+use crate::explain::operation::{answered, plain, shortened, whole};
 use crate::timeline::{gist, place, turning_point, what};
 
 /// The length at which the text of an event is cut.
 const TEXT_MAX: usize = 110;
 
-/// The most lanes for overlapping faults.
-const FAULT_LANES_MAX: usize = 3;
+/// The most lanes for faults.
+const FAULT_LANES_MAX: usize = 5;
 
 /// The preferred number of columns between two faults on a lane, which leaves room for their labels.
 const FAULT_GAP: usize = 4;
 
 impl FailureSummary {
-    /// Replaces the moments and the picture by those of a timeline. Returns its key events.
+    /// Replaces the moments and the picture by those of a timeline. Returns its key events, and the label of each arrow.
     pub(crate) fn show_timeline(
         &mut self,
         timeline: &Timeline,
         history: &History,
         verdict: &Verdict,
         difference: Option<&Difference>,
-    ) -> Vec<usize> {
+    ) -> (Vec<usize>, Vec<String>) {
         let marked = MarkedOperations::of(history, verdict);
         let key = key_events(timeline, history, &updates(history, &marked, difference));
         if key.is_empty() {
-            return key;
+            return Default::default();
         }
 
         // The checker's own sentence would cut the list short.
@@ -47,7 +47,8 @@ impl FailureSummary {
                 plain(key)
             );
         }
-        if let Some(node) = timeline.answering_node().map(|node| &timeline.lanes[node]) {
+        let blamed = timeline.answering_node().filter(|_| marked.is_wrong_known);
+        if let Some(node) = blamed.map(|node| timeline.name(node)) {
             self.headline.what += &if timeline.is_exact {
                 format!("; {node} gave the wrong answer")
             } else {
@@ -57,8 +58,10 @@ impl FailureSummary {
         self.because = turning_point(timeline);
         self.moments = key.iter().map(|index| moment(timeline, *index)).collect();
         self.all = timeline.events.len();
-        self.scene = scene(timeline, &key, history, &marked);
-        key
+
+        let (scene, labels) = scene(timeline, &key, history, &marked);
+        self.scene = scene;
+        (key, labels)
     }
 }
 
@@ -99,8 +102,12 @@ fn updates(
 
 fn moment(timeline: &Timeline, index: usize) -> Moment {
     let event = &timeline.events[index];
-    let text = what(timeline, index, &shortened(&gist(event), TEXT_MAX));
-    let name = |lane: usize| timeline.lanes[lane].clone();
+    let text = what(
+        timeline,
+        index,
+        &shortened(&gist(timeline, event), TEXT_MAX),
+    );
+    let name = |lane: usize| timeline.name(lane).to_owned();
     let (who, what) = match (event.kind, event.lane, event.to) {
         (Kind::Request, Some(client), Some(node)) => {
             (name(client), format!("{text}, to {}", name(node)))
@@ -133,27 +140,29 @@ fn scene(
     key: &[usize],
     history: &History,
     marked: &MarkedOperations,
-) -> Scene {
-    let Timeline { events, lanes, .. } = timeline;
+) -> (Scene, Vec<String>) {
+    let events = &timeline.events;
     let spans = spans(events, key);
     let mut canvas = Canvas::new(spans.iter().copied().flat_map(ends).chain(timeline.failure));
-    add_faults(&mut canvas, events, &spans, history);
+    add_faults(&mut canvas, timeline, &spans, history);
 
     // The client that got the wrong answer comes last.
     let wrong = marked.wrong.map(|it| client(it.process));
     let clients = spans
         .iter()
         .filter(|it| events[it.0].kind == Kind::Request)
-        .filter_map(|it| Some(&lanes[events[it.0].lane?]))
-        .filter(|name| Some(*name) != wrong.as_ref());
-    for name in clients.chain(&lanes[..timeline.nodes]) {
+        .filter_map(|it| Some(timeline.name(events[it.0].lane?)))
+        .filter(|name| Some(*name) != wrong.as_deref());
+    for name in clients.chain((0..timeline.nodes).map(|node| timeline.name(node))) {
         canvas.lane(name);
     }
 
-    let add_arrow = |canvas: &mut Canvas, span: Span, look| {
+    let mut labels = Vec::new();
+    let mut add_arrow = |canvas: &mut Canvas, span: Span, look| {
         if let (Some(from), Some(to)) = (events[span.0].lane, events[span.0].to) {
-            let between = [from, to].map(|lane| canvas.lane(&lanes[lane]));
+            let between = [from, to].map(|lane| canvas.lane(timeline.name(lane)));
             canvas.arrow(between, span, look);
+            labels.push(arrow_label(&events[span.0], history));
         }
     };
     for (begin, end) in spans {
@@ -178,15 +187,26 @@ fn scene(
     if let Some(index) = timeline.failure.filter(|it| events[*it].position.is_none())
         && let Some(lane) = events[index].lane
     {
-        let lane = canvas.lane(&lanes[lane]);
-        canvas.mark(lane, index, shortened(&gist(&events[index]), TEXT_MAX / 2));
+        let lane = canvas.lane(timeline.name(lane));
+        canvas.mark(
+            lane,
+            index,
+            shortened(&gist(timeline, &events[index]), TEXT_MAX / 2),
+        );
     }
-    canvas.finish()
+    (canvas.finish(), labels)
 }
 
-/// Draws each fault on the first lane that has room for it. The canvas must have no lanes yet.
-fn add_faults(canvas: &mut Canvas, events: &[Event], spans: &[Span], history: &History) {
-    let faults = fault_spans(history);
+/// Returns what a message or a request says. A response does not repeat its request.
+fn arrow_label(event: &Event, history: &History) -> String {
+    let completion = event.position.filter(|_| event.kind == Kind::Response);
+    let operation = completion.and_then(|it| history.operation(history.pair(it)?));
+    operation.map_or_else(|| event.text.clone(), |it| answered(history, &it))
+}
+
+/// Draws each fault on a lane of its own, or else on the first that has room. The canvas must have no lanes yet.
+fn add_faults(canvas: &mut Canvas, timeline: &Timeline, spans: &[Span], history: &History) {
+    let (events, faults) = (&timeline.events, fault_spans(history));
     // For each lane, the column in which its last bar ends.
     let mut taken = [None::<usize>; FAULT_LANES_MAX];
     for &(begin, _) in spans.iter().filter(|it| events[it.0].kind == Kind::Fault) {
@@ -201,11 +221,60 @@ fn add_faults(canvas: &mut Canvas, events: &[Event], spans: &[Span], history: &H
                 .iter()
                 .position(|last| last.is_none_or(|last| last + gap <= from))
         };
-        if let Some(lane) = free(FAULT_GAP).or_else(|| free(0)) {
+        let unused = taken.iter().position(Option::is_none);
+        if let Some(lane) = unused.or_else(|| free(FAULT_GAP)).or_else(|| free(0)) {
             if taken[lane].replace(to).is_none() {
                 canvas.lanes.push(FAULTS.to_owned());
             }
-            canvas.bar(lane, (begin, end), event.text.clone(), BarLook::Fault);
+            canvas.bar(lane, (begin, end), gist(timeline, event), BarLook::Fault);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_checkers::verdict::{Counterexample, Judgement};
+    use tribunal_histories::Value;
+
+    use super::*;
+    use crate::examples::stale_read;
+    use crate::explanation::Explanation;
+
+    #[test]
+    fn a_node_is_blamed_for_a_stale_read_but_not_for_a_users_invariant() {
+        let (history, stale) = stale_read("x");
+        let counterexample = Counterexample::Contradiction {
+            key: Value::Nil,
+            operations: vec![4],
+        };
+        let own = Verdict::new(
+            "has-receipt",
+            Judgement::Invalid { counterexample },
+            vec!["no receipt".to_owned()],
+        );
+        let response = Event {
+            kind: Kind::Response,
+            lane: Some(0),
+            to: Some(1),
+            is_cause: true,
+            ..Event::default()
+        };
+        let timeline = Timeline {
+            lanes: ["n1 (api)", "client 2"].map(String::from).into(),
+            nodes: 1,
+            events: vec![response],
+            failure: Some(0),
+            is_exact: true,
+            ..Timeline::default()
+        };
+
+        let [stale, own] = [stale, own].map(|verdict| {
+            let mut explanation = Explanation::of(&history, &verdict, None);
+            explanation.add_timeline(&timeline);
+            explanation.summary.headline.what
+        });
+
+        assert!(stale.ends_with("; api gave the wrong answer"), "{stale}");
+        assert_eq!(own, "no receipt");
     }
 }

@@ -18,6 +18,7 @@ use serde::Serialize;
 use tribunal_checkers::verdict::{Core, Counterexample, Evidence, Judgement};
 use tribunal_checkers::{CheckRequest, Verdict};
 use tribunal_engine::conclusion::decide;
+use tribunal_engine::events::Timeline;
 use tribunal_engine::judge::log_diagram;
 use tribunal_engine::quantity::{counted, grouped};
 use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
@@ -25,6 +26,7 @@ use tribunal_histories::{History, Operation, OutcomeCounts, Value, ValueId};
 use super::{FailureSummary, culprits, load, page as pages, scene, shortened};
 pub use crate::columns;
 use crate::sentences;
+use crate::timeline::with_names;
 use cycle::Cycles;
 use window::Window;
 
@@ -128,9 +130,9 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
     let because = sentences::reasons(verdict);
     let body = html! {
         article {
-            (scene::part(&summary.scene, headline))
+            (scene::part(&summary.scene, &[], headline))
             (pages::because(because))
-            (part(subject))
+            (part(subject, None))
         }
         (load::charts(subject.history))
     };
@@ -148,17 +150,21 @@ pub fn page(subject: &JudgedHistory<'_>) -> String {
 }
 
 /// Draws a history as a part of a page. The object that is wrong is open, or else the one with the most operations. The
-/// others are collapsed.
-pub(super) fn part(subject: &JudgedHistory<'_>) -> Markup {
+/// others are collapsed. The timeline has the names of the nodes.
+pub(super) fn part(subject: &JudgedHistory<'_>, timeline: Option<&Timeline>) -> Markup {
     let object = DrawnObject::of(subject);
     html! {
-        (drawing(subject, &object, &MarkedOperations::of(subject), OPERATIONS_MAX))
-        (others(subject, &object.others(subject.history)))
+        (drawing(subject, timeline, &object, &MarkedOperations::of(subject), OPERATIONS_MAX))
+        (others(subject, timeline, &object.others(subject.history)))
     }
 }
 
 /// Returns the objects of other keys, each collapsed, and as many as fit on a page.
-fn others(subject: &JudgedHistory<'_>, others: &[DrawnObject]) -> Markup {
+fn others(
+    subject: &JudgedHistory<'_>,
+    timeline: Option<&Timeline>,
+    others: &[DrawnObject],
+) -> Markup {
     let mut room = OPERATIONS_OF_OTHERS;
     let has_room = |other: &&DrawnObject| {
         let left = room.checked_sub(other.operations.len().min(OPERATIONS_OTHERS_MAX));
@@ -177,7 +183,7 @@ fn others(subject: &JudgedHistory<'_>, others: &[DrawnObject]) -> Markup {
                 summary {
                     "key " (shortened(&key, VALUE_MAX)) ": " (counted(other.operations.len() as u64, "operation"))
                 }
-                (drawing(subject, other, &MarkedOperations::default(), OPERATIONS_OTHERS_MAX))
+                (drawing(subject, timeline, other, &MarkedOperations::default(), OPERATIONS_OTHERS_MAX))
             }
         }
         @if drawn < others.len() {
@@ -190,6 +196,7 @@ fn others(subject: &JudgedHistory<'_>, others: &[DrawnObject]) -> Markup {
 
 fn drawing(
     subject: &JudgedHistory<'_>,
+    timeline: Option<&Timeline>,
     object: &DrawnObject,
     marked: &MarkedOperations<'_>,
     operations_max: usize,
@@ -198,6 +205,13 @@ fn drawing(
     let order = order::of(subject, object, marked.core);
     let window = Window::around(&object.operations, marked, operations_max);
     let cycles = Cycles::of(subject.history, subject.verdict).filter(|_| is_wrong);
+
+    let mut data = window.data(subject, object, marked, &order);
+    if let Some(timeline) = timeline {
+        for (.., fault) in &mut data.faults {
+            *fault = with_names(timeline, fault);
+        }
+    }
 
     html! {
         section.history {
@@ -214,7 +228,7 @@ fn drawing(
                     button.ok aria-pressed="true" { "ok: it happened" } " "
                     button.fail aria-pressed="true" { "fail: no effect" } " "
                     button.info aria-pressed="true" { "info: indeterminate" } " "
-                    @if is_wrong { span.wrong { "not linearizable" } " " }
+                    @if marked.core.is_some() { span.wrong { "not linearizable" } " " }
                     @if !order.is_empty() {
                         span.order { @if is_wrong { "longest linearization" } @else { "linearization" } }
                     }
@@ -237,7 +251,7 @@ fn drawing(
                 kbd { "+" } " " kbd { "−" } ", wheel with " kbd { "Ctrl" } ": closer, farther · "
                 kbd { "v" } " the violation · " kbd { "Home" } " " kbd { "End" } " · " kbd { "Esc" }
             }
-            (pages::data(&window.data(subject, object, marked, &order)))
+            (pages::data(&data))
             // Objects of other keys are collapsed, and have only few operations here.
             @if operations_max == OPERATIONS_MAX && object.operations.len() > operations_max {
                 (packed::part(subject.history, &object.operations))
@@ -297,6 +311,8 @@ impl DrawnObject {
 fn key_of(counterexample: &Counterexample) -> Option<Value> {
     match counterexample {
         Counterexample::Core(core) => Some(core.key.clone()),
+        // A user's checker names no key.
+        Counterexample::Contradiction { key, .. } if key.is_nil() => None,
         Counterexample::Elements { key, .. }
         | Counterexample::Orders { key, .. }
         | Counterexample::OutOfBounds { key, .. }

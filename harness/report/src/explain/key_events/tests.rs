@@ -1,0 +1,99 @@
+//! Key events of synthetic timelines.
+
+use super::*;
+
+/// The index of the event at which the workload begins.
+const STARTED: usize = 100;
+
+fn event(kind: Kind, lane: usize, to: Option<usize>, text: &str) -> Event {
+    Event {
+        kind,
+        lane: Some(lane),
+        to,
+        text: text.to_owned(),
+        is_cause: true,
+        ..Event::default()
+    }
+}
+
+/// Returns the key events of 3,000 ordinary messages, among which these events are.
+fn key_events_with(special: impl IntoIterator<Item = (usize, Event)>) -> Vec<usize> {
+    let mut events: Vec<_> = (0..3_000)
+        .map(|index| event(Kind::Message, 0, Some(1), &format!("Append {index}")))
+        .collect();
+    for (index, event) in special {
+        events[index] = event;
+    }
+    events[2_999] = event(Kind::Response, 1, Some(2), "read → nil");
+    for (at_ms, event) in (0..).zip(&mut events) {
+        event.at_ns = (at_ms - STARTED as i64) * 1_000_000;
+        event.arrived_ns = event.to.map(|_| event.at_ns + 1);
+    }
+
+    let timeline = Timeline {
+        nodes: 2,
+        events,
+        failure: Some(2_999),
+        ..Timeline::default()
+    };
+    key_events(&timeline, &History::default(), &[])
+}
+
+#[test]
+fn an_election_stands_out_among_thousands_of_messages() {
+    let key = key_events_with([
+        (1_000, event(Kind::Message, 0, Some(1), "Vote granted")),
+        (1_001, event(Kind::Log, 1, None, "became leader")),
+    ]);
+
+    assert!(
+        [1_000, 1_001, 2_999].iter().all(|it| key.contains(it)) && key.len() < 10,
+        "{key:?}"
+    );
+}
+
+#[test]
+fn a_message_that_arrived_twice_is_shown_before_an_earlier_election() {
+    let elections = (1..10).map(|term| {
+        let line = event(Kind::Log, 1, None, &format!("leads in term {term}"));
+        (2_000 + 100 * term, line)
+    });
+    let repeated =
+        [2_098, 2_099].map(|index| (index, event(Kind::Message, 0, Some(1), "Append 7")));
+
+    let key = key_events_with(elections.chain(repeated));
+
+    assert!(
+        [2_098, 2_099, 2_100].iter().all(|it| key.contains(it)),
+        "{key:?}"
+    );
+}
+
+#[test]
+fn a_restart_shows_what_is_new_and_not_its_banner() {
+    let banner = ["Store is starting", "version 7, just started", "ready"];
+    let lines = |first: usize| (first..).zip(banner.map(|it| event(Kind::Log, 1, None, it)));
+    let news = (2_950, event(Kind::Log, 1, None, "the index is empty"));
+
+    let key = key_events_with(lines(0).chain(lines(2_900)).chain([news]));
+
+    let shown = [0, 1, 2, 2_900, 2_901, 2_902, 2_950]
+        .into_iter()
+        .filter(|it| key.contains(it));
+    assert_eq!(Vec::from_iter(shown), [2_902, 2_950]);
+}
+
+#[test]
+fn ciphertext_is_shown_only_where_a_fault_stopped_it() {
+    let message = |kind| Event {
+        is_noise: true,
+        ..event(kind, 0, Some(1), "TLS, 80 bytes")
+    };
+
+    let key = key_events_with([
+        (2_900, message(Kind::Blocked)),
+        (2_990, message(Kind::Message)),
+    ]);
+
+    assert!(key.contains(&2_900) && !key.contains(&2_990), "{key:?}");
+}

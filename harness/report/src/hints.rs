@@ -1,0 +1,93 @@
+//! Lists the error lines that nodes have printed only under faults.
+
+use tribunal_engine::evidence::{ErrorLine, ErrorLines};
+use tribunal_engine::quantity::counted;
+
+use crate::explain::shortened;
+use crate::report::{Fact, Report};
+
+/// The label of the facts.
+pub(crate) const LABEL: &str = "hints";
+
+/// How many lines a terminal shows without `--verbose`.
+const SHOWN_MAX: usize = 3;
+
+/// The most characters of a line.
+const LINE_MAX: usize = 200;
+
+impl Report<'_> {
+    /// Adds the lines that only faults have provoked: the most severe first, and of those the rarest.
+    pub fn add_hints(&mut self, lines: &ErrorLines) {
+        let mut lines: Vec<_> = lines.iter().filter(|it| it.only_under_faults).collect();
+        lines.sort_by_key(|it| (it.severity, it.count));
+        let (shown, others) = lines.split_at(lines.len().min(SHOWN_MAX));
+
+        let mut heading = "error lines seen only under faults".to_owned();
+        if !others.is_empty() {
+            self.statistics
+                .push(listed(&format!("more {heading}"), others));
+            heading += &format!(" ({} of {})", shown.len(), lines.len());
+        }
+        if !shown.is_empty() {
+            self.facts.push(listed(&heading, shown));
+        }
+    }
+}
+
+fn listed(heading: &str, lines: &[&ErrorLine]) -> Fact {
+    let rows = lines.iter().map(|line| {
+        let (text, times) = (shortened(&line.text, LINE_MAX), counted(line.count, "time"));
+        format!(
+            "\n{}: {text} ({times}, first in seed {})",
+            line.node, line.seed
+        )
+    });
+    Fact::new(LABEL, format!("{heading}:{}", String::from_iter(rows)))
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::evidence::Severity;
+    use tribunal_engine::verdict::Status;
+
+    use super::*;
+
+    #[test]
+    fn the_lines_of_all_runs_are_merged_and_ranked() {
+        let lines = [
+            (Severity::Error, "refused", 4, true),
+            (Severity::Error, "refused", 2, true),
+            (Severity::Error, "usual", 2, true),
+            (Severity::Error, "usual", 3, false),
+            (Severity::Error, "torn", 5, true),
+            (Severity::Other, "retry failed", 5, true),
+            (Severity::Critical, "wiped", 6, true),
+        ];
+        let mut all = ErrorLines::default();
+        all.extend(
+            lines.map(|(severity, text, seed, only_under_faults)| ErrorLine {
+                severity,
+                template: text.to_owned(),
+                seed,
+                node: "n1".to_owned(),
+                text: text.to_owned(),
+                count: 1,
+                only_under_faults,
+            }),
+        );
+        let mut report = Report::new("", Status::Unknown, "");
+
+        report.add_hints(&all);
+
+        assert_eq!(
+            Vec::from_iter(report.facts[0].text.lines()),
+            [
+                "error lines seen only under faults (3 of 4):",
+                "n1: wiped (1 time, first in seed 6)",
+                "n1: torn (1 time, first in seed 5)",
+                "n1: refused (2 times, first in seed 2)",
+            ]
+        );
+        assert!(report.statistics[0].text.contains("retry failed"));
+    }
+}
