@@ -28,6 +28,8 @@ pub struct Explanation<'a> {
     pub property: String,
     /// The headline, the steps that matter, and the picture.
     pub summary: FailureSummary,
+    /// The label of each arrow in the picture of a timeline. The types of the picture are released, and have no room for it.
+    pub arrow_labels: Vec<String>,
     /// Short phrases below the headline: how often it fails, and what it violates.
     pub context: Vec<String>,
     /// Why this is a failure.
@@ -102,6 +104,7 @@ impl<'a> Explanation<'a> {
             property: tribunal_engine::judge::violated_by_verdict(decisive(verdict)).to_owned(),
             context: Vec::from_iter(violated),
             summary,
+            arrow_labels: Vec::new(),
             reasons,
             details,
             table: story.map(table::of_story).unwrap_or_default(),
@@ -191,10 +194,11 @@ impl<'a> Explanation<'a> {
     /// Tells the failure by the events of its run.
     pub fn add_timeline(&mut self, timeline: &'a Timeline) {
         let difference = self.difference.as_ref();
-        let key = self
-            .summary
-            .show_timeline(timeline, self.history, self.verdict, difference);
+        let (key, labels) =
+            self.summary
+                .show_timeline(timeline, self.history, self.verdict, difference);
         self.timeline = Some((timeline, key));
+        self.arrow_labels = labels;
     }
 
     /// Numbers the operations by their lines in a file. `lines` has the line of each event.

@@ -345,51 +345,35 @@ fn driver(runtime: Runtime) -> Result<Driver, Failure> {
     }
 }
 
-/// Describes the runs in one line.
-pub(crate) fn described(plans: &[Plan], runtime: Runtime) -> String {
+/// Describes the runs in a few words: `raft, 1 to 5 nodes, 7 workloads`. Settings are named unless they are the defaults.
+pub(crate) fn described(plans: &[Plan], runtime: Runtime, resolved: &Resolved) -> String {
     let plan = &plans[0];
-    let workloads = plans.iter().filter(|plan| !plan.is_drawn);
-    let workloads: Vec<_> = workloads.map(|plan| plan.workload.name).collect();
-    let drawn = described_drawn(plans);
-    format!(
-        "{}, {}, workload {}, faults {}, schedule {}, runtime {}{drawn}",
-        shown_name(plan.protocol.name),
-        counted(plan.nodes as u64, "node"),
-        workloads.join(","),
-        plan.nemesis,
-        plan.schedule.name,
-        match runtime {
-            Runtime::Live => "live",
-            Runtime::Madsim | Runtime::Plain => plan.driver.name(),
-        },
-    )
-}
-
-/// Describes the additional runs: `; plus guided runs of kv, lock on 1 to 5 nodes`.
-fn described_drawn(plans: &[Plan]) -> String {
-    let drawn = || plans.iter().filter(|plan| plan.is_drawn);
-    if drawn().next().is_none() {
-        return String::new();
-    }
-    let listed = |parts: SortedSet<String>| parts.into_iter().collect::<Vec<_>>().join(", ");
-    let workloads = listed(drawn().map(|plan| plan.workload.name.to_owned()).collect());
-    let sizes = drawn().map(|plan| plan.nodes);
+    let sizes = plans.iter().map(|plan| plan.nodes);
     let sizes = match (sizes.clone().min(), sizes.max()) {
         (Some(least), Some(most)) if least < most => format!("{least} to {most} nodes"),
-        (least, _) => counted(least.unwrap_or_default() as u64, "node"),
+        _ => counted(plan.nodes as u64, "node"),
+    };
+    let workloads = SortedSet::from_iter(plans.iter().map(|plan| plan.workload.name));
+    let workloads = if plans.iter().any(|plan| plan.is_drawn) {
+        counted(workloads.len() as u64, "workload")
+    } else {
+        format!("workload {}", Vec::from_iter(workloads).join(","))
     };
 
-    let set = drawn().flat_map(|plan| &plan.set);
-    let set = listed(set.map(|(name, value)| format!("{name}={value}")).collect());
-    let set = if set.is_empty() {
-        String::new()
-    } else {
-        format!(", some with {set}")
+    let runtime = match runtime {
+        Runtime::Live => "live",
+        Runtime::Madsim | Runtime::Plain => plan.driver.name(),
     };
-    let further = if drawn().any(|plan| plan.is_guided) {
-        "guided runs of"
-    } else {
-        "a second run per seed of one of"
-    };
-    format!("; plus {further} {workloads} on {sizes}{set}")
+    let settings = [
+        ("faults", &*plan.nemesis.to_string()),
+        ("schedule", plan.schedule.name),
+        ("runtime", runtime),
+    ];
+    let settings = settings
+        .iter()
+        .filter(|(flag, _)| !resolved.is_default(flag));
+
+    let mut parts = vec![shown_name(plan.protocol.name), sizes, workloads];
+    parts.extend(settings.map(|(flag, value)| format!("{flag} {value}")));
+    parts.join(", ")
 }

@@ -107,7 +107,7 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
         ..seeds.sweep(default_seeds, args.run_timeout + run_time, &args.answer)?
     };
 
-    let what = described(&plans, args.plan.runtime);
+    let what = described(&plans, args.plan.runtime, resolved);
     if let Some(folder) = &args.export_events {
         let subjects = Exporting::begin(&plans, is_live, folder)?;
         let session = SweepCommand::begin(&args.answer, name, plans[0].protocol.name, resolved)?;

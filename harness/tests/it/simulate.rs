@@ -139,3 +139,22 @@ fn a_follower_that_never_catches_up_violates_liveness() {
          1 {run} --bugs SN8 => does not settle: n2 has applied"
     ));
 }
+
+#[test]
+fn the_summary_names_the_best_known_property_and_fits_a_terminal() {
+    for (protocol, property) in [
+        ("raft", "log matching"),
+        ("multi-paxos", "Paxos safety"),
+        ("zab", "total order"),
+    ] {
+        let command = format!("simulate {protocol} --workload any --seeds 0..1");
+        let out = Place::new().run(&command).with(0).out;
+
+        let lines: Vec<_> = out.lines().take(2).collect();
+        assert!(
+            lines[0].contains(property) && lines[1].starts_with("  ran "),
+            "{out}"
+        );
+        assert!(lines[1].len() <= 80, "{out}");
+    }
+}

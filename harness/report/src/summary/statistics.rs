@@ -84,6 +84,26 @@ fn properties(conclusion: &Conclusion, is_wanted: impl Fn(&str) -> bool) -> Vec<
     counts.collect()
 }
 
+/// Returns the best-known of the properties that the runs have exercised.
+pub(super) fn best_known(conclusion: &Conclusion) -> Option<&'static str> {
+    const CLAIMS: [(&str, &[&str]); 3] = [
+        ("log matching", &["log-matching"]),
+        ("Paxos safety", &["agreement", "one-value-per-ballot"]),
+        ("total order", &["total-order"]),
+    ];
+
+    let properties = conclusion.subjects.first()?.properties;
+    let is_exercised = |name: &&str| {
+        properties
+            .iter()
+            .any(|it| it.name == *name && conclusion.totals.has_exercised(it.id))
+    };
+    let (claim, _) = CLAIMS
+        .iter()
+        .find(|(_, names)| names.iter().all(is_exercised))?;
+    Some(claim)
+}
+
 /// Says how often the properties had something to check. Of many, only the rarest are named.
 pub(super) fn checks(conclusion: &Conclusion) -> Option<Fact> {
     const NAMED_MAX: usize = 2;
@@ -139,6 +159,7 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
         .filter(|_| conclusion.answer() != Answer::Invalid);
 
     let facts = [
+        ("workloads", workloads(totals)),
         (
             "operations",
             format!("{ok} ok, {fail} failed, {info} indeterminate"),
@@ -158,6 +179,12 @@ pub(super) fn of(conclusion: &Conclusion) -> Vec<Fact> {
     ];
     let facts = facts.into_iter().filter(|(_, text)| !text.is_empty());
     facts.map(|(label, text)| Fact::new(label, text)).collect()
+}
+
+/// Lists the workloads, if several have run.
+fn workloads(totals: &Totals) -> String {
+    let names = totals.coverage.keys().filter(|_| totals.coverage.len() > 1);
+    Vec::from_iter(names.copied()).join(", ")
 }
 
 fn probes(totals: &Totals) -> String {
