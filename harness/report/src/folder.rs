@@ -179,7 +179,8 @@ impl RunFolder {
             .nodes()
             .first()
             .zip(finding.timeline.as_ref())
-            .and_then(|(node, timeline)| timeline.lanes.get(node.index()));
+            .filter(|(node, timeline)| node.index() < timeline.nodes)
+            .map(|(node, timeline)| timeline.id(node.index()));
         if let Some((recording, node)) = finding.artifacts.recording.as_ref().zip(node) {
             let command = tribunal_engine::command::of_trace(recording);
             failure.more_links.push(Fact::new(

@@ -37,6 +37,7 @@ pub fn conclusion(conclusion: &Conclusion, what: &str) -> Value {
         "untested": Vec::from_iter(conclusion.untested.iter().chain(&decision.tolerated).map(untested)),
         "omissions": omissions(decision),
         "effects": evidence.effects,
+        "error_lines": evidence.error_lines,
         "refused": conclusion.refused,
         "accepted": decision.accepted(),
         "finish": conclusion.finish,

@@ -136,6 +136,7 @@ impl<'a> Report<'a> {
             }
         }
         report.statistics.extend(statistics::of(conclusion));
+        report.add_hints(&conclusion.totals.evidence.error_lines);
         report.tested = statistics::tested(conclusion);
         report.checked = checked_properties(conclusion);
         report.elapsed = conclusion.elapsed;
@@ -206,7 +207,10 @@ fn held(conclusion: &Conclusion) -> String {
     {
         0 => {}
         1 => text += ", 1 cluster property holds",
-        many => text += &format!(", {many} cluster properties hold"),
+        many => match statistics::best_known(conclusion) {
+            Some(name) => text += &format!(", {many} properties hold, including {name}"),
+            None => text += &format!(", {many} cluster properties hold"),
+        },
     }
     if let Some(claim) = subjects.iter().find_map(|subject| subject.claim) {
         claim.clone_into(&mut text);

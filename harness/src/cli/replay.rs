@@ -425,7 +425,7 @@ fn of_world<'a>(
 ) -> Report<'a> {
     let (name, outcomes) = (AUDIT.to_owned(), &judged.run.outcomes);
     let mut kept_in = publisher.path().map(Path::to_owned);
-    let report = if outcomes.verdict.answer() == Answer::Invalid {
+    let mut report = if outcomes.verdict.answer() == Answer::Invalid {
         let mut failure = if before_shrinking(folder) == folder {
             Explanation::of(&outcomes.history, &outcomes.verdict, None)
         } else {
@@ -446,6 +446,7 @@ fn of_world<'a>(
             .extend(summary::effects(&judged.run.evidence, false));
         report
     };
+    report.add_hints(&judged.run.evidence.error_lines);
     if let Some(copy) = kept_in.map(|kept_in| kept_in.join(WORLD_FILE)) {
         kept(
             std::fs::copy(folder.join(WORLD_FILE), &copy).map_err(Failure::cannot("write", &copy)),

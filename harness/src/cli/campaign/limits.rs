@@ -30,6 +30,7 @@ impl Limits {
     pub(super) fn add(&mut self, cell: usize, conclusion: &Json) {
         self.evidence.add(&Evidence {
             events: field(conclusion, "protocol_events"),
+            error_lines: field(conclusion, "error_lines"),
             ..Evidence::default()
         });
         for (effect, count) in field::<SortedMap<Effect, u64>>(conclusion, "effects") {

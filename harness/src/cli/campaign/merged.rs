@@ -358,6 +358,7 @@ impl Merged {
     pub(super) fn conclusion(&self) -> Json {
         let mut json = tribunal_report::json::limits(&self.decision());
         json["effects"] = json!(self.limits.evidence.effects);
+        json["error_lines"] = json!(self.limits.evidence.error_lines);
         if let Some(coverage) = &self.limits.evidence.events {
             json["protocol_events"] = json!(coverage);
         }
@@ -407,9 +408,9 @@ impl Merged {
             report.facts.push(Fact::new("ran", counts.join(", ")));
         }
         let had_partitions = self.totals["faults"]["partition"].is_u64();
-        report
-            .facts
-            .extend(effects(&self.limits.evidence, had_partitions));
+        let evidence = &self.limits.evidence;
+        report.facts.extend(effects(evidence, had_partitions));
+        report.add_hints(&evidence.error_lines);
         report.facts.extend(
             self.limits
                 .evidence

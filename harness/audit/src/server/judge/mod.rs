@@ -30,6 +30,7 @@ use self::stored::JudgedFiles;
 use self::success::{succeeded, unanswered_final};
 use super::assertions::store;
 use super::failure::{PROCESSES, violated_by_report};
+use super::logs::errors::error_lines;
 use super::plan::Plan;
 use super::run::EndedRun;
 use crate::config::tables::test_template::NO_CLIENTS;
@@ -83,7 +84,9 @@ pub(super) fn judge(
     let files = judge.files();
     let (verdict, violated, mut exercised) =
         judge.verdict(&history, &files, output.violation, stop);
-    let evidence = judge.evidence(&history, &files, output.excused);
+    let mut evidence = judge.evidence(&history, &files, output.excused);
+    let label = |node| plan.settings.label(node);
+    evidence.error_lines = error_lines(&plan.settings.output, &lines, &history, seed, label);
     exercised.extend(events::exercised(&evidence).chain(output.exercised));
     if let Some(mut feedback) = run.feedback.clone() {
         feedback.features.extend(output.features);
