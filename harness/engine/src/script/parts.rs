@@ -84,6 +84,9 @@ impl Part {
 
     /// Lets the nodes swap roles: `names` has the new name of each. Clients follow their nodes.
     pub(super) fn rename(&mut self, names: &[NodeId], affinity: Affinity) {
+        if names.is_sorted() {
+            return;
+        }
         match self {
             Self::Operation(operation) => {
                 let place = operation.thread % affinity.nodes;

@@ -22,6 +22,7 @@ use crate::delta::DeltaDebugging;
 use crate::judge::Outcomes;
 use crate::regression::Needs;
 use crate::shrinking::{LesserRun, Shrinking};
+use crate::subject::Affinity;
 
 /// For each first guess: how many of the last updates it keeps, and whether it keeps only the last fault. A value that
 /// was wrongly read was usually written shortly before.
@@ -137,6 +138,22 @@ pub fn shrink(
     };
     match subject.cluster() {
         Some(affinity) => shrinker.cut(&mut best, affinity),
+        None if subject.has_real_programs() => {
+            // Nodes that differ keep their roles.
+            let clients = trials
+                .script
+                .operations
+                .iter()
+                .map(|it| it.thread + 1)
+                .max();
+            shrinker.cut(
+                &mut best,
+                Affinity {
+                    clients: clients.unwrap_or(1),
+                    nodes: 1,
+                },
+            );
+        }
         None => shrinker.guess(&mut best),
     }
     let minimal = shrinker.without_runs(&mut best);
@@ -445,7 +462,6 @@ mod tests {
     use crate::judge::holds;
     use crate::nemesis::{Fault, Grudge};
     use crate::script::{Script, ScriptedOperation};
-    use crate::subject::Affinity;
 
     /// Forty writes and three partitions. A run fails if the function says so.
     struct Fake(fn(&Script, u64) -> bool, Option<Affinity>);
