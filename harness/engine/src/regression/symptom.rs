@@ -11,7 +11,7 @@ use std::fmt;
 
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
-use tribunal_histories::{History, Outcome, Value};
+use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::anomaly::{Anomaly, decisive};
 use crate::judge::{Outcomes, holds, violated_by};
@@ -159,12 +159,17 @@ fn of_result(history: &History, anomaly: &Anomaly) -> &'static str {
     }
 
     let has_failed = |value| failed.contains(value) && !possible.contains(value);
+    let is_later_read = |it: Operation| {
+        it.invoked > wrong.invoked
+            && (it.function, it.key, it.outcome) == (wrong.function, wrong.key, Outcome::Ok)
+    };
     let is_list = history.functions().iter().any(|it| &**it == "append");
     match anomaly {
         _ if is_list && BTreeSet::from_iter(observed).len() < observed.len() => "duplicate",
         _ if observed.iter().any(has_failed) => "failed write took effect",
         Anomaly::UnwrittenValue { .. } => "unwritten value",
-        Anomaly::LostWrite { .. } => LOST,
+        // A shrunk run ends with its wrong read, which then always looks final.
+        Anomaly::LostWrite { .. } if history.operations().any(is_later_read) => LOST,
         _ => STALE,
     }
 }
