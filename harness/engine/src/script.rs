@@ -107,6 +107,9 @@ pub struct Script {
     /// The end of the warm-up, if the run had one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warm_up: Option<WarmUpEnd>,
+    /// If clients run their usual workload instead of the operations: until when.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload_until_us: Option<u64>,
     /// If this is only the first part of a script: when the second begins, and the index of the branch that has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continues: Option<(u64, usize)>,

@@ -17,7 +17,7 @@ use tribunal_engine::system::drive::{Driven, Options};
 use tribunal_histories::{EventRecord, Kind, Process};
 use tribunal_virtual_time::{Branch, hosts};
 
-use super::inner::inner_folder;
+use super::inner::{inner_folder, warm_start};
 use crate::Time;
 
 /// The file with the script, in the folder of a new world.
@@ -32,6 +32,9 @@ const SPLIT_US: u64 = 1_000_000;
 /// The lead times with which the second part arrives and is read. A branch may be 100 ms late.
 const ARRIVES_US: u64 = 200_000;
 const READ_US: u64 = 60_000;
+
+/// The mean time between two operations of a workload that has no pace of its own.
+const GAP_US: u64 = 20_000;
 
 type Round = Vec<(u64, Fault)>;
 
@@ -283,13 +286,22 @@ pub(crate) fn given_script(time: Time) -> Option<Script> {
 
 /// Returns the clients and the nemesis of a run. They follow the script of this world, if it has one, and otherwise the
 /// plan.
-pub(crate) fn as_scripted(time: Time, options: Options) -> Options {
+pub(crate) fn as_scripted(time: Time, mut options: Options) -> Options {
     let Some(script) = given_script(time) else {
         return options;
     };
 
-    let healed_us = script.healed_us;
+    let (healed_us, workload_until_us) = (script.healed_us, script.workload_until_us);
     left().add(script);
+    options.nemesis = Nemesis::scripted([]);
+    if let Some(until_us) = workload_until_us {
+        if warm_start().is_some() {
+            options.generator = options.generator.stagger(GAP_US);
+        }
+        options.generator = options.generator.time_limit(until_us);
+        return options;
+    }
+
     // The final operations are as far from the end of all faults as they were.
     let last = move |context: &Context| {
         let now_us = if healed_us == 0 { 0 } else { context.time_us };
@@ -303,7 +315,6 @@ pub(crate) fn as_scripted(time: Time, options: Options) -> Options {
     Options {
         generator: Clients(Vec::new()).boxed(),
         final_generator: deferred(last),
-        nemesis: Nemesis::scripted([]),
         ..options
     }
 }

@@ -17,7 +17,7 @@ use crate::delta::DeltaDebugging;
 use crate::subject::Affinity;
 
 /// The time for which operations continue after the last fault, if only a much later one shows the failure.
-const AFTERMATH_US: u64 = 500_000;
+pub(super) const AFTERMATH_US: u64 = 500_000;
 
 /// For each way to cut the beginning: how many of the last faults stay, and for how long operations precede them. Some
 /// bugs need a certain amount of data.

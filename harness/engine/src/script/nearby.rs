@@ -1,7 +1,8 @@
 //! Searches near the script of a failure, after the program may have changed.
 //!
 //! For example, a script cuts off the leader n1. With one more log line, n3 wins the first election, and the script
-//! passes. So further runs let the nodes swap roles, draw other random numbers, and stretch the time.
+//! passes. So further runs let the nodes swap roles, draw other random numbers, stretch the time, and
+//! replace the operations by the usual workload.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -10,7 +11,7 @@ use tribunal_checkers::{Answer, Verdict};
 use tribunal_histories::History;
 use tribunal_protocols::draw::{Domain, Draw};
 
-use super::cuts::renamings;
+use super::cuts::{AFTERMATH_US, renamings};
 use super::parts::Part;
 use super::trials::in_parallel;
 use super::{Attempt, Script, Scripted, ScriptedOperation};
@@ -46,8 +47,14 @@ pub fn search_near(
     let trial = |number: usize, cancelled: &dyn Fn() -> bool| {
         let (script, attempt) = variant(script, number, subject.cluster());
         let run = subject.run_script(&original, &script, attempt, cancelled)?;
+        if fails(&run) {
+            return Some((attempt, run));
+        }
         lock().add(number, &run, subject.script_of(seed, attempt));
-        fails(&run).then_some((attempt, run))
+        if number > 0 {
+            subject.discard(seed, attempt);
+        }
+        None
     };
 
     let mut found = trial(0, stop);
@@ -57,11 +64,14 @@ pub fn search_near(
         })
         .map(|it| it.1);
     }
-    let (shown, attempt) = variant(
+    let (mut shown, attempt) = variant(
         script,
         found.as_ref().map_or(0, |it| it.0.number),
         subject.cluster(),
     );
+    if shown.workload_until_us.is_some() {
+        shown = subject.script_of(seed, attempt).unwrap_or(shown);
+    }
     subject.keep(seed, Some(attempt));
 
     let seen = lock();
@@ -169,6 +179,17 @@ fn variant(script: &Script, number: usize, cluster: Option<Affinity>) -> (Script
     parts.append(&mut later);
     let mut script = script.with(&parts);
     script.operations.sort_by_key(|it| (it.is_last, it.at_us));
+
+    // Few operations must be timed exactly, whereas a whole workload has some at every moment.
+    if attempt.shared_us == 0 && !(number / names.len()).is_multiple_of(3) {
+        let operations = script
+            .operations
+            .drain(..)
+            .filter(|it| !it.is_last)
+            .map(|it| it.at_us);
+        let last_us = operations.chain(script.faults.iter().map(|it| it.0)).max();
+        script.workload_until_us = Some(last_us.unwrap_or_default() + AFTERMATH_US);
+    }
     (script, attempt)
 }
 
