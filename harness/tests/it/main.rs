@@ -40,6 +40,7 @@ mod pages;
 mod passes;
 mod picture;
 mod protocol_events;
+mod regressions;
 mod replay;
 mod report;
 mod run_folders;

@@ -19,7 +19,7 @@ const ONE_RUN: &str = "--time-limit 3 --seed 0";
 const SEARCH: &str = "--faults kill --time-limit 2 --seeds 0.. --budget 10m --expect invalid";
 
 /// Returns a folder with the store, whose subject file has these further lines.
-fn store(lines: &str) -> Place {
+pub(crate) fn store(lines: &str) -> Place {
     let place = Place::with("subject.toml", format!("{SUBJECT}{lines}"));
     place.write("store.py", include_str!("search/store.py"));
     place

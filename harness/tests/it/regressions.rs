@@ -1,0 +1,121 @@
+//! Kept and accepted failures. `ci/tests/samples.py` runs the whole loop of `docs/guides/regressions.md`.
+
+use tribunal_test_needs::needs;
+
+use crate::invocation::Place;
+use crate::search::store;
+
+const FILE: &str = "tribunal-regressions.txt";
+const AUDIT: &str =
+    "audit subject.toml --virtual-time --clients 2 --faults kill --time-limit 2 --shrink off";
+
+/// Returns a store that runs this line whenever it is restarted.
+fn store_with(line: &str) -> Place {
+    let place = store("node.environment.SEED = '{seed}'");
+    let start = format!("import os, sys\nif os.listdir(): {line}\n");
+    place.write("store.py", start + &place.read("store.py"));
+    place
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn different_exits_are_different_failures() {
+    let place = store_with(
+        "sys.exit('no index' if os.environ['SEED'] == '8' else 'bad term ' + os.environ['SEED'])",
+    );
+    let audit = format!("{AUDIT} --seeds 0,8,16");
+    place
+        .run(&audit)
+        .with(1)
+        .says("2 distinct failures in 3 of 3 runs");
+    let id = place.json("verdict.json")["findings"][0]["fingerprint"].clone();
+
+    assert!(
+        place
+            .run("keep --accept later")
+            .with(64)
+            .err
+            .contains("name the one")
+    );
+    place
+        .run(&format!("keep {id} --accept later"))
+        .with(0)
+        .says("bad term #");
+    place
+        .run(&audit)
+        .with(1)
+        .says("new · 1 of 3 runs")
+        .says("seen in 2 runs; reason: later");
+    assert!(!place.read(FILE).contains('/'));
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_changed_program_is_not_nondeterministic() {
+    let place = store_with("sys.exit('no index')");
+    place.write("tribunal.toml", "profile.default.nearby-runs = 2");
+    place.run(&format!("{AUDIT} --seed 0")).with(1);
+
+    let program = place.read("store.py");
+    for (new, code, answer) in [
+        ("print(1); sys.exit", 1, "still fails"),
+        ("os.abort(); print", 1, "fails in another way"),
+        ("(", 2, "SyntaxError"),
+        ("print", 0, "no longer fails in 2 nearby runs"),
+    ] {
+        place.write("store.py", program.replacen("sys.exit", new, 1));
+        place.run("replay").with(code).says(answer);
+    }
+
+    place.run("keep").with(0);
+    place
+        .run(&format!("{AUDIT} --runs 0 --nodes 2"))
+        .with(2)
+        .says("not run, because it needs");
+    let trigger = r#"at 0 trigger {"node":0,"point":1,"within_us":[0,9],"is_after":false,"thread_us":1,"connection_us":0}"#;
+    place.write(FILE, place.read(FILE) + trigger);
+    place
+        .run(&format!("replay {FILE}"))
+        .with(2)
+        .says("its trigger was never reached");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_search_says_if_it_got_almost_nowhere() {
+    store("")
+        .run(&format!("{AUDIT} --budget 1ms -j 1 -q"))
+        .with(0)
+        .says("the budget allowed only 1 run");
+}
+
+#[test]
+fn a_campaign_lists_its_known_failures() {
+    let place = Place::new();
+    let simulate =
+        "simulate raft --bugs local-read --properties none -w register --seeds 0..40 --shrink off";
+    let campaign = |name: &str| {
+        place
+            .run(&format!("campaign plan {name} --shards 2 -- {simulate}"))
+            .with(0);
+        place.run(&format!("campaign run {name}"))
+    };
+
+    campaign("first").with(1);
+    place.run("keep --accept planted").with(0);
+    campaign("second")
+        .with(0)
+        .says("apart from 1 known failure");
+}
+
+#[test]
+fn a_number_of_runs_bounds_a_sweep() {
+    let place = Place::new();
+    place
+        .run("simulate raft -w register --seeds 7.. --runs 12")
+        .with(0);
+    assert_eq!(
+        place.json("verdict.json")["conclusion"]["totals"]["runs"],
+        12
+    );
+}
