@@ -111,7 +111,7 @@ impl Conclusion {
 
     /// Lets the kept failures count too. Unless it `has_swept`, a test rests on them alone.
     pub fn add_standings(&mut self, standings: &[Standing], has_swept: bool, accepted: &[Topic]) {
-        let mut doubts = Vec::from_iter(standings.iter().filter_map(Standing::doubt));
+        let mut doubts = Vec::from_iter(standings.iter().filter_map(doubt::of_kept));
         let mut answer = Answer::Valid;
         if has_swept {
             doubts.append(&mut self.decision.doubts);

@@ -8,6 +8,7 @@ use tribunal_histories::SortedSet;
 use crate::coverage::{Gap, Operations, Topic};
 use crate::evidence::{Effect, Omission};
 use crate::nemesis::Capability;
+use crate::regression::{Standing, State};
 use crate::subject::{Description, Subject};
 use crate::sweep::{Finish, Run};
 use crate::totals::Totals;
@@ -140,6 +141,19 @@ pub fn decide(found: Answer, doubts: Vec<Doubt>, accepted: &[Topic]) -> Decision
         status,
         doubts,
         tolerated,
+    }
+}
+
+/// Returns the doubt if a regression test has run, but shows nothing.
+pub(super) fn of_kept(kept: &Standing) -> Option<Doubt> {
+    let id = kept.id.clone();
+    match &kept.state {
+        _ if kept.accepted.is_some() => None,
+        State::Undecided { why } => Some(Doubt::Incomplete(format!(
+            "the kept failure {id} has no verdict: {why}"
+        ))),
+        State::NotTriggered { .. } => Some(Doubt::Omitted(Omission::TriggerNotReached { id })),
+        _ => None,
     }
 }
 

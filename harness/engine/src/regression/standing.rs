@@ -5,8 +5,6 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::Regression;
-use crate::conclusion::Doubt;
-use crate::evidence::Omission;
 
 /// The result of running a kept failure, from the least to the most telling.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -66,18 +64,5 @@ impl Standing {
     pub fn fails_test(&self) -> bool {
         self.state == State::FailsDifferently
             || self.state == State::Fails && self.accepted.is_none()
-    }
-
-    /// Returns the doubt if a regression test has run, but shows nothing.
-    pub fn doubt(&self) -> Option<Doubt> {
-        let id = self.id.clone();
-        match &self.state {
-            _ if self.accepted.is_some() => None,
-            State::Undecided { why } => Some(Doubt::Incomplete(format!(
-                "the kept failure {id} has no verdict: {why}"
-            ))),
-            State::NotTriggered { .. } => Some(Doubt::Omitted(Omission::TriggerNotReached { id })),
-            _ => None,
-        }
     }
 }
