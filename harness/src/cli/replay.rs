@@ -164,7 +164,15 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
                        `-v --until N` lists the steps of a trace, and `--html PAGE` draws them";
             Err(Failure::usage(why).into())
         }
-        Recording::Trace(path) => steps(args, resolved, &read_trace(&path)?, Source::File(path)),
+        Recording::Trace(path) => {
+            let trace = read_trace(&path)?;
+            match nearby::entry_if_changed(&trace, &path)
+                .filter(|_| args.html.is_none() && args.until.is_none())
+            {
+                Some(file) => Rerun { args, resolved }.file(&file),
+                None => steps(args, resolved, &trace, Source::File(path)),
+            }
+        }
         _ if args.until.is_some() || args.html.is_some() || resolved.is_typed("runtime") => {
             let why = "--until, --html and --runtime need a trace, and this run has none; its page is index.html";
             Err(Failure::usage(why).into())

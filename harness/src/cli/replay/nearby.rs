@@ -1,14 +1,16 @@
 //! Replays kept failures on today's programs, by running their commands with nothing but the regression file.
 
-use std::path::{Path, absolute};
+use std::path::{Path, PathBuf, absolute};
 use std::process::Command;
 
 use tribunal_audit::world::recorded_command;
 use tribunal_engine::regression::file;
+use tribunal_histories::Trace;
 use tribunal_report::exit::{Exit, Failure};
 
 use crate::cli::profile::Resolved;
 use crate::cli::recording::REGRESSION_FILE;
+use crate::cli::traces::{Replay, is_audit};
 use crate::cli::{again, interrupt};
 
 /// The flags of `replay` that also apply to these commands.
@@ -135,6 +137,25 @@ impl Rerun<'_> {
         command.args(again::with_flags(words, &flags));
         Ok(command)
     }
+}
+
+/// Returns the entry beside the trace of a Maelstrom program, if that program is newer and no longer takes its steps.
+pub(super) fn entry_if_changed(trace: &Trace, path: &Path) -> Option<PathBuf> {
+    let file = path.with_file_name(REGRESSION_FILE);
+    let entry = file::read(&file).ok()?.pop().filter(|_| is_audit(trace))?;
+    let modified = |path: &Path| {
+        path.metadata()
+            .ok()
+            .filter(|it| it.is_file())?
+            .modified()
+            .ok()
+    };
+    let words = shell_words::split(&entry.command).ok()?;
+
+    let is_newer = words
+        .iter()
+        .any(|word| modified(Path::new(word)) > modified(path));
+    (is_newer && !Replay::of(trace).is_ok_and(|it| it.difference.is_none())).then_some(file)
 }
 
 /// Runs a command, and returns the index of its exit code in [`EXITS`].
