@@ -50,7 +50,7 @@ fn settings_become_a_subject_file_and_flags() {
     "GREETING" = "say \"hi\""
     [faults]
     survives = ["disk"]
-    audit file a.toml --virtual-time --faults=kill --message-format=human --out-dir=out --seeds=3..10 --shrink-budget=1h --workload=spec --nodes=5
+    audit file a.toml --virtual-time --faults=kill --message-format=human --out-dir=out --seeds=3..10 --shrink-runs=24 --workload=spec --nodes=5
     "#);
 }
 

@@ -88,9 +88,15 @@ fn the_tool_accepts_every_command_of_the_pages() {
             "shrink",
         ];
         // `init` would find the files of the pages in its way, and the others need a recorded audit.
-        let lacks_context = ["init", "replay --at", "replay --set"]
-            .iter()
-            .any(|it| command.starts_with(it));
+        let lacks_context = [
+            "init",
+            "keep",
+            "replay --quiet",
+            "replay --at",
+            "replay --set",
+        ]
+        .iter()
+        .any(|it| command.starts_with(it));
         let help = if names.contains(command) || lacks_context {
             " --help"
         } else {

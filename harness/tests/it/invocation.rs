@@ -75,6 +75,7 @@ impl Place {
             .current_dir(self.path())
             .env("PATH", &*PATH)
             .env("NO_COLOR", "1")
+            .env_remove("TRIBUNAL_REGRESSIONS")
             .env_remove("GITHUB_STEP_SUMMARY");
         command
     }

@@ -180,7 +180,7 @@ fn what_is_wrong_with_them_is_said_with_its_line() {
     );
     says(
         &wrong("calm_m = 3\n"),
-        &["calm_ms, last_ms, settle_ms, survives, or a table"],
+        &["needs_operator, survives, or a table"],
     );
     says(
         &wrong("\n[workload.kv]\nmix = [{ f = \"read\" }]\n"),

@@ -47,7 +47,6 @@ const COMMON_FLAGS: &[&str] = &[
     "seed",
     "seeds",
     "runs",
-    "jobs",
     "quiet",
     "verbose",
 ];

@@ -29,6 +29,7 @@ const SUBJECTS: &[(&str, &str)] = &[
 const WRAPPERS: &[&str] = &[
     "src/cli/simulate/export.rs",
     "engine/src/compat/experiment.rs",
+    "engine/src/regression/excuse.rs",
     "simulator/src/explore/deep.rs",
 ];
 
