@@ -29,6 +29,9 @@ use super::RUNS;
 use super::groups::Groups;
 use crate::cli::interrupted;
 
+/// A search ends after this many runs if nothing has worked in any of them.
+const HOPELESS_RUNS: u64 = 3;
+
 /// The number of passing runs in virtual time whose files are kept. Their seeds bring the others back.
 const PASSING_KEPT: u64 = 20;
 
@@ -119,6 +122,11 @@ impl<'a> Observer<'a> {
                 let what = sentences::headline(&outcomes.verdict);
                 progress.say(&format!("seed {}: {what}", outcomes.seed));
             }
+        }
+
+        let is_hopeless = totals.runs >= HOPELESS_RUNS && totals.valid + totals.operations.ok == 0;
+        if is_hopeless && self.descriptions[0].sampling == Sampling::Search {
+            return ControlFlow::Break(());
         }
         ControlFlow::Continue(())
     }
