@@ -161,9 +161,12 @@ impl<'a> SweepCommand<'a> {
     ) -> anyhow::Result<Results> {
         let (answer, requested) = (self.answer, requested_runs(subjects, seeds, options));
         let mut status = StatusFile::begin(self.directory(), what, requested, options);
+        let investigate = &mut |subject: &dyn Subject, run| {
+            investigation::investigate(answer, &mut status, subject, run, seeds.runs.is_some())
+        };
         let (mut standings, mut found) =
             self.regressions
-                .run(subjects, answer, seeds.seed.is_some())?;
+                .run(subjects, answer, seeds.seed.is_some(), investigate)?;
         let mut quota = seeds.quota();
         if !found.is_empty() && options.until == Some(Answer::Invalid) {
             quota.runs = Some(0);
@@ -190,9 +193,6 @@ impl<'a> SweepCommand<'a> {
                 .unwrap_or_default();
         }
 
-        let mut investigate = |subject: &dyn Subject, run| {
-            investigation::investigate(answer, &mut status, subject, run, seeds.runs.is_some())
-        };
         for (violated, (run, outcomes)) in std::mem::take(&mut swept.failures) {
             if !subjects[run.plan].groups_failures() {
                 let index = groups::insert(

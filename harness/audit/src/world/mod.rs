@@ -382,7 +382,7 @@ impl<E: Subject> Subject for InVirtualTime<E> {
 
 impl<E: Subject> Scripted for InVirtualTime<E> {
     fn script(&self, run: &Outcomes) -> Option<Script> {
-        read_script(&self.folder.join(run.seed.to_string())).ok()
+        read_script(&self.shown_folder(run.seed)).ok()
     }
 
     fn run_script(
@@ -428,7 +428,11 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         snapshots::release();
         let (attempts, shrunk) = (self.attempts_folder(seed), self.shrunk_folder(seed));
         let recording = attempt.map(|attempt| attempts.join(format!("{}/{seed}", attempt.number)));
-        let is_kept = recording.is_some_and(|recording| fs::rename(recording, &shrunk).is_ok());
+        let is_kept = recording.is_some_and(|recording| {
+            // The run that was shrunk may itself be there, if it was found near a kept failure.
+            let _ = fs::remove_dir_all(&shrunk);
+            fs::rename(recording, &shrunk).is_ok()
+        });
         // A folder that remains does no harm.
         let _ = fs::remove_dir_all(attempts);
         is_kept.then(|| replay_command(&shrunk))

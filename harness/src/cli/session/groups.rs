@@ -11,7 +11,7 @@ use tribunal_engine::regression::Symptom;
 use tribunal_engine::subject::Subject;
 use tribunal_engine::sweep::Run;
 
-use super::regressions::Found;
+use super::regressions::{Found, Investigate};
 use crate::cli::interrupt::interrupted;
 
 /// The most runs with one symptom whose faults are compared. Further ones count towards its first failure.
@@ -51,7 +51,7 @@ impl Groups {
         self,
         subjects: &[&dyn Subject],
         found: &mut Vec<Found>,
-        mut investigate: impl FnMut(&dyn Subject, Outcomes) -> anyhow::Result<Finding>,
+        investigate: Investigate<'_>,
     ) -> anyhow::Result<usize> {
         let (mut groups, mut left_out) = (Vec::from_iter(self.0), 0);
         groups.sort_by_key(|(_, group)| group.runs.first().copied());

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use tribunal_checkers::Answer;
-use tribunal_engine::command::quoted;
+use tribunal_engine::command::{of_trace, quoted};
 use tribunal_engine::finding::Finding;
 use tribunal_engine::investigate::{Effort, Investigator};
 use tribunal_engine::judge::Outcomes;
-use tribunal_engine::regression::{Regression, Standing, State, file, known_in};
+use tribunal_engine::regression::{Regression, Standing, State, Symptom, file, known_in};
 use tribunal_engine::script::{Nearby, search_near};
 use tribunal_engine::subject::{Repeat, Subject};
 use tribunal_histories::History;
@@ -28,6 +28,10 @@ pub(crate) struct Regressions {
     test: String,
     entries: Vec<Regression>,
 }
+
+/// Shrinks and describes a failing run.
+pub(super) type Investigate<'a> =
+    &'a mut dyn FnMut(&dyn Subject, Outcomes) -> anyhow::Result<Finding>;
 
 /// A failure, and the index of its subject.
 pub(super) struct Found {
@@ -100,6 +104,7 @@ impl Regressions {
         subjects: &[&dyn Subject],
         answer: &AnswerArgs,
         one_seed: bool,
+        investigate: Investigate<'_>,
     ) -> anyhow::Result<(Vec<Standing>, Vec<Found>)> {
         let (mut standings, mut found) = (Vec::new(), Vec::new());
         let mut progress = Progress::without_end(answer.quiet);
@@ -119,6 +124,7 @@ impl Regressions {
                         subjects[plan],
                         answer.regressions.nearby_runs.into(),
                         &mut standing,
+                        investigate,
                     )?;
                     let finding = finding.filter(|new| {
                         found
@@ -144,10 +150,11 @@ impl Regressions {
         subject: &dyn Subject,
         count: usize,
         standing: &mut Standing,
+        investigate: Investigate<'_>,
     ) -> anyhow::Result<Option<Finding>> {
-        let is_new = |run: &Outcomes| run.verdict.answer() == Answer::Invalid;
         let fails = |run: &Outcomes| {
-            is_new(run) || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
+            run.verdict.answer() == Answer::Invalid
+                || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
         };
         let (state, run, script) = match (&entry.script, subject.repeat()) {
             (Some(script), Repeat::Script(scripted)) => {
@@ -174,20 +181,16 @@ impl Regressions {
         standing.state = state;
 
         let mut finding = None;
-        if is_new(&run) {
-            let investigator = Investigator {
-                effort: Effort::Off,
-                attempts_max: 0,
-                stop: &interrupted,
-                interrupted: &interrupted,
-                progress: &|_| {},
-            };
-            let finding =
-                finding.insert(investigator.investigate(subject, run, vec![entry.seed])?);
-            finding.script = script;
-            if entry.accepted.is_none() && entry.symptom.group() == finding.symptom.group() {
-                (finding.symptom, finding.needs) = (entry.symptom.clone(), entry.needs.clone());
-            } else if !entry.symptom.property.is_empty() {
+        if let Some(symptom) = Symptom::of_run(&run) {
+            let is_same = entry.accepted.is_none() && entry.symptom.group() == symptom.group();
+            let finding = finding.insert(if is_same {
+                describe(entry, subject, run)?
+            } else {
+                investigate(subject, run)?
+            });
+            finding.script = finding.script.take().filter(|_| !is_same).or(script);
+            finding.seeds.push(entry.seed);
+            if !is_same && !entry.symptom.property.is_empty() {
                 standing.state = State::FailsDifferently;
             }
         }
@@ -202,6 +205,12 @@ impl Regressions {
                 kept(fs::remove_dir_all(&recording));
             }
             kept(self.keepable(entry, &History::default()).write(&folder));
+            if let Some(shrunk) = finding
+                .as_mut()
+                .and_then(|it| it.shrinking.as_mut()?.run.as_mut())
+            {
+                shrunk.command = of_trace(&folder);
+            }
             standing.logs = Some(folder);
             if let Some(artifacts) = finding.as_mut().map(|it| &mut it.artifacts) {
                 (artifacts.logs, artifacts.recording) =
@@ -253,6 +262,22 @@ impl Regressions {
             kept(keepable.write(folder));
         }
     }
+}
+
+/// Returns the finding for a run in which an entry still fails. It was shrunk before it was kept.
+fn describe(entry: &Regression, subject: &dyn Subject, run: Outcomes) -> anyhow::Result<Finding> {
+    let investigator = Investigator {
+        effort: Effort::Off,
+        attempts_max: 0,
+        stop: &interrupted,
+        interrupted: &interrupted,
+        progress: &|_| {},
+    };
+    Ok(Finding {
+        symptom: entry.symptom.clone(),
+        needs: entry.needs.clone(),
+        ..investigator.investigate(subject, run, Vec::new())?
+    })
 }
 
 /// Returns the index of the subject that can run an entry, or what is missing for that.
