@@ -120,6 +120,7 @@ impl Args {
         let path = self
             .regressions
             .as_deref()
+            .filter(|it| *it != Path::new("off"))
             .unwrap_or(Path::new(&failure.destination));
         let has_changed =
             file::add(path, &failure.entry, self.accept.as_deref()).map_err(|error| {

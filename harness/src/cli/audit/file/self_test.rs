@@ -126,12 +126,20 @@ impl Args {
         resolved: &Resolved,
     ) -> anyhow::Result<Exit> {
         interrupt::listen()?;
+        if resolved.is_typed("runs") || !self.seeds.quota().listed.is_empty() {
+            return Err(Failure::usage(
+                "a self-test takes its runs from a range, such as `--seeds 0..8`",
+            )
+            .into());
+        }
+        // A number of runs from a profile is meant for searches.
+        let mut seeds = self.seeds.clone();
+        seeds.runs = None;
+
         let options = sweep::Options {
             jobs: if clock.is_real() { 1 } else { jobs(self.jobs) },
             until: Some(Answer::Invalid),
-            ..self
-                .seeds
-                .sweep(SEEDS, clock.wall_timeout(self.limit(audit)), &self.answer)?
+            ..seeds.sweep(SEEDS, clock.wall_timeout(self.limit(audit)), &self.answer)?
         };
         let title = format!("self-test-{}", audit.settings.name);
         let mut publisher = Publisher::begin(&self.answer, &title, resolved, &[]);
