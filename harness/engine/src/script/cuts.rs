@@ -9,6 +9,8 @@
 //! | the beginning | the last three faults, moved to the start. Another node leads there, so the nodes swap roles. |
 //! | lanes | no pauses, only one key, only two clients |
 
+use std::collections::BTreeSet;
+
 use tribunal_histories::NodeId;
 
 use super::parts::Part;
@@ -18,6 +20,9 @@ use crate::subject::Affinity;
 
 /// The time for which operations continue after the last fault, if only a much later one shows the failure.
 pub(super) const AFTERMATH_US: u64 = 500_000;
+
+/// The operations before a fault that are likely to be under way when it strikes.
+const NEAR_OPERATIONS: usize = 8;
 
 /// For each way to cut the beginning: how many of the last faults stay, and for how long operations precede them. Some
 /// bugs need a certain amount of data.
@@ -81,7 +86,7 @@ impl Shrinker<'_> {
                 .filter(|at_us| *at_us > end_us);
             this.cut_beginning(best, affinity, &[(later.count().max(1), ENDINGS[0].1)])
         };
-        if without_warm_up(self, best) {
+        if self.cut_far_operations(best, end_us) || without_warm_up(self, best) {
             return;
         }
 
@@ -97,6 +102,28 @@ impl Shrinker<'_> {
         self.cut_faults(best);
         self.kept_until_us = 0;
         without_warm_up(self, best);
+    }
+
+    /// Of the operations before `until_us`, keeps only the last few before each fault and before that time. Returns
+    /// whether that fails.
+    fn cut_far_operations(&mut self, best: &mut Failing, until_us: u64) -> bool {
+        let operations = best.parts.iter().filter_map(Part::operation);
+        let times: Vec<_> = operations.map(|it| it.at_us).collect();
+        let mut near = BTreeSet::<u64>::new();
+        for at_us in fault_times(&best.parts).into_iter().chain([until_us]) {
+            near.extend(
+                times
+                    .iter()
+                    .rev()
+                    .filter(|it| **it <= at_us)
+                    .take(NEAR_OPERATIONS),
+            );
+        }
+
+        self.retain(best, &|part| {
+            part.operation()
+                .is_none_or(|it| it.at_us >= until_us || near.contains(&it.at_us))
+        })
     }
 
     /// Tries to keep only the operations of the counterexample and these parts. Returns whether that is smaller and fails.
@@ -216,6 +243,7 @@ impl Shrinker<'_> {
     /// Removes the other keys, the reads, and each client.
     fn cut_operations(&mut self, best: &mut Failing, affinity: Affinity) {
         self.guess(best);
+        self.cut_far_operations(best, u64::MAX);
 
         let culprits = self.culprits(best).indexes;
         let operations = culprits

@@ -1,4 +1,3 @@
-
 use std::cell::Cell;
 
 use tribunal_checkers::{Counterexample, Judgement, Verdict};
