@@ -152,7 +152,7 @@ sqlite() {
 zookeeper() {
     ci/install.sh zookeeper
     # Debian's ZooKeeper is 3.8.0, which can lose committed writes if a follower's synchronisation is interrupted.
-    audit valid zookeeper --nemesis pause,packet --time-limit 20 --seed 2
+    audit valid zookeeper --nemesis pause,packet --time-limit 20 --seeds 1..3
     audit valid zookeeper --workload broadcast --nemesis pause,packet --time-limit 20 --seed 2
     planted ZI3 zookeeper --workload broadcast # agreement
     audit invalid zookeeper --nemesis disk --time-limit 20 --seeds 0..5
