@@ -133,6 +133,7 @@ impl Plan {
             operations_max: self.options.operations,
             value_bytes_max,
             start_us,
+            keeps_rate: false,
             uses_profile: true,
         })
     }

@@ -69,6 +69,8 @@ pub struct WarmOptions {
     pub value_bytes_max: u64,
     /// The time that the cluster took to start.
     pub start_us: u64,
+    /// True if the rate of operations must never be raised.
+    pub keeps_rate: bool,
     /// False in ablations: the measurements are ignored.
     pub uses_profile: bool,
 }
@@ -205,7 +207,7 @@ impl WarmRun {
     fn draw_load(&mut self, faults: &mut AllowedFaults, profile: Profile, rng: &mut Draw) -> bool {
         let mut load = self.load.lock();
         let usual_us = faults.operation_us;
-        let is_heavy = rng.chance(200_000);
+        let is_heavy = rng.chance(200_000) && !self.options.keeps_rate;
         if is_heavy {
             // Enough for rare work to happen several times.
             let updates = profile.rare_work_every.map(|every| 4 * every);

@@ -26,6 +26,7 @@ fn warm_up(selection: &str, operations_max: usize) -> (Profile, Vec<String>) {
         operations_max,
         value_bytes_max: 0,
         start_us: 0,
+        keeps_rate: false,
         uses_profile: true,
     };
     let operations = (Entry::find("append").unwrap().operations)(&workload::Options::default());

@@ -172,7 +172,12 @@ impl WarmUp {
                 limit_us += 2 * self.options.start_us;
             }
             Stage::Fill => {
-                load.set_pace(gap_us / FILL_SPEED_UP, 1_000_000);
+                let speed_up = if self.options.keeps_rate {
+                    1
+                } else {
+                    FILL_SPEED_UP
+                };
+                load.set_pace(gap_us / speed_up, 1_000_000);
                 (updates, limit_us) = (depth.updates, FILL_MAX_US);
             }
             Stage::Lag

@@ -43,8 +43,19 @@ impl Plan {
             depth,
             operations_max: self.options.operations.min(listed.unwrap_or(usize::MAX)),
             start_us,
+            keeps_rate: self.may_have_backlog(),
             uses_profile: self.search.uses(Technique::Profile),
         })
+    }
+
+    /// Returns whether a checker may expect background work to be done in time. A higher rate would leave a backlog.
+    fn may_have_backlog(&self) -> bool {
+        let tables = &self.settings.tables;
+        let waits = tables.faults.settle_ms.is_some() || self.settings.has_names();
+        tables
+            .checker
+            .values()
+            .any(|it| waits || it.eventually_ms.is_some())
     }
 
     /// Returns the operation that writes a value, if the workload can have large ones.
