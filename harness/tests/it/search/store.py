@@ -7,6 +7,7 @@ import socket
 import sys
 import time
 from pathlib import Path
+from typing import BinaryIO
 
 port, bug, is_new = int(sys.argv[1]), sys.argv[2], "v2" in sys.argv
 log, started = Path("log"), time.time()
@@ -49,7 +50,7 @@ listener = socket.create_server(("127.0.0.1", port))
 if has_restarted and bug == "hang":
     os.read(os.pipe()[0], 1)
 
-connections = {}
+connections: dict[socket.socket, BinaryIO] = {}
 while True:
     for ready in select.select([listener, *connections], [], [])[0]:
         if ready is listener:
