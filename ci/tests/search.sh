@@ -36,13 +36,13 @@ must_find no-checksum --faults corruption
 
 audit --seeds 0..3 --faults corruption,sync-error --rate 300 || fail "the correct server fails with disk errors"
 
-# With the corpus of a long search, half of the runs are branches.
+# With the corpus of a long search, half of the runs after the first ten are branches.
 audit --seeds 0..3 --corpus corpus.json || fail "the correct server is not valid"
 # jq would round the 64-bit numbers in the corpus.
 sed -i 's/"runs":[0-9]*/"runs":1000/' corpus.json
 runs() {
     cp corpus.json "$1.json"
-    audit --seeds 9..20 --corpus "$1.json" --jobs "$1" || fail "the correct server is not valid"
+    audit --seeds 9.. --runs 22 --corpus "$1.json" --jobs "$1" || fail "the correct server is not valid"
     events >"$1.runs"
 }
 runs 1
