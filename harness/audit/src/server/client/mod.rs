@@ -162,10 +162,16 @@ impl Client<'_> {
             path: request.path.clone(),
             address,
         };
-        for _ in 0..=REDIRECTS_MAX {
+        for hop in 0..=REDIRECTS_MAX {
             let receive = |stream: &mut dyn BufRead| http::receive(stream, &request.method);
             let (mut reply, redirect) =
-                self.exchange(&target.address, &request.encode(&target), receive)?;
+                match self.exchange(&target.address, &request.encode(&target), receive) {
+                    // OpenBao, for example, redirects a request that it has forwarded without getting an answer.
+                    Err(Error::Definite(why)) if hop > 0 => {
+                        return Err(Error::Indeterminate(format!("after a redirect: {why}")));
+                    }
+                    result => result?,
+                };
             let Some((_, location)) = redirect.filter(|it| follows(it.0)) else {
                 return Ok(reply);
             };
@@ -179,7 +185,7 @@ impl Client<'_> {
             };
             target = next;
         }
-        Err(Error::Definite(format!(
+        Err(Error::Indeterminate(format!(
             "more than {REDIRECTS_MAX} redirects"
         )))
     }

@@ -157,7 +157,27 @@ fn a_redirect_is_followed_to_a_node_if_the_request_was_not_performed() {
     }
 
     let endless = exchange(HTTP, WRITE, "HTTP/1.1 307 Moved\r\nLocation: /\r\n\r\n");
-    assert_eq!(endless.1, "fail \"more than 8 redirects\"");
+    assert_eq!(endless.1, "info \"more than 8 redirects\"");
+}
+
+#[test]
+fn a_write_that_is_redirected_to_a_dead_node_may_have_happened() {
+    let leader = Server {
+        address: TcpListener::bind("127.0.0.1:0")
+            .unwrap()
+            .local_addr()
+            .unwrap()
+            .to_string(),
+        thread: std::thread::spawn(Vec::new),
+    };
+    let follower = Server::new(format!(
+        "HTTP/1.1 307 Moved\r\nLocation: http://{}/\r\n\r\n",
+        leader.address
+    ));
+
+    assert!(perform(HTTP, &[WRITE], &[&leader]).starts_with("fail"));
+    assert!(perform(HTTP, &[WRITE], &[&follower, &leader]).starts_with("info"));
+    assert_eq!(follower.requests().len(), 1);
 }
 
 #[test]
