@@ -72,6 +72,16 @@ fn a_checker_has_its_time_in_whole_and_in_shrunk_runs() {
 
 #[needs(ptrace)]
 #[test]
+fn a_late_result_can_be_accepted() {
+    application().run_all(&format!(
+        "1 {AUDIT} --set delay=15 --shrink-runs 5 => still pending
+         0 keep --accept slow
+         0 {AUDIT} --set delay=15 => slow"
+    ));
+}
+
+#[needs(ptrace)]
+#[test]
 fn a_checker_does_not_hold_because_answers_stop() {
     let place = application();
     let failing = r#"echo '{"type": "info"}'; continue"#;
