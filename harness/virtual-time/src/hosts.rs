@@ -101,6 +101,7 @@ pub(crate) enum Order {
         rate_ppm: u32,
     },
     Begin,
+    AwaitIdle(Duration),
     Nodes(crate::nodes::NodeOrder),
     Containers(crate::containers::ContainerOrder),
     Carried {
@@ -214,6 +215,19 @@ pub fn set_clock(host: Host, ahead_ns: i64, rate_ppm: u32) -> io::Result<()> {
 /// If this program is not in a world.
 pub fn begin() -> io::Result<()> {
     order(&Order::Begin)
+}
+
+/// Waits until all other threads of the world wait, but no longer than `at_most`. A sleep of a few microseconds does not
+/// count as waiting. Returns whether a thread waits in a loop that only a change of its memory can end.
+///
+/// # Errors
+///
+/// If this program is not in a world.
+pub fn await_idle(at_most: Duration) -> io::Result<bool> {
+    match order(&Order::AwaitIdle(at_most)) {
+        Err(error) if error.kind() == io::ErrorKind::ResourceBusy => Ok(true),
+        result => result.map(|()| false),
+    }
 }
 
 /// Returns the note of the world's branch with this index, if that has been taken. Asking costs no stop.

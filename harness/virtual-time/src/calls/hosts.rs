@@ -49,6 +49,14 @@ impl Supervisor {
                     return Ok(Reply::Wait(wait));
                 }
             }
+            Order::AwaitIdle(at_most) => {
+                if let Some(wait) = self.await_idle(call.thread, at_most) {
+                    return Ok(Reply::Wait(wait));
+                }
+                if self.has_parked_thread() {
+                    return Err(Errno::EBUSY);
+                }
+            }
             Order::Carried {
                 from,
                 to,

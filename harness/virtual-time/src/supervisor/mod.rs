@@ -62,6 +62,10 @@ use crate::{Ending, World};
 /// How much time passes if a thread yields and no other thread can run.
 const IDLE_YIELD: Time = 20_000;
 
+/// A world is idle if nothing is due within this time. Go sleeps for 3 µs before it steals a goroutine, and its monitor
+/// thread for at least 20 µs.
+const IDLE_GAP: Time = 10_000;
+
 /// How long the threads that are ready keep their order.
 const ORDER_LASTS: Time = 1_000_000;
 
@@ -103,6 +107,8 @@ pub(crate) struct Supervisor {
     first: i32,
     /// True if the calls of the first process take no time, and if it runs before all others.
     first_watches: bool,
+    /// The thread that waits until the world is idle.
+    idle_waiter: Option<i32>,
     ending: Option<Ending>,
     limit: Time,
     patience_s: u64,
@@ -162,6 +168,7 @@ impl Supervisor {
             calls: 0,
             first,
             first_watches: world.first_watches,
+            idle_waiter: None,
             ending: None,
             limit: u64::try_from(world.limit.as_nanos()).unwrap_or(NEVER),
             patience_s: world.patience.as_secs().max(1),
@@ -203,6 +210,13 @@ impl Supervisor {
                 // All threads wait, so nothing can happen before the next event. An hour of waiting takes no real time.
                 None => {
                     let next = self.kernel.next_event().min(self.waits.next_deadline());
+                    if let Some(thread) =
+                        self.idle_waiter.filter(|id| self.threads.contains_key(id))
+                        && next > self.kernel.now + IDLE_GAP
+                    {
+                        self.end_wait(thread);
+                        continue;
+                    }
                     if next == NEVER {
                         return Some(Ending::Stuck(self.waiting()));
                     }
@@ -210,6 +224,20 @@ impl Supervisor {
                 }
             }
         }
+    }
+
+    /// Returns the wait of a thread for an idle world, or `None` if it repeats its call after that wait.
+    pub(crate) fn await_idle(&mut self, thread: i32, at_most: Duration) -> Option<Wait> {
+        if self.idle_waiter.take() == Some(thread) {
+            return None;
+        }
+
+        self.idle_waiter = Some(thread);
+        let at_most = u64::try_from(at_most.as_nanos()).unwrap_or(NEVER);
+        Some(Wait {
+            what: Awaited::Time,
+            until: self.kernel.now.saturating_add(at_most),
+        })
     }
 
     /// Delivers everything that has arrived by now, and wakes threads whose waiting time is over.

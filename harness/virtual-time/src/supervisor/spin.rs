@@ -85,6 +85,10 @@ impl Supervisor {
         (process.calls - calls < RECENT_CALLS).then_some(ROUNDS * steps)
     }
 
+    pub(crate) fn has_parked_thread(&self) -> bool {
+        self.threads.values().any(|thread| thread.spin.is_some())
+    }
+
     fn pause_loop(&mut self, id: i32, spin: Spin) {
         let until = self.kernel.now + FIRST_PAUSE.max((self.kernel.now - spin.since) / 4);
         if let Some(thread) = self.threads.get_mut(&id) {
