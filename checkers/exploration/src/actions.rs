@@ -52,7 +52,7 @@ impl Search {
     fn add_spontaneous_steps(&self, state: &SearchState, steps: &mut Vec<Step>) {
         let enabled = state.cluster.enabled().into_iter();
         steps.extend(enabled.filter(|step| match step {
-            Step::Fire { node, timer, .. } => {
+            Step::Fire { node, timer, .. } if !self.runner.is_service(*node) => {
                 let kind = self.kind_of(timer);
                 let most = self.budget.timeouts.allowed(kind);
                 most.is_none_or(|most| state.used.timeouts[kind] < most) && self.is_actor(*node)
@@ -64,7 +64,9 @@ impl Search {
             // One extra copy is enough to confuse a node. A node never gets its own messages twice, and a client
             // ignores a second answer.
             let packets = state.cluster.network().filter(|(packet, count)| {
-                *count == 1 && packet.from != packet.to && matches!(packet.to, Address::Node(_))
+                *count == 1
+                    && !self.runner.is_reliable(packet)
+                    && matches!(packet.to, Address::Node(_))
             });
             steps.extend(packets.map(|(packet, _)| Step::Duplicate(packet.clone())));
         }
@@ -340,7 +342,7 @@ impl Search {
         for node in cluster.nodes() {
             if !cluster.is_up(node) {
                 steps.extend(may_restart.then_some(Step::Restart { node }));
-            } else if self.may_crash(state) {
+            } else if self.may_crash(state) && !self.runner.is_service(node) {
                 let losses = self.losses(cluster.node(node).unsynced_count());
                 steps.extend(losses.into_iter().map(|loss| Step::Crash { node, loss }));
             }
@@ -385,9 +387,9 @@ impl Search {
         });
 
         if state.used.cuts < self.budget.cuts {
-            let whole = links
-                .clone()
-                .filter(|(one, other)| !cluster.is_cut(*one, *other));
+            let whole = links.clone().filter(|(one, other)| {
+                !cluster.is_cut(*one, *other) && !self.runner.is_service(*other)
+            });
             actions.extend(whole.map(|(one, other)| {
                 let both = vec![one, other];
                 SearchAction::of(Step::Cut {
@@ -417,7 +419,16 @@ impl Search {
         for (packet, _) in state.cluster.network() {
             first.entry((packet.from, packet.to)).or_insert(packet);
         }
-        actions.extend(first.into_values().cloned().map(SearchAction::lose));
+        let may_be_lost = |packet: &&SharedPacket| {
+            self.runner.programs.is_none() || !self.runner.is_reliable(packet)
+        };
+        actions.extend(
+            first
+                .into_values()
+                .filter(may_be_lost)
+                .cloned()
+                .map(SearchAction::lose),
+        );
     }
 
     /// Returns how many nodes are asked by clients and have timeouts.

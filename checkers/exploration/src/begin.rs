@@ -100,6 +100,7 @@ impl InitialState {
             },
             absorbs_clients: true,
             syncs: false,
+            programs: None,
         };
 
         let name = step.to_string();

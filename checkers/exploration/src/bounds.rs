@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use tribunal_histories::NodeId;
 
 /// What may happen on a path. Each count is for the whole path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -55,6 +56,14 @@ pub struct Budget {
     /// [`recovery`](mod@super::recovery).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub finally: Option<String>,
+}
+
+/// The rules for nodes that stand for external programs. A message of a node to itself may be late like any other, requests
+/// of clients are never duplicated, and the final request checks that nodes converge.
+#[derive(Clone, Copy, Debug)]
+pub struct Programs {
+    /// The node that hosts shared services. It has no faults, and its timers are choices, which use no budget.
+    pub services: Option<NodeId>,
 }
 
 /// The nodes that a client may ask.

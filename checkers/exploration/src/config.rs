@@ -131,15 +131,16 @@ pub(super) fn search_from(
         trace_bounds.as_ref(),
         reductions,
     );
+    let runner = ActionRunner::of(protocol, &budget, reductions).for_programs(options.programs);
     let answered = AnsweredOperations::none_of(budget.operations.iter().map(Vec::len));
 
     Ok(Search {
-        runner: ActionRunner::of(protocol, &budget, reductions),
+        runner,
         initial,
         setup: question.setup,
         budget,
         limits: question.limits,
-        reductions,
+        reductions: runner.reductions,
         requests,
         judges_history: trace_bounds
             .as_ref()

@@ -143,10 +143,11 @@ pub(super) fn found(
             .zip(search.fair.as_ref());
         let lasso = stuck
             .and_then(|(last, fair)| fair.lasso(search, &last.cluster, search.finally.as_ref()?));
+        let ending = lasso.or_else(|| search.divergence(last.filter(|it| it.violation.is_none())?));
         let places = places_of(search, &path);
         let actions: Vec<_> = path.into_iter().filter_map(|(_, action)| action).collect();
         SearchPath {
-            steps: [steps_of(search, &actions), lasso.unwrap_or_default()].concat(),
+            steps: [steps_of(search, &actions), ending.unwrap_or_default()].concat(),
             actions: actions.len(),
             violated,
             places,

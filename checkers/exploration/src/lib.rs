@@ -33,6 +33,7 @@
 //! | `deep` | searches around a state of a simulated run |
 //! | `fair` | looks for fair cycles in which an operation never completes |
 //! | `recovery` | would the cluster answer if no further fault happened? |
+//! | `convergence` | the same for external programs: would all nodes have every update? |
 //! | `trace_bounds` | searches around a known failure for a shorter trace |
 //! | `walks` | random walks, where there are too many states |
 
@@ -45,6 +46,7 @@ mod bounds;
 mod by_stateright;
 mod commuting;
 mod config;
+mod convergence;
 mod cost;
 mod coverage;
 mod deep;
@@ -66,6 +68,8 @@ mod trace_bounds;
 mod walks;
 
 pub use begin::QuestionError;
+#[doc(hidden)]
+pub use bounds::Programs;
 pub use bounds::{Asked, Atomicity, Budget, KINDS_MAX, Limits, Reductions, Strategy, Timeouts};
 pub use config::SearchConfig;
 use config::search_of;

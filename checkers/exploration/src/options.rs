@@ -7,6 +7,7 @@ use serde::Serialize;
 use tribunal_checkers::properties::events::EventCoverage;
 
 use super::begin::QuestionError;
+use super::bounds::Programs;
 use super::shard::ShardSummary;
 
 /// Further options of a search. The default changes nothing.
@@ -24,6 +25,9 @@ pub struct SearchOptions {
     /// True for a breadth-first search [by levels](Engine::Levels) from the start. It always stops at the same state when
     /// it reaches its limit of states. Checkpoints and shards imply this.
     pub by_levels: bool,
+    /// Set if the nodes stand for external programs.
+    #[doc(hidden)]
+    pub programs: Option<Programs>,
 }
 
 impl SearchOptions {

@@ -37,7 +37,7 @@ use tribunal_protocols::cluster::{
 };
 use tribunal_protocols::{CrashLoss, Step};
 
-use super::bounds::{Atomicity, Budget, Reductions};
+use super::bounds::{Atomicity, Budget, Programs, Reductions};
 
 /// A step, and what becomes of the packets that it sends.
 #[derive(Clone, Debug, PartialEq)]
@@ -147,6 +147,7 @@ pub(super) struct ActionRunner {
     pub(super) absorbs_clients: bool,
     /// True if a node's writes reach its disk right after each of its steps, even where that is a step of its own.
     pub(super) syncs: bool,
+    pub(super) programs: Option<Programs>,
 }
 
 impl ActionRunner {
@@ -162,7 +163,29 @@ impl ActionRunner {
             reductions,
             absorbs_clients: reductions.absorb && requests_arrive_once,
             syncs: false,
+            programs: None,
         }
+    }
+
+    /// Applies the rules for external programs, if there are any.
+    pub(super) fn for_programs(mut self, programs: Option<Programs>) -> Self {
+        if programs.is_some() {
+            self.absorbs_clients = std::mem::take(&mut self.reductions.absorb);
+        }
+        Self { programs, ..self }
+    }
+
+    pub(super) fn is_service(&self, node: NodeId) -> bool {
+        self.programs.is_some_and(|it| it.services == Some(node))
+    }
+
+    /// Returns whether a packet is neither lost nor duplicated.
+    pub(super) fn is_reliable(&self, packet: &Packet) -> bool {
+        packet.from == packet.to
+            || [packet.from, packet.to].into_iter().any(|end| match end {
+                Address::Node(node) => self.is_service(node),
+                Address::Client(_) => self.programs.is_some(),
+            })
     }
 
     /// Lets the writes of a step reach the disk, if this runner does that.
@@ -195,7 +218,7 @@ impl ActionRunner {
     /// Returns whether a packet belongs to an exchange, in which it arrives or is lost.
     pub(super) fn is_exchanged(&self, packet: &Packet, is_answer: bool) -> bool {
         match (&packet.body, self.grain) {
-            _ if packet.from == packet.to => false,
+            _ if self.is_reliable(packet) => false,
             (Body::Message(_), Atomicity::Exchanges | Atomicity::Rounds) => true,
             (Body::Message(_), Atomicity::Answers) => is_answer,
             (Body::Message(message), Atomicity::Elections) => self.protocol.is_of_election(message),

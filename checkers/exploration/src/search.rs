@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
 use tribunal_histories::{
-    BuildOptions, History, Kind, NodeSet, Renaming, Renamings, SortedMap, fingerprint,
+    BuildOptions, EventRecord, History, Kind, NodeSet, Renaming, Renamings, SortedMap, fingerprint,
 };
 use tribunal_protocols::any::AnyDatum;
 use tribunal_protocols::cluster::Setup;
@@ -365,6 +365,7 @@ impl Search {
 
     fn use_budget_for(&self, step: &Step, used: &mut BudgetUsed) {
         match step {
+            Step::Fire { node, .. } if self.runner.is_service(*node) => {}
             Step::Fire { timer, .. } if self.trace_bounds.is_none() => {
                 let kind = self.kind_of(timer);
                 let is_bounded = self.budget.timeouts.allowed(kind).is_some();
@@ -416,11 +417,11 @@ impl Search {
         if let Some(violation) = checkers.monitor.as_ref().and_then(Monitor::violation) {
             return Some(violation.property.into());
         }
-        if !has_returned || !self.judges_history {
+        if !has_returned || !self.judges_history || self.checks_convergence() {
             return None;
         }
 
-        let judge = || self.is_wrong(checkers);
+        let judge = || self.is_wrong(&checkers.seen.events);
         let is_wrong = self.verdicts.get(checkers.seen.fingerprint, judge);
         is_wrong.then(|| WRONG_HISTORY.into())
     }
@@ -443,6 +444,10 @@ impl Search {
         self.endings.get(question, || {
             if let Some(fair) = &self.fair {
                 return fair.lasso(self, cluster, request).map(|_| NOT_LIVE);
+            }
+
+            if self.checks_convergence() {
+                return self.divergence(state).map(|_| WRONG_HISTORY);
             }
 
             let ended = if is_local {
@@ -473,7 +478,8 @@ impl Search {
         SearchDetails {
             fair_states: self.fair.as_ref().map_or(0, FairCheck::states),
             reordered_writes: is_set(&self.partly_reordered).then_some(UNORDERED_WRITES_MAX),
-            are_histories_undecided: self.verdicts.count() > 0 && !is_set(&self.decided),
+            are_histories_undecided: (self.verdicts.count() > 0 || self.checks_convergence())
+                && !is_set(&self.decided),
             events: self.coverage.events.coverage(),
             ..SearchDetails::default()
         }
@@ -488,8 +494,8 @@ impl Search {
     }
 
     /// Returns whether no order explains the clients' history.
-    fn is_wrong(&self, checkers: &CheckerState) -> bool {
-        let records = checkers.seen.events.iter().cloned();
+    pub(super) fn is_wrong(&self, events: &[EventRecord]) -> bool {
+        let records = events.iter().cloned();
         let history = match History::from_records(records, BuildOptions::default()) {
             Ok(history) => history,
             Err(error) => {

@@ -109,7 +109,7 @@ impl Cluster {
 
     fn find_timer(&self, name: &str, rest: &str) -> Result<Step, NoSuchStep> {
         let unknown = || NoSuchStep::Unknown(name.to_owned());
-        let (node, timer) = rest.split_once(' ').ok_or_else(unknown)?;
+        let (node, timer) = rest.split_once(' ').unwrap_or((rest, ""));
         let (timer, choice) = match timer.split_once(" choosing ") {
             Some((timer, choice)) => (timer, choice.parse().map_err(|_| unknown())?),
             None => (timer, 0),
@@ -117,7 +117,12 @@ impl Cluster {
 
         let node: NodeId = node.parse().map_err(|_| unknown())?;
         let armed = self.node_states.get(node.index()).ok_or_else(unknown)?;
-        let found = armed.timers.keys().find(|armed| armed.to_string() == timer);
+        // The only timer of a node needs no name.
+        let is_implied = timer.is_empty() && armed.timers.len() == 1;
+        let found = armed
+            .timers
+            .keys()
+            .find(|armed| is_implied || armed.to_string() == timer);
         let absent = NoSuchStep::Absent {
             name: name.to_owned(),
             why: "that node has no such timer armed",

@@ -45,6 +45,7 @@ impl<'a> Rules<'a> {
                     ..Reductions::NONE
                 },
                 absorbs_clients: true,
+                programs: None,
                 syncs: true,
             },
             in_order,
