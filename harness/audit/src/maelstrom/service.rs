@@ -25,7 +25,7 @@ type Answer = Result<(&'static str, Fields), (i64, String)>;
 /// The values of a store by key, both as JSON in canonical form.
 type State = BTreeMap<String, String>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Services {
     seed: u64,
     asked: u64,
@@ -50,7 +50,38 @@ impl Services {
     pub(super) fn answer(&mut self, service: ServiceName, message: &Message) -> String {
         self.asked += 1;
         // The seed decides where a service has a choice.
-        let draw = Draw::keyed(self.seed, Domain::Service, self.asked, 0);
+        let mut draw = Draw::keyed(self.seed, Domain::Service, self.asked, 0);
+        let choice = match service {
+            ServiceName::LwwKv => LwwKv::draw_choice(draw),
+            ServiceName::SeqKv => {
+                let (oldest, latest) = self.seq_kv.visible(message.from);
+                latest - draw.between(oldest, latest)
+            }
+            ServiceName::LinKv | ServiceName::LinTso => 0,
+        };
+        self.answer_with(service, message, choice)
+    }
+
+    /// Returns the number of ways in which a request can be handled.
+    pub(super) fn choices(&self, message: &Message) -> u64 {
+        match message.to {
+            Endpoint::Service(ServiceName::LwwKv) => 1 + REPLICAS.pow(3) as u64,
+            Endpoint::Service(ServiceName::SeqKv) => {
+                let (oldest, latest) = self.seq_kv.visible(message.from);
+                1 + latest - oldest
+            }
+            _ => 1,
+        }
+    }
+
+    /// Handles a request in one of these ways. With choice 0, it sees all earlier writes.
+    pub(super) fn answer_with(
+        &mut self,
+        service: ServiceName,
+        message: &Message,
+        choice: u64,
+    ) -> String {
+        let choice = choice.min(self.choices(message) - 1);
         let fields: BTreeMap<String, &RawValue> =
             serde_json::from_str(&message.body).unwrap_or_default();
         let fields = fields.into_iter();
@@ -68,9 +99,11 @@ impl Services {
                 Ok(("ts_ok", vec![("ts", timestamp)]))
             }
             (ServiceName::LinKv, "read" | "write" | "cas") => request.apply(&mut self.lin_kv),
-            (ServiceName::LwwKv, "read" | "write" | "cas") => self.lww_kv.answer(&request, draw),
+            (ServiceName::LwwKv, "read" | "write" | "cas") => {
+                self.lww_kv.answer(&request, choice as usize)
+            }
             (ServiceName::SeqKv, "read" | "write" | "cas") => {
-                self.seq_kv.answer(message.from, &request, draw)
+                self.seq_kv.answer(message.from, &request, choice)
             }
             (_, kind) => {
                 let text = format!("there is no request of type {kind:?} here");
@@ -161,7 +194,7 @@ const MERGE_PPM: u32 = 500_000;
 /// that it has heard of. So the latest write may lose. For example, after `x = 1` and `x = 2` on one replica, its clock
 /// is at 2. Another replica that has heard of neither gives `x = 3` the timestamp 0, and in the end all replicas agree
 /// on 2.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct LwwKv {
     replicas: [Replica; REPLICAS],
     /// The number of requests so far.
@@ -169,7 +202,7 @@ struct LwwKv {
     edition: Edition,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Replica {
     /// The timestamp of its next write.
     clock: u64,
@@ -186,15 +219,26 @@ impl LwwKv {
         }
     }
 
-    fn answer(&mut self, request: &Request<'_>, mut draw: Draw) -> Answer {
+    /// Draws a choice. After 0, its three digits are two replicas that exchange their values, and the one that is asked.
+    fn draw_choice(mut draw: Draw) -> u64 {
+        let pair = draw.index(REPLICAS) * REPLICAS + draw.index(REPLICAS);
+        let pair = if draw.chance(MERGE_PPM) { pair } else { 0 };
+        (1 + pair * REPLICAS + draw.index(REPLICAS)) as u64
+    }
+
+    fn answer(&mut self, request: &Request<'_>, choice: usize) -> Answer {
         self.asked += 1;
-        let (one, other) = (draw.index(REPLICAS), draw.index(REPLICAS));
-        if draw.chance(MERGE_PPM) {
+        if choice == 0 {
+            (1..REPLICAS).for_each(|other| self.pull(0, other));
+        }
+        let [one, other, asked] =
+            [2, 1, 0].map(|digit| choice.saturating_sub(1) / REPLICAS.pow(digit) % REPLICAS);
+        if one != other {
             self.pull(one, other);
             self.pull(other, one);
         }
 
-        let replica = &mut self.replicas[draw.index(REPLICAS)];
+        let replica = &mut self.replicas[asked];
         if self.edition < Edition::Third {
             // All replicas share one clock, so the latest write has the highest timestamp.
             replica.clock = self.asked;
@@ -235,7 +279,7 @@ const STATES_MAX: usize = 32;
 /// request that changes nothing may be applied to an old state, but not to a state that is older than what the client
 /// has already seen. That is true even for a write, if the key had the written value at that time. The write then
 /// happened in the past, and other writes have followed it.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct SeqKv {
     states: VecDeque<Arc<State>>,
     /// The number of the oldest state that is kept.
@@ -255,10 +299,19 @@ impl SeqKv {
         }
     }
 
-    fn answer(&mut self, from: Endpoint, request: &Request<'_>, mut draw: Draw) -> Answer {
-        let latest = self.first + self.states.len() as u64 - 1;
+    /// Returns the numbers of the oldest and the latest state that a client may see.
+    fn visible(&self, client: Endpoint) -> (u64, u64) {
+        let seen = self.seen.get(&client).copied().unwrap_or_default();
+        (
+            seen.max(self.first),
+            self.first + self.states.len() as u64 - 1,
+        )
+    }
+
+    fn answer(&mut self, from: Endpoint, request: &Request<'_>, age: u64) -> Answer {
+        let (_, latest) = self.visible(from);
         let seen = self.seen.entry(from).or_default();
-        let number = draw.between((*seen).max(self.first), latest);
+        let number = latest - age;
         let place = usize::try_from(number - self.first).unwrap_or_default();
         let before = self.states[place].get(request.field("key"));
         let (answer, change) = request.effect(before);

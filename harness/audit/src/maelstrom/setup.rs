@@ -13,7 +13,7 @@ use crate::Time;
 
 /// An edition of the harness's part of the protocol: how it reads answers, and what its services may do. A trace is
 /// replayed by the rules under which it was recorded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Edition {
     /// A read that is answered with error 20 counts as having read that there is nothing. `seq-kv` always writes to its
