@@ -53,6 +53,7 @@ use anstream::ColorChoice;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use tribunal_audit::live::node_process;
 use tribunal_audit::live::node_process::NodeArgs;
+use tribunal_audit::maelstrom;
 use tribunal_audit::server::{NetworkKind, TRIAL};
 use tribunal_protocols::registry::Protocol;
 pub(crate) use tribunal_report::paragraph::wrapped;
@@ -162,6 +163,14 @@ fn run(arguments: Vec<OsString>) -> anyhow::Result<Exit> {
             anyhow::bail!("`{CLIENT}` is started by `tribunal audit`");
         };
         run_client(&Settings::read(file, &[])?, workload, variables)?;
+        return Ok(Exit::Valid);
+    }
+
+    if arguments
+        .get(1)
+        .is_some_and(|first| first == maelstrom::DRIVER)
+    {
+        maelstrom::run_driver()?;
         return Ok(Exit::Valid);
     }
 

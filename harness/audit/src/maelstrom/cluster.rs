@@ -290,6 +290,7 @@ impl SystemUnderTest for Cluster {
     fn call(&mut self, invocation: &Invocation) {
         let ended = self.take(&Step::Invoke {
             process: invocation.process,
+            to: None,
             call: invocation.call.clone(),
         });
         self.ended.extend(ended);

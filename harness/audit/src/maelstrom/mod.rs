@@ -12,12 +12,14 @@
 //! | `setup`, `plan`, `trial`, `run` | the plan of runs, a trial run, and a single run |
 //! | `judge` | the verdict on a run |
 //! | `script`, `shrink`, `narrative`, `investigate` | a run's steps: replayed, reduced, described |
+//! | `solo`, `explore` | one node alone in virtual time, and the model checker that is built on it |
 
 mod cluster;
 pub mod codec;
 mod command;
 mod error_code;
 mod exact;
+pub mod explore;
 mod features;
 mod judge;
 mod members;
@@ -33,6 +35,7 @@ mod service;
 mod service_name;
 mod setup;
 mod shrink;
+mod solo;
 mod step;
 mod subject;
 mod topology;
@@ -46,5 +49,7 @@ pub use plan::{Faults, Plan};
 pub use script::{SUBJECT, ScriptError, replay, table};
 pub use setup::{Config, Edition, WorldSetup};
 pub use shrink::shrink;
+pub use solo::DRIVER;
 pub use topology::Topology;
 pub use violation::PROTOCOL;
+pub use world::run_driver;

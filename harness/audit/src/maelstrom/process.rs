@@ -217,12 +217,7 @@ impl NodeProcess {
             }
             self.flush();
             self.read();
-            if self.is_over {
-                return Err(self.how_it_ended());
-            }
-            if self.lines.len() > LINES_MAX || self.partial.len() > LINE_BYTES_MAX {
-                return Err(NodeProblem::floods(self.lines.len(), self.lines.last()));
-            }
+            self.check_output()?;
             let mut activity = self.probe.activity();
             if activity == ProgramActivity::Polling && !has_begun && !self.polls_forever() {
                 activity = ProgramActivity::Running;
@@ -237,11 +232,7 @@ impl NodeProcess {
                 if self.read() {
                     continue;
                 }
-                if self.partial.is_empty() {
-                    return Ok(());
-                }
-                let why = "the line does not end with a newline";
-                return Err(NodeProblem::malformed(&self.partial, why));
+                return self.check_last_line();
             }
             let wakes_within = if has_begun { POLLS } else { patience };
             if is_blocked && awaits_time && began.elapsed() > wakes_within {
@@ -275,6 +266,26 @@ impl NodeProcess {
             }
         }
         Ok(())
+    }
+
+    /// Fails if the process has ended, or floods its output.
+    pub(super) fn check_output(&mut self) -> Result<(), NodeProblem> {
+        if self.is_over {
+            return Err(self.how_it_ended());
+        }
+        if self.lines.len() > LINES_MAX || self.partial.len() > LINE_BYTES_MAX {
+            return Err(NodeProblem::floods(self.lines.len(), self.lines.last()));
+        }
+        Ok(())
+    }
+
+    /// Fails if an idle process has not finished its last line.
+    pub(super) fn check_last_line(&self) -> Result<(), NodeProblem> {
+        if self.partial.is_empty() {
+            return Ok(());
+        }
+        let why = "the line does not end with a newline";
+        Err(NodeProblem::malformed(&self.partial, why))
     }
 
     /// Returns whether a polling process has polled for so long that it will probably do so forever. Such a process may

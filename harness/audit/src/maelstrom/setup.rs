@@ -8,12 +8,15 @@ use tribunal_checkers::transactions::level::RequiredLevels;
 
 use super::codec::WorkloadCodec;
 use super::members::{Members, Node};
+use super::solo::Executions;
 use super::topology::Topology;
 use crate::Time;
 
 /// An edition of the harness's part of the protocol: how it reads answers, and what its services may do. A trace is
 /// replayed by the rules under which it was recorded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Edition {
     /// A read that is answered with error 20 counts as having read that there is nothing. `seq-kv` always writes to its
@@ -50,6 +53,9 @@ pub struct Config {
     /// The isolation levels that transactions must have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolation: Option<String>,
+    /// True for a trace of `explore`, in which each node runs alone in virtual time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub explored: bool,
 }
 
 impl Config {
@@ -69,7 +75,7 @@ impl Config {
 pub struct WorldSetup {
     pub config: Config,
     pub(crate) codec: &'static WorkloadCodec,
-    pub(crate) seed: u64,
+    pub seed: u64,
     /// How long a node may leave input unread without doing anything, or compute after one message, before it is given
     /// up.
     pub patience: Duration,
@@ -78,6 +84,8 @@ pub struct WorldSetup {
     pub time: Time,
     /// True if the run ends as soon as it is clear that the program cannot be stepped.
     pub(super) is_trial: bool,
+    /// What nodes have done when they ran alone. Clones share it.
+    pub(super) executions: Executions,
 }
 
 impl WorldSetup {
@@ -92,6 +100,7 @@ impl WorldSetup {
             folder,
             time: Time::Stepped,
             is_trial: false,
+            executions: Executions::default(),
         }
     }
 

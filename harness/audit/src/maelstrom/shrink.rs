@@ -59,6 +59,11 @@ pub fn shrink(
     stop: &dyn Fn() -> bool,
 ) -> Result<Shrunk, ScriptError> {
     let (setup, steps) = setup_of(trace, folder)?;
+    // Final reads would also be wrong without the timeouts before them.
+    if setup.config.explored && steps.iter().any(Step::is_final_read) {
+        return Ok(Shrunk::of(steps.len(), trace.clone(), 0, false));
+    }
+
     let _pinned = Pinned::to_one_processor();
     let mut shrinker = AuditShrinker {
         setup,
@@ -101,10 +106,8 @@ impl DeltaDebugging for AuditShrinker<'_> {
         let mut taken = Vec::with_capacity(steps.len());
         let mut has_settled = !takes_time(self.violated);
         for step in steps {
-            let is_final =
-                matches!(step, Step::Invoke { call, .. } if call.function.starts_with("final-"));
             // This is the first final read. Earlier messages could be left out, but from now on all must have arrived.
-            if is_final && !has_settled {
+            if step.is_final_read() && !has_settled {
                 has_settled = true;
                 deliver_all(&mut world, &mut taken)?;
             }
@@ -138,7 +141,7 @@ impl DeltaDebugging for AuditShrinker<'_> {
 }
 
 /// Returns the step that does the same in this world, if there is one.
-fn like(world: &MaelstromWorld, step: &Step) -> Option<Step> {
+pub(super) fn like(world: &MaelstromWorld, step: &Step) -> Option<Step> {
     // A node that has not answered `init` yet gets only answers to its own requests.
     let expected = |message: &Message| {
         let message = world.like(message)?;

@@ -16,8 +16,14 @@ pub(super) enum Step {
     Kill(Node),
     Invoke {
         process: u32,
+        /// The node that is asked, if not the client's own.
+        to: Option<Node>,
         call: Call,
     },
+    /// The clock of an explored node advances until the node acts.
+    Timeout(Node),
+    /// In an explored run, the next request to a service gets this one of its possible answers, instead of the first.
+    Choose(u64),
     /// A client stops waiting for its answer.
     GiveUp {
         process: u32,
@@ -48,9 +54,16 @@ impl Step {
         match self {
             Self::Start(node) => format!("start {node}"),
             Self::Kill(node) => format!("kill {node}"),
-            Self::Invoke { process, call } => {
+            Self::Timeout(node) => format!("fire {node} next"),
+            Self::Choose(choice) => format!("choose answer {choice}"),
+            Self::Invoke { process, to, call } => {
+                let to = to.map(|node| format!("→{node}")).unwrap_or_default();
                 let arguments = serde_json::json!([call.key, call.value]);
-                format!("invoke {} {} {arguments}", client(process), call.function)
+                format!(
+                    "invoke {}{to} {} {arguments}",
+                    client(process),
+                    call.function
+                )
             }
             Self::GiveUp { process } => format!("give up {}", client(process)),
             Self::Deliver(message) => format!("deliver {}", message.text(name)),
@@ -78,12 +91,19 @@ impl Step {
         Some(match verb {
             "start" => Self::Start(members.named(rest)?),
             "kill" => Self::Kill(members.named(rest)?),
+            "fire" => Self::Timeout(members.named(rest.strip_suffix(" next")?)?),
+            "choose" => Self::Choose(rest.strip_prefix("answer ")?.parse().ok()?),
             "invoke" => {
                 let (client, rest) = rest.split_once(' ')?;
+                let (client, to) = match client.split_once('→') {
+                    Some((client, node)) => (client, Some(members.named(node)?)),
+                    None => (client, None),
+                };
                 let (name, arguments) = rest.split_once(' ')?;
                 let [key, value]: [Value; 2] = serde_json::from_str(arguments).ok()?;
                 Self::Invoke {
                     process: endpoint(client)?.process()?,
+                    to,
                     call: Call::new(function(name)?, key, value),
                 }
             }
@@ -98,6 +118,10 @@ impl Step {
             "note" => Self::Note(rest.to_owned()),
             _ => return None,
         })
+    }
+
+    pub(super) fn is_final_read(&self) -> bool {
+        matches!(self, Self::Invoke { call, .. } if call.function.starts_with("final-"))
     }
 
     /// Returns the process of the history that the step is about, if there is one.
@@ -140,6 +164,9 @@ mod tests {
             "start n1",
             "kill n3",
             r#"invoke c5 cas ["x",[1,null]]"#,
+            r#"invoke c5→n2 read ["x",null]"#,
+            "fire n2 next",
+            "choose answer 3",
             "give up c1",
             r#"deliver n1→lin-kv #12 {"type":"echo #7 a→b","echo":"x y"}"#,
             "deliver one copy of n1→n2 #1 {}",

@@ -5,11 +5,14 @@
 //! and what nodes write is read later.
 
 mod clients;
+mod driver;
+mod explored;
 mod nodes;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
+use std::time::Duration;
 
 use tribunal_checkers::properties::events::EventChecker;
 use tribunal_engine::judge::RunStats;
@@ -21,11 +24,14 @@ use super::members::{Members, Node};
 use super::message::{Endpoint, Message, MessageKey, gist};
 use super::service::Services;
 use super::setup::WorldSetup;
+use super::solo::{Input, Wire};
 use super::step::Step;
 use crate::Time;
 use crate::events::EventTail;
 use crate::platform::hosts::host_of_node;
 use clients::Client;
+pub(super) use clients::{read_reply, request_body};
+pub use driver::run_driver;
 use nodes::Program;
 
 /// Why a run ends early.
@@ -51,7 +57,11 @@ pub(super) struct MaelstromWorld {
     /// The last message number in total, and on each link.
     numbered: u64,
     links: BTreeMap<(Endpoint, Endpoint), u32>,
-    services: Services,
+    pub(super) services: Services,
+    /// In an explored run, the answer that the next request to a service gets.
+    choice: u64,
+    /// In an explored run, the time that the clocks of all nodes follow, if they are not independent.
+    pub(super) common_time: Option<Duration>,
     /// The clients, one for each thread.
     clients: Vec<Client>,
     pub(super) end: Option<EarlyEnd>,
@@ -92,6 +102,8 @@ impl MaelstromWorld {
             numbered: 0,
             links: BTreeMap::new(),
             services: Services::new(setup.seed, setup.config.edition),
+            choice: 0,
+            common_time: None,
             clients: vec![Client::default(); setup.config.concurrency],
             end,
             sent: Vec::new(),
@@ -148,6 +160,8 @@ impl MaelstromWorld {
                 !is_down && self.in_flight.contains_key(&message.key())
             }
             Step::Lose(message) => self.in_flight.contains_key(&message.key()),
+            Step::Timeout(node) => self.setup.config.explored && self.is_up(*node),
+            Step::Choose(_) => self.setup.config.explored,
             Step::Note(_) => true,
         }
     }
@@ -156,9 +170,13 @@ impl MaelstromWorld {
     pub(super) fn take(&mut self, step: &Step) -> Option<Completion> {
         self.run_log.step(&step.to_string());
         match step {
+            Step::Start(node) if self.setup.config.explored => self.run_alone(*node, Input::Start),
+            Step::Kill(node) if self.setup.config.explored => self.run_alone(*node, Input::Kill),
+            Step::Timeout(node) => self.run_alone(*node, Input::Timeout),
+            Step::Choose(choice) => self.choice = *choice,
             Step::Start(node) => self.start(*node),
             Step::Kill(node) => self.kill(*node),
-            Step::Invoke { process, call } => return self.invoke(*process, call),
+            Step::Invoke { process, to, call } => return self.invoke(*process, *to, call),
             Step::GiveUp { process } => return self.give_up(*process),
             Step::Deliver(message) => {
                 let message = self.in_flight.remove(&message.key())?;
@@ -217,12 +235,20 @@ impl MaelstromWorld {
     fn deliver(&mut self, message: Message) -> Option<Completion> {
         self.tally.packets += 1;
         match message.to {
+            Endpoint::Node(node) if self.setup.config.explored => {
+                self.run_alone(node, Input::Deliver(Wire::of(&message)));
+            }
             Endpoint::Node(node) => {
                 self.record_in_journal(&message, false);
                 self.give(node, message.line());
             }
             Endpoint::Service(service) => {
-                let body = self.services.answer(service, &message);
+                let body = if self.setup.config.explored {
+                    self.services
+                        .answer_with(service, &message, std::mem::take(&mut self.choice))
+                } else {
+                    self.services.answer(service, &message)
+                };
                 self.send(message.to, message.from, body);
             }
             Endpoint::Client(_) => return self.respond(&message),

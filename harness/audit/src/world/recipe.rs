@@ -123,7 +123,8 @@ pub static ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(|| {
 /// The flag that names an earlier run.
 const EARLIER_RUN: &str = "--schedule-from";
 
-fn environment() -> BTreeMap<String, String> {
+/// Returns the variables of this process that a world gets.
+pub(crate) fn environment() -> BTreeMap<String, String> {
     let is_wanted = |name: &str| name != INSIDE && !SHELL_VARIABLES.contains(&name);
     let variables = std::env::vars_os().filter_map(|(name, value)| {
         // A variable that is not valid text cannot be stored in the file.

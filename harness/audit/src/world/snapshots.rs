@@ -5,7 +5,7 @@
 //! snapshot is only a cache: if it cannot be taken or restored, the run is made from the start, with the same outcome.
 
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -17,6 +17,13 @@ const KEPT_PER_PROCESSOR: usize = 2;
 
 /// The snapshots that a search with warm runs keeps besides a new one, on any number of processors.
 const SEARCH_SNAPSHOTS_MAX: usize = 2;
+
+static KEPT_MIN: AtomicUsize = AtomicUsize::new(0);
+
+/// Remembers at least this many beginnings from now on.
+pub(crate) fn reserve(count: usize) {
+    KEPT_MIN.fetch_max(count, Ordering::Relaxed);
+}
 
 /// A beginning that a run has had.
 struct Beginning {
@@ -40,7 +47,7 @@ fn beginnings() -> MutexGuard<'static, Vec<Arc<Beginning>>> {
 }
 
 /// Runs a world that other runs may share up to this long `after` the beginning of the test.
-pub(super) fn run(
+pub(crate) fn run(
     world: &World,
     after: Duration,
     stop: &dyn Fn() -> bool,
@@ -125,7 +132,7 @@ fn resume(
         .position(is_earlier)
         .map(|place| known.remove(place));
     known.splice(..0, earlier.iter().chain([&beginning]).cloned());
-    known.truncate(KEPT_PER_PROCESSOR * processors());
+    known.truncate((KEPT_PER_PROCESSOR * processors()).max(KEPT_MIN.load(Ordering::Relaxed)));
     drop(known);
 
     if (is_sure || place.is_some())
@@ -156,6 +163,6 @@ fn processors() -> usize {
 }
 
 /// Frees the snapshots that no run is using.
-pub(super) fn release() {
+pub(crate) fn release() {
     beginnings().retain(|beginning| Arc::strong_count(beginning) > 1);
 }

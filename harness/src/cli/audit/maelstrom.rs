@@ -380,6 +380,7 @@ impl Args {
                 topology: self.topology,
                 from_zero: members.from_zero,
                 edition: Edition::LATEST,
+                explored: false,
                 isolation: isolation
                     .as_ref()
                     .filter(|_| codec.name.starts_with("txn-"))

@@ -4,10 +4,12 @@ use tribunal_engine::generator::Call;
 use tribunal_engine::system::Completion;
 use tribunal_histories::{Kind, NodeId, Value};
 
+use super::super::codec::WorkloadCodec;
 use super::super::error_code::{KEY_DOES_NOT_EXIST, meaning};
 use super::super::exact::exact;
+use super::super::members::Node;
 use super::super::message::{Endpoint, Message};
-use super::super::setup::Edition;
+use super::super::setup::{Edition, WorldSetup};
 use super::super::violation::NodeProblem;
 use super::MaelstromWorld;
 
@@ -29,7 +31,12 @@ impl MaelstromWorld {
         open.map(|(process, _)| *process)
     }
 
-    pub(super) fn invoke(&mut self, process: u32, call: &Call) -> Option<Completion> {
+    pub(super) fn invoke(
+        &mut self,
+        process: u32,
+        to: Option<Node>,
+        call: &Call,
+    ) -> Option<Completion> {
         let thread = self.thread_of(process);
         let client = &mut self.clients[thread];
         client.msg_id += 1;
@@ -39,21 +46,16 @@ impl MaelstromWorld {
             // The client itself ends, and another takes its place.
             return self.complete(thread, Kind::Info, Value::Nil);
         };
-        // A thread always uses the same node, as in Maelstrom.
+        // By default, a thread always uses the same node, as in Maelstrom.
         let node = NodeId::from_index(thread % self.programs.len());
-        let node = Endpoint::Node(self.members().node(node));
+        let node = Endpoint::Node(to.unwrap_or(self.members().node(node)));
         self.send(Endpoint::of_process(process), node, body);
         None
     }
 
     /// Returns the body of the request for a thread's operation, if it has one.
     fn request(&self, thread: usize, call: &Call) -> Option<String> {
-        let mut body = (self.setup.codec.request)(call);
-        if body.is_null() {
-            return None;
-        }
-        body["msg_id"] = self.clients[thread].msg_id.into();
-        Some(body.to_string())
+        request_body(self.setup.codec, call, self.clients[thread].msg_id)
     }
 
     pub(super) fn give_up(&mut self, process: u32) -> Option<Completion> {
@@ -88,7 +90,7 @@ impl MaelstromWorld {
         if message.header().in_reply_to != Some(msg_id.to_string()) {
             return None;
         }
-        match self.read_reply(call, message) {
+        match read_reply(&self.setup, call, message) {
             Ok((kind, value)) => self.complete(thread, kind, value),
             Err(why) => {
                 let request = self.request(thread, call).unwrap_or_default();
@@ -102,38 +104,61 @@ impl MaelstromWorld {
             }
         }
     }
+}
 
-    /// Returns the meaning of a reply to an operation.
-    fn read_reply(&self, call: &Call, message: &Message) -> Result<(Kind, Value), String> {
-        let (codec, edition) = (self.setup.codec, self.setup.config.edition);
-        let reply = exact(&message.body).map_err(|error| error.to_string())?;
-        let request = (codec.request)(call);
-        let kind = request["type"].as_str().unwrap_or_default();
-        let answer = message.header().kind;
-        if answer == format!("{kind}_ok") {
-            let result = (codec.result)(call, &reply)?;
-            return Ok((Kind::Ok, result.unwrap_or_else(|| call.value.clone())));
-        }
-        if answer != "error" {
-            return Err(format!("the reply to {kind} must be {kind}_ok or error"));
-        }
-
-        // A serializer that leaves out zeros writes a timeout without its code, which is 0.
-        let code = reply["code"].as_i64().unwrap_or(-1);
-        let (name, is_definite) = meaning(code);
-        let is_first = edition == Edition::First;
-        let is_read = is_idempotent(call);
-        if is_first && is_read && code == KEY_DOES_NOT_EXIST && codec.name == "lin-kv" {
-            return Ok((Kind::Ok, Value::Nil));
-        }
-        let text = reply["text"].as_str().unwrap_or_default();
-        let text = Value::text(format!("{code} {name} {text}").trim_end());
-        Ok(if is_definite || is_read && !is_first {
-            (Kind::Fail, text)
-        } else {
-            (Kind::Info, text)
-        })
+/// Returns the body of the request for a call, if it has one.
+pub(in super::super) fn request_body(
+    codec: &WorkloadCodec,
+    call: &Call,
+    msg_id: i64,
+) -> Option<String> {
+    let mut body = (codec.request)(call);
+    if body.is_null() {
+        return None;
     }
+    body["msg_id"] = msg_id.into();
+    Some(body.to_string())
+}
+
+/// Returns the meaning of a reply to an operation.
+pub(in super::super) fn read_reply(
+    setup: &WorldSetup,
+    call: &Call,
+    message: &Message,
+) -> Result<(Kind, Value), String> {
+    let (codec, edition) = (setup.codec, setup.config.edition);
+    let reply = exact(&message.body).map_err(|error| error.to_string())?;
+    let request = (codec.request)(call);
+    let kind = request["type"].as_str().unwrap_or_default();
+    let answer = message.header().kind;
+    if answer == format!("{kind}_ok") {
+        let result = (codec.result)(call, &reply)?;
+        return Ok((Kind::Ok, result.unwrap_or_else(|| call.value.clone())));
+    }
+    if answer != "error" {
+        return Err(format!("the reply to {kind} must be {kind}_ok or error"));
+    }
+
+    // A serializer that leaves out zeros writes a timeout without its code, which is 0.
+    let code = reply["code"].as_i64().unwrap_or(-1);
+    let (name, is_definite) = meaning(code);
+    let is_first = edition == Edition::First;
+    let is_read = is_idempotent(call);
+    // A search has so few operations that a stale read usually finds no key at all.
+    if (is_first || setup.config.explored)
+        && is_read
+        && code == KEY_DOES_NOT_EXIST
+        && codec.name == "lin-kv"
+    {
+        return Ok((Kind::Ok, Value::Nil));
+    }
+    let text = reply["text"].as_str().unwrap_or_default();
+    let text = Value::text(format!("{code} {name} {text}").trim_end());
+    Ok(if is_definite || is_read && !is_first {
+        (Kind::Fail, text)
+    } else {
+        (Kind::Info, text)
+    })
 }
 
 /// Returns whether a call changes nothing. If it is not answered, it counts as not having happened.

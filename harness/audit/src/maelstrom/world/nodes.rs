@@ -12,13 +12,14 @@ use super::super::message::{BodyHeader, Endpoint, Envelope, HARNESS, Message};
 use super::super::process::{NodeProcess, START};
 use super::super::service;
 use super::super::violation::NodeProblem;
+use super::explored::ExploredNode;
 use super::{EarlyEnd, MaelstromWorld};
 use crate::Time;
 use crate::output::{cannot_start, end_of_log, shown};
 use crate::platform::hosts::host_of_node;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Progress {
+pub(super) enum Progress {
     /// It was sent `init`.
     #[default]
     Starting,
@@ -36,7 +37,8 @@ const ANSWERS_MAX: usize = 1_000;
 #[derive(Debug, Default)]
 pub(super) struct Program {
     process: Option<NodeProcess>,
-    progress: Progress,
+    pub(super) explored: ExploredNode,
+    pub(super) progress: Progress,
     last_given: Option<String>,
     to_give: VecDeque<String>,
     /// Why the program cannot be stepped, if that was noticed. The text follows the node's name.
@@ -45,7 +47,8 @@ pub(super) struct Program {
 
 impl MaelstromWorld {
     pub(in super::super) fn is_up(&self, node: Node) -> bool {
-        self.programs[node.index()].process.is_some()
+        let program = &self.programs[node.index()];
+        program.process.is_some() || program.explored.is_up()
     }
 
     /// Returns whether a node accepts messages from others.

@@ -1,0 +1,115 @@
+//! The part of a node's output that other nodes and the properties see.
+
+use tribunal_histories::protocol_events::{
+    LineError, PaxosEvent, ProtocolEvent, RaftEvent, ZabEvent, next_event,
+};
+
+use super::super::exact::canonical;
+use super::super::members::Members;
+use super::super::message::BodyHeader;
+use super::super::solo::{HORIZON, Output, Wire};
+use crate::output::shown;
+
+/// The name of a timeout during which a node does nothing that can be seen.
+pub const SILENT: &str = "silent";
+
+/// The name of a timer that sends no message with a type.
+const INTERNAL: &str = "internal";
+
+/// The longest name of a timer, in bytes.
+pub(super) const NAME_MAX: usize = 32;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Effects {
+    pub(super) sent: Vec<Wire>,
+    pub(super) events: Vec<ProtocolEvent>,
+    /// True if the node has exited, or otherwise violated Maelstrom's protocol.
+    pub(super) is_violation: bool,
+}
+
+impl Effects {
+    /// Fails if an event is malformed.
+    pub(super) fn of(output: &Output, members: Members) -> Result<Self, String> {
+        let mut names = members.all().map(|node| node.to_string()).collect();
+        let mut events = Vec::new();
+        for line in output.stderr.lines() {
+            let mut rest = line;
+            while let Some(parsed) = next_event(&mut rest, &mut names) {
+                events.push(parsed.map_err(
+                    |(LineError::Syntax(why) | LineError::Content(why))| {
+                        format!("an event is malformed ({why}): {}", shown(line))
+                    },
+                )?);
+            }
+        }
+        if events.iter().all(|line| line.seq.is_some()) {
+            events.sort_by_key(|line| line.seq);
+        }
+
+        Ok(Self {
+            sent: output.sent.clone(),
+            events: events.iter().map(|line| line.event).collect(),
+            is_violation: output.violation.is_some(),
+        })
+    }
+
+    /// Compares effects, apart from the order of the keys in JSON objects.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        let normal = |it: &Wire| (it.src.clone(), it.dest.clone(), canonical(&it.body));
+        (&self.events, self.is_violation) == (&other.events, other.is_violation)
+            && (self.sent == other.sent
+                || self
+                    .sent
+                    .iter()
+                    .map(normal)
+                    .eq(other.sent.iter().map(normal)))
+    }
+
+    /// Names the timer that had these effects, after the type of its first message.
+    pub(super) fn timer_name(&self, output: &Output) -> String {
+        let Some(first) = self.sent.first() else {
+            let is_silent = output.elapsed >= HORIZON && self.events.is_empty();
+            return if is_silent { SILENT } else { INTERNAL }.to_owned();
+        };
+
+        let mut name = BodyHeader::of(&first.body).kind;
+        name.retain(|it| it.is_ascii_graphic() && !",=".contains(it));
+        name.truncate(NAME_MAX);
+        if name.is_empty() {
+            INTERNAL.to_owned()
+        } else {
+            name
+        }
+    }
+
+    /// Returns the highest term, ballot or epoch in the events.
+    pub(super) fn term(&self) -> u64 {
+        let terms = self.events.iter().map(|event| match event {
+            ProtocolEvent::Raft(
+                RaftEvent::Term { term }
+                | RaftEvent::Vote { term, .. }
+                | RaftEvent::Role { term, .. },
+            ) => *term,
+            ProtocolEvent::Paxos(
+                PaxosEvent::Promise { ballot, .. } | PaxosEvent::Accept { ballot, .. },
+            ) => ballot.0,
+            ProtocolEvent::Zab(ZabEvent::Epoch { epoch, .. }) => *epoch,
+            _ => 0,
+        });
+        terms.max().unwrap_or_default()
+    }
+
+    /// Returns a line for each effect.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let events = self.events.iter().flat_map(serde_json::to_string);
+        let violation = self
+            .is_violation
+            .then(|| "a violation of Maelstrom's protocol".to_owned());
+        self.sent
+            .iter()
+            .map(Wire::to_string)
+            .chain(events)
+            .chain(violation)
+            .collect()
+    }
+}

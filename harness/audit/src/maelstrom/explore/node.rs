@@ -1,0 +1,381 @@
+//! Makes a protocol of a [`Table`], so that the usual search can run it. One more node hosts Maelstrom's services.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use serde::{Deserialize, Serialize};
+use tribunal_checkers::properties::{Property, PropertyInfo, StepContext, Violation};
+use tribunal_engine::generator::Call;
+use tribunal_histories::{Kind, MessageView, NodeId, Value, View};
+use tribunal_protocols::Bugs;
+use tribunal_protocols::Staged;
+use tribunal_protocols::contract::{
+    self, Configuration, Context, Durable, Node, Reply, TimerRange,
+};
+use tribunal_protocols::explored::Explored;
+
+use super::super::message::{BodyHeader, Endpoint};
+use super::super::script::SUBJECT;
+use super::super::service::Services;
+use super::super::setup::WorldSetup;
+use super::super::solo::{HORIZON, Input, Wire};
+use super::super::violation::PROTOCOL;
+use super::super::world::{read_reply, request_body};
+use super::effects::NAME_MAX;
+use super::operations::Request;
+use super::table::{StateId, Table};
+
+/// What the nodes of one search share.
+pub(super) struct Shared {
+    pub(super) setup: WorldSetup,
+    pub(super) table: Arc<Table>,
+    /// The calls of each client. Further clients make the final read.
+    pub(super) calls: Vec<Vec<Call>>,
+    pub(super) final_read: Option<Call>,
+    /// Set once a node has asked a service.
+    pub(super) uses_services: AtomicBool,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Config {
+    /// The number of nodes, including that of the services.
+    pub(super) nodes: usize,
+    #[serde(skip)]
+    pub(super) shared: Option<Arc<Shared>>,
+}
+
+impl Config {
+    fn shared(&self) -> &Shared {
+        self.shared.as_ref().expect("only a search makes nodes")
+    }
+}
+
+impl fmt::Debug for Config {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} nodes", self.nodes)
+    }
+}
+
+impl PartialEq for Config {
+    fn eq(&self, other: &Self) -> bool {
+        self.nodes == other.nodes
+    }
+}
+
+impl Eq for Config {}
+
+impl Configuration for Config {
+    fn of(nodes: usize) -> Self {
+        Self {
+            nodes,
+            shared: None,
+        }
+    }
+
+    fn with_bugs(self, _: Bugs) -> Self {
+        self
+    }
+
+    fn varied(self, _: &mut dyn FnMut(u64) -> u64) -> Self {
+        self
+    }
+
+    fn nodes(&self) -> usize {
+        self.nodes
+    }
+
+    fn bugs(&self) -> Bugs {
+        Bugs::NONE
+    }
+
+    fn patience_us(&self) -> u64 {
+        HORIZON.as_micros() as u64
+    }
+}
+
+/// The name of a timer, padded with spaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(super) struct Timer([u8; NAME_MAX]);
+
+impl Timer {
+    fn named(name: &str) -> Self {
+        Self(std::array::from_fn(|index| {
+            *name.as_bytes().get(index).unwrap_or(&b' ')
+        }))
+    }
+}
+
+impl fmt::Display for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(String::from_utf8_lossy(&self.0).trim_end())
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(super) struct Response {
+    pub(super) wire: Wire,
+    /// `None` if the outcome is unknown. The operation then never completes.
+    result: Option<Result<Value, Value>>,
+}
+
+impl fmt::Display for Response {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.wire.fmt(f)
+    }
+}
+
+/// The state from which a node would restart.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(super) struct Killed(Option<StateId>);
+
+impl Durable for Killed {
+    type Write = StateId;
+
+    fn apply(&mut self, write: &StateId) {
+        self.0 = Some(*write);
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Member {
+    Program(Program),
+    /// The services, and the requests that wait for a choice between several answers.
+    Services(Box<Services>, VecDeque<Wire>),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Program {
+    state: StateId,
+    timer: Option<Timer>,
+    term: u64,
+    is_ready: bool,
+    violates_protocol: bool,
+}
+
+impl Program {
+    fn take(&mut self, input: &Input, cx: &mut Context<'_, Member>) {
+        // Until a node has answered `init`, it gets only the replies to its own requests.
+        let is_early =
+            |wire: &Wire| !self.is_ready && BodyHeader::of(&wire.body).in_reply_to.is_none();
+        if self.violates_protocol || matches!(input, Input::Deliver(wire) if is_early(wire)) {
+            return;
+        }
+
+        let shared = cx.config().shared();
+        let node = shared.setup.config.members().node(cx.me());
+        let Some((next, effects)) = shared.table.step(node, self.state, input) else {
+            return;
+        };
+        (self.state, self.term, self.is_ready) = (next.id, next.term, next.is_ready);
+        self.violates_protocol = effects.is_violation;
+
+        if let Some(killed) = next.killed.filter(|it| cx.durable().0 != Some(*it)) {
+            cx.write(killed);
+        }
+        effects.events.iter().for_each(|event| cx.emit(*event));
+        for wire in effects.sent.iter().filter(|_| !effects.is_violation) {
+            self.violates_protocol |= !send(wire.clone(), cx);
+        }
+
+        if let Some(timer) = self.timer.take() {
+            cx.cancel_timer(timer);
+        }
+        if let Some((name, after)) = next.timer {
+            let timer = *self.timer.insert(Timer::named(&name));
+            cx.set_timer(timer, TimerRange::exactly(after.as_micros() as u64));
+        }
+    }
+}
+
+/// Sends a message. Returns false if it is a reply that does not fit the client's request.
+fn send(wire: Wire, cx: &mut Context<'_, Member>) -> bool {
+    let shared = cx.config().shared();
+    let message = wire.to_message(shared.setup.config.members());
+    match message.to {
+        Endpoint::Node(node) => cx.send(node.id, wire),
+        Endpoint::Service(_) => {
+            shared.uses_services.store(true, Ordering::Relaxed);
+            if let Some(services) = cx.nodes().nth(shared.setup.config.nodes) {
+                cx.send(services, wire);
+            }
+        }
+        Endpoint::Client(_) => {
+            let sequence = message.header().in_reply_to.and_then(|id| id.parse().ok());
+            if let Some((client, sequence)) = message.to.process().zip(sequence)
+                && let Some(call) = shared.call(client, sequence)
+            {
+                let meaning = read_reply(&shared.setup, call, &message);
+                let result = match meaning.clone() {
+                    Ok((Kind::Ok, value)) => Some(Ok(value)),
+                    Ok((Kind::Fail, error)) => Some(Err(error)),
+                    _ => None,
+                };
+                cx.reply(client, sequence, Response { wire, result });
+                return meaning.is_ok();
+            }
+        }
+    }
+    true
+}
+
+impl Shared {
+    fn call(&self, client: u32, sequence: u32) -> Option<&Call> {
+        match self.calls.get(client as usize) {
+            Some(calls) => calls.get(sequence.checked_sub(1)? as usize),
+            None => self.final_read.as_ref(),
+        }
+    }
+}
+
+/// Answers the waiting requests, the first with `choice`, until one needs a choice.
+fn serve(
+    services: &mut Services,
+    waiting: &mut VecDeque<Wire>,
+    mut choice: Option<u64>,
+    cx: &mut Context<'_, Member>,
+) {
+    let members = cx.config().shared().setup.config.members();
+    while let Some(request) = waiting.front().map(|wire| wire.to_message(members))
+        && let Endpoint::Service(service) = request.to
+    {
+        let choices = services.choices(&request);
+        if choices > 1 && choice.is_none() {
+            return cx.set_timer_to_choose(Timer::named("answer"), TimerRange::exactly(0), choices);
+        }
+
+        waiting.pop_front();
+        let body = services.answer_with(service, &request, choice.take().unwrap_or(0));
+        send(Wire::new(request.to, request.from, &body), cx);
+    }
+}
+
+/// Returns the message with which a client asks a node.
+pub(super) fn request_wire(
+    setup: &WorldSetup,
+    (client, sequence): (u32, u32),
+    to: NodeId,
+    request: &Request,
+) -> Wire {
+    let body = request_body(setup.codec, &request.call(), sequence.into()).unwrap_or_default();
+    Wire::new(
+        Endpoint::of_process(client),
+        Endpoint::Node(setup.config.members().node(to)),
+        &body,
+    )
+}
+
+impl Node for Member {
+    const NAME: &'static str = SUBJECT;
+
+    type Config = Config;
+    type Message = Wire;
+    type Timer = Timer;
+    type Request = Request;
+    type Response = Response;
+    type Durable = Killed;
+    type Bug = u8;
+
+    fn boot(cx: &mut Context<'_, Self>) -> Self {
+        let setup = &cx.config().shared().setup;
+        if cx.me().index() == setup.config.nodes {
+            let services = Services::new(setup.seed, setup.config.edition);
+            return Self::Services(Box::new(services), VecDeque::new());
+        }
+
+        let mut program = Program {
+            state: cx.durable().0.unwrap_or(cx.me().index()),
+            ..Program::default()
+        };
+        program.take(&Input::Start, cx);
+        Self::Program(program)
+    }
+
+    fn step(&mut self, input: contract::Input<Self>, cx: &mut Context<'_, Self>) {
+        let (message, choice) = match input {
+            contract::Input::Message { message, .. } => (Some(message), None),
+            contract::Input::Request {
+                client,
+                sequence,
+                request,
+            } => {
+                let setup = &cx.config().shared().setup;
+                (
+                    Some(request_wire(setup, (client, sequence), cx.me(), &request)),
+                    None,
+                )
+            }
+            contract::Input::Timer { choice, .. } => (None, Some(choice)),
+            contract::Input::Synced => return,
+        };
+
+        match self {
+            Self::Program(program) => {
+                program.take(&message.map_or(Input::Timeout, Input::Deliver), cx)
+            }
+            Self::Services(services, waiting) => {
+                waiting.extend(message);
+                serve(services, waiting, choice, cx);
+            }
+        }
+    }
+
+    fn view<'a>(&'a self, _: &'a Killed) -> View<'a> {
+        match self {
+            Self::Program(program) => View {
+                term: program.term,
+                ..View::default()
+            },
+            Self::Services(..) => View::default(),
+        }
+    }
+
+    fn message_view(to: NodeId, _: &Wire) -> MessageView {
+        MessageView::of(to, 0, Vec::new())
+    }
+
+    fn reply(_: &Request, response: &Response) -> Reply {
+        match response.result.clone() {
+            Some(Ok(value)) => Reply::Ok(value),
+            Some(Err(error)) => Reply::Fail(error),
+            None => Reply::Elsewhere(None),
+        }
+    }
+}
+
+impl Staged for Member {}
+
+impl Explored for Member {}
+
+pub(super) static FOLLOWS_PROTOCOL: PropertyInfo = PropertyInfo {
+    id: PROTOCOL,
+    name: PROTOCOL,
+    statement: "nodes keep running, and write only valid messages",
+    source: "Maelstrom's protocol",
+    gated_by: &[],
+    watch: || Box::new(FollowsProtocol),
+};
+
+#[derive(Clone, Debug, PartialEq, Hash)]
+struct FollowsProtocol;
+
+impl Property for FollowsProtocol {
+    fn observe(&mut self, context: &StepContext<'_>) -> Result<bool, Violation> {
+        // The replay of the steps has the details.
+        Err(Violation {
+            property: PROTOCOL,
+            name: PROTOCOL,
+            sentence: format!("{} violates the protocol", context.now.node),
+        })
+    }
+
+    fn concerns(&self, context: &StepContext<'_>) -> bool {
+        let member = context
+            .now
+            .logs
+            .state(context.now.node)
+            .and_then(|it| it.downcast_ref());
+        matches!(member, Some(Member::Program(program)) if program.violates_protocol)
+    }
+}
