@@ -27,6 +27,9 @@ pub enum StepKind<'a> {
 }
 
 impl<'a> StepKind<'a> {
+    /// A timeout of an explored program, whose timers have no names in a trace.
+    pub const NEXT_TIMER: Self = Self::Timer("next");
+
     /// Parses the name of a step.
     pub fn parse(name: &'a str) -> Self {
         let (verb, rest) = name.split_once(' ').unwrap_or((name, ""));

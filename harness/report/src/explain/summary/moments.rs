@@ -113,6 +113,7 @@ fn of_violation(failure: &FailureSteps<'_>) -> Vec<Moment> {
     moments.extend(disks.into_iter().map(|disk| (Importance::Operation, disk)));
     moments.extend(of_other_operations(failure));
     moments.extend(of_faults(failure));
+    moments.extend(of_timeouts(failure));
     if moments.len() < MOMENTS_USUAL {
         let others = of_causes(failure, &moments);
         moments.extend(others.into_iter().take(MOMENTS_USUAL - moments.len()));
@@ -237,6 +238,13 @@ fn of_faults(failure: &FailureSteps<'_>) -> Vec<(Importance, Moment)> {
         is_wrong: false,
     });
     moments.map(|moment| (Importance::Fault, moment)).collect()
+}
+
+/// Returns the timeouts of an explored program. They are all that shows of its elections.
+fn of_timeouts(failure: &FailureSteps<'_>) -> impl Iterator<Item = (Importance, Moment)> {
+    (0..failure.wrong)
+        .filter(|step| failure.story.steps[*step].kind() == StepKind::NEXT_TIMER)
+        .map(|step| (Importance::Leader, failure.describe(step)))
 }
 
 /// Finds the steps in which nodes become leader, crash, or restart before the end.
