@@ -267,6 +267,12 @@ fn steps(args: &Args, resolved: &Resolved, trace: &Trace, source: Source) -> any
         report
     };
 
+    if replay.difference.is_some() {
+        let commands = trace.header.command.iter();
+        report
+            .links
+            .extend(commands.map(|command| Fact::new("after a fix", command)));
+    }
     if let Some(page) = &args.html {
         replay.draw(page)?;
         report.links.push(Fact::new("page", page.display()));

@@ -115,11 +115,15 @@ pub(super) fn describe_reductions(request: &ExploreRequest, renamings: usize) ->
 
 /// Describes the bounds of a search: `terms up to 2, 2 timeouts, 1 crash, one packet per step, no clients`.
 pub(super) fn describe(budget: &Budget) -> String {
-    let mut parts = vec![match budget.term {
-        None => "any term".to_owned(),
-        Some(term) => format!("terms up to {term}"),
-    }];
+    let rest = describe_without_terms(budget);
+    match budget.term {
+        None => format!("any term, {rest}"),
+        Some(term) => format!("terms up to {term}, {rest}"),
+    }
+}
 
+pub(super) fn describe_without_terms(budget: &Budget) -> String {
+    let mut parts = Vec::new();
     let timeouts = |count: Option<u8>, noun: &str| match count {
         Some(count) => counted(count.into(), noun),
         None => format!("unlimited {noun}s"),

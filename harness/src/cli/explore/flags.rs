@@ -5,11 +5,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches};
+use tribunal_audit::maelstrom::Topology;
+use tribunal_checkers::transactions::level::RequiredLevels;
 use tribunal_engine::coverage::Topic;
 use tribunal_engine::quantity;
 use tribunal_exploration::{
     Asked, Atomicity, Budget, Fairness, Limits, Reductions, SearchOptions, Strategy, Timeouts,
 };
+use tribunal_protocols::Bugs;
 use tribunal_protocols::explored::SearchPreset;
 use tribunal_protocols::registry::Protocol;
 use tribunal_protocols::world::SyncMode;
@@ -24,6 +27,10 @@ use crate::cli::{Failure, MessageFormat, plan, planted_bugs, seed};
 
 const HELP: Help = Help {
     examples: &[
+        (
+            "tribunal explore maelstrom -w lin-kv -- ./raft.py",
+            "your program, with growing bounds for a minute",
+        ),
         (
             "tribunal explore paxos",
             "the quick searches, and those around deep states",
@@ -50,11 +57,13 @@ const HELP: Help = Help {
         ),
     ],
     common: &[
-        "bugs", "search", "nodes", "client", "terms", "timeouts", "crashes", "budget", "expect",
+        "workload", "bugs", "nodes", "client", "terms", "timeouts", "crashes", "budget", "expect",
         "quiet", "verbose",
     ],
     notes: "Without bounds, `explore` runs the protocol's small searches, its default search (see `tribunal list searches`), \
             and searches around rare states that guided simulation reaches. That takes less than half a minute.\n\n\
+            For a Maelstrom program, it raises --actors, --timeouts and the operations of --client for a minute, unless they are \
+            given, and reports the largest bounds that it completed.\n\n\
             The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
             unknown.",
 };
@@ -63,7 +72,7 @@ const HELP: Help = Help {
 #[derive(Clone, Debug, clap::Args)]
 #[command(with_help = HELP, next_help_heading = "What to search")]
 pub(crate) struct Args {
-    /// The protocol (see `tribunal list protocols`)
+    /// The protocol (see `tribunal list protocols`), or `maelstrom` for a program
     #[arg(value_name = "PROTOCOL", default_value = "raft")]
     pub(super) protocol: String,
 
@@ -125,7 +134,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME", default_value = "bfs")]
     pub(super) strategy: SearchOrder,
 
-    /// The seed of `--strategy random`, and of the runs that lead to deep states
+    /// The seed of `--strategy random`, of the runs that lead to deep states, and of a program's random numbers
     #[arg(long, value_name = "S", default_value = "0", value_parser = seed)]
     pub(super) seed: u64,
 
@@ -133,6 +142,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ADDRESS", num_args = 0..=1, default_missing_value = "127.0.0.1:3000")]
     #[arg(conflicts_with = "junit")]
     pub(super) serve: Option<SocketAddr>,
+
+    #[command(flatten)]
+    pub(super) program: Program,
 
     #[command(flatten)]
     pub(super) bounds: Bounds,
@@ -176,6 +188,27 @@ pub(crate) struct Args {
     /// [default: explore.jsonl in --out-dir]
     #[arg(short, long, value_name = "FILE")]
     pub(super) output: Option<PathBuf>,
+}
+
+// The flags of `explore maelstrom`.
+#[derive(Clone, Debug, clap::Args)]
+#[command(next_help_heading = "Maelstrom programs")]
+pub(super) struct Program {
+    /// The node's program and its arguments
+    #[arg(last = true, value_name = "COMMAND")]
+    pub(super) command: Vec<String>,
+
+    /// The workload (see `tribunal list maelstrom-workloads`)
+    #[arg(short, long, value_name = "NAME")]
+    pub(super) workload: Option<String>,
+
+    /// The isolation level that transactions must have [default: strict-serializable]
+    #[arg(long, alias = "consistency-models", value_name = "LEVEL")]
+    pub(super) level: Option<RequiredLevels>,
+
+    /// Topology that the broadcast workload suggests to the nodes [default: grid]
+    #[arg(long, value_name = "NAME")]
+    pub(super) topology: Option<Topology>,
 }
 
 // The bounds of a search.
@@ -257,8 +290,8 @@ pub(super) struct Bounds {
     #[arg(long)]
     pub(super) silent_start: bool,
 
-    /// Take this step and its consequences before searching: `fire n1 election` starts with n1 as leader. Repeat the flag
-    /// for more steps. They count only towards --terms
+    /// Take this step and its consequences before searching: `fire n1 election` starts with n1 as leader. A program
+    /// takes `fire n0` and `invoke n0 write x 1`. Repeat the flag for more steps. They count only towards --terms
     #[arg(long, value_name = "STEP")]
     pub(super) begin: Vec<String>,
 
@@ -314,6 +347,16 @@ pub(super) enum SearchOrder {
     Dfs,
     /// Random walks until the time limit
     Random,
+}
+
+/// Splits the value of `--client`.
+pub(super) fn operations_of(client: &str) -> Vec<String> {
+    let operations = client
+        .split(';')
+        .map(|operation| operation.trim().to_owned());
+    operations
+        .filter(|operation| !operation.is_empty())
+        .collect()
 }
 
 impl Args {
@@ -407,6 +450,10 @@ impl Args {
     }
 
     pub(crate) fn request(&self, protocol: &'static Protocol) -> Result<ExploreRequest, Failure> {
+        self.request_with(planted_bugs(protocol, &self.bugs)?)
+    }
+
+    pub(super) fn request_with(&self, bugs: Bugs) -> Result<ExploreRequest, Failure> {
         if self.max_depth.is_some() && self.strategy != SearchOrder::Bfs {
             return Err(Failure::usage(
                 "--max-depth needs `--strategy bfs`, because other strategies would miss states within that depth",
@@ -417,7 +464,7 @@ impl Args {
         let properties: Vec<_> = properties.filter(|id| !id.is_empty()).collect();
         Ok(ExploreRequest {
             nodes: usize::from(self.bounds.nodes),
-            bugs: planted_bugs(protocol, &self.bugs)?,
+            bugs,
             set: self.set.clone(),
             sync: self.bounds.sync,
             budget: self.budget(),
@@ -465,12 +512,7 @@ impl Args {
 
     pub(super) fn budget(&self) -> Budget {
         let bounds = &self.bounds;
-        let clients = bounds.operations.iter().map(|operations| {
-            let each = operations
-                .split(';')
-                .map(|operation| operation.trim().to_owned());
-            each.filter(|operation| !operation.is_empty()).collect()
-        });
+        let clients = bounds.operations.iter().map(|client| operations_of(client));
 
         Budget {
             operations: clients.collect(),

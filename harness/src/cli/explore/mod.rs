@@ -7,6 +7,7 @@ mod flags;
 mod front;
 mod long;
 pub(crate) mod near;
+mod program;
 mod proved;
 mod recommended;
 mod report;
@@ -23,6 +24,7 @@ pub(crate) use watch::Watcher;
 
 use std::time::Duration;
 
+use tribunal_audit::maelstrom;
 use tribunal_checkers::Answer;
 use tribunal_engine::spelling;
 use tribunal_protocols::explored::SearchPreset;
@@ -42,6 +44,11 @@ pub(crate) fn run(args: &Args, resolved: &Resolved) -> anyhow::Result<Exit> {
     if args.output.is_none() && resolved.is_typed("out-dir") {
         args.output = Some(args.report.out.join("explore.jsonl"));
     }
+    if args.protocol == maelstrom::SUBJECT {
+        return program::run(&args, resolved);
+    }
+    program::refuse_flags(&args, resolved)?;
+
     let is_one_search = args.is_one_search();
     if is_one_search && resolved.is_default("time") {
         let usual = if args.long.is_wanted() {

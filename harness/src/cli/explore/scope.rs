@@ -61,7 +61,10 @@ impl Scope {
             ("settings", self.settings()),
             ("disabled", listed(&self.disabled)),
             ("unexercised", listed(&self.unexercised)),
-            ("left out", self.left_out().unwrap_or_default().to_owned()),
+            (
+                "left out",
+                left_out(self.grain).unwrap_or_default().to_owned(),
+            ),
         ];
 
         lines
@@ -76,19 +79,19 @@ impl Scope {
             "settings": self.settings,
             "disabled": ids(&self.disabled),
             "unexercised": ids(&self.unexercised),
-            "left_out": self.left_out(),
+            "left_out": left_out(self.grain),
         })
     }
+}
 
-    /// Names the runs that the grain leaves out.
-    fn left_out(&self) -> Option<&'static str> {
-        match self.grain {
-            Atomicity::Packets => None,
-            Atomicity::Answers => Some("delayed replies"),
-            Atomicity::Elections => Some("interleavings within an election"),
-            Atomicity::Exchanges => Some("interleavings within an exchange"),
-            Atomicity::Rounds => Some("interleavings within a round"),
-        }
+/// Names the runs that a grain leaves out.
+pub(super) fn left_out(grain: Atomicity) -> Option<&'static str> {
+    match grain {
+        Atomicity::Packets => None,
+        Atomicity::Answers => Some("delayed replies"),
+        Atomicity::Elections => Some("interleavings within an election"),
+        Atomicity::Exchanges => Some("interleavings within an exchange"),
+        Atomicity::Rounds => Some("interleavings within a round"),
     }
 }
 

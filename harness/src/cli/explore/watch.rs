@@ -51,18 +51,23 @@ impl Watcher {
 
     /// Waits a moment, unless the search ends. Returns why the search must end, if it must.
     pub(crate) fn look(&mut self, search: &tribunal_exploration::Progress) -> Option<String> {
-        thread::park_timeout(TICK);
         let generated = search
             .generated
             .saturating_sub(*self.generated_before.get_or_insert(search.generated));
         let rate = generated as f64 / self.elapsed().as_secs_f64().max(0.001);
-        self.check(&format!(
+        self.wait(&format!(
             "{}, {} queued, depth {}, {} states/s",
             counted(search.distinct as u64, "state"),
             grouped(search.frontier as u64),
             search.depth,
             grouped(rate as u64),
         ))
+    }
+
+    /// Waits a moment, and then [checks](Self::check).
+    pub(super) fn wait(&mut self, progress: &str) -> Option<String> {
+        thread::park_timeout(TICK);
+        self.check(progress)
     }
 
     /// Shows this progress. Returns why the search must end, if it must.
