@@ -86,6 +86,13 @@ class Replica:
                 self.postpone_election()
                 heartbeat_at = time.monotonic() + HEARTBEAT_S
                 self.on_timer()
+            self.print_state()
+
+    def print_state(self) -> None:
+        """Lets `tribunal explore` merge equal states. Deadlines are left out, because a timeout may come at any time."""
+        if "TRIBUNAL_PRINT_STATE" in os.environ:
+            state = {name: value for name, value in vars(self).items() if name not in ("election_at", "file")}
+            os.write(2, f"tribunal-state: {json.dumps(state, sort_keys=True, default=sorted)}\n".encode())
 
     def recover(self) -> None:
         raise NotImplementedError
