@@ -49,6 +49,7 @@ matrix-fuse     tests      20       its disk faults in real time
 random          tests      60       property tests with more cases and a new seed
 specifications  tests      60       exploration against the state counts of TLA+ specifications
 maelstrom       tests      45       that runs of Maelstrom programs are deterministic
+programs        tests      20       explore maelstrom on whole implementations, with and without mistakes
 events          tests      40       a planted bug for each property of protocol events, and exported events
 hosts           tests      30       nodes behind ssh
 libraries       packages   90       known bugs of raft-rs, omnipaxos and openraft
@@ -150,6 +151,10 @@ run_step() {
     maelstrom)
         build_examples
         ci/bench/audit.sh "$TRIBUNAL" "$EXAMPLES/maelstrom" "$(size 1000 10)"
+        ;;
+    programs)
+        ci/install.sh go
+        ci/tests/explore-programs.py "$TRIBUNAL" ${QUICK:+votes-twice}
         ;;
     events)
         ci/install.sh go

@@ -82,6 +82,7 @@ fn the_tool_accepts_every_command_of_the_pages() {
             "check",
             "clean",
             "convert",
+            "explore maelstrom",
             "generate",
             "logs",
             "replay",
@@ -92,6 +93,7 @@ fn the_tool_accepts_every_command_of_the_pages() {
             "init",
             "keep",
             "replay --quiet",
+            "replay -v",
             "replay --at",
             "replay --set",
         ]

@@ -19,6 +19,7 @@ mod doctor;
 mod documented_commands;
 mod exploration;
 mod explore;
+mod explore_programs;
 mod failures;
 mod flags;
 mod follow;

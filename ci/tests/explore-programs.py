@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""Model-checks the programs in harness/examples/events: unchanged, and with classic mistakes.
+
+usage: ci/tests/explore-programs.py TRIBUNAL [--audit] [FILTER...]      (a filter is a part of a case's name)
+
+With --audit, `audit maelstrom` looks for each mistake too. All times are CPU-seconds, and include shrinking.
+"""
+
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+EXAMPLES = Path(__file__).resolve().parents[2] / "harness/examples/events"
+WRITE_AND_READ = "--client 'write x 1; read x'"
+
+# The flags of each case, and the replacements that plant its mistake.
+CASES: dict[str, tuple[str, dict[str, str]]] = {
+    "raft.go/one-election": (f"{WRITE_AND_READ} --begin 'fire n0' --timeouts append=1", {}),
+    "raft.go/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2", {}),
+    "raft.py/one-election": (f"{WRITE_AND_READ} --timeouts request_vote=1", {}),
+    "raft.py/two-elections": (f"{WRITE_AND_READ} --timeouts request_vote=2 --grain exchanges --actors 2", {}),
+    "synod.py/three-ballots": ("--client 'write x 1' --client 'write x 2' --asks own --timeouts 1", {}),
+    "raft.go/votes-twice": ("", {' && (r.VotedFor == "" || r.VotedFor == from)': ""}),
+    "raft.go/ignores-log-in-votes": ("", {"isUpToDate := ": "isUpToDate := true || "}),
+    "raft.go/forgets-vote": ("--crashes 1", {"r.VotedFor = candidate\n\tr.persist()": "r.VotedFor = candidate"}),
+    "raft.py/never-truncates": ("", {"self.truncate(index)": "pass"}),
+    "raft.py/reads-locally": (
+        "",
+        {"# The network may": 'if command[:1] == ["read"]: return self.execute(command)  #'},
+    ),
+    "synod.py/ignores-accepted": ("", {'proposal["best"] = body["accepted"]': "pass"}),
+    "synod.py/breaks-promise": ("", {" and ballot >= self.promised": ""}),
+}
+
+
+def build(source: Path, replacements: dict[str, str]) -> list[str]:
+    """Returns the command of a program."""
+    text = source.read_text()
+    for old, new in replacements.items():
+        assert text.count(old) == 1, f"`{old}` occurs {text.count(old)} times in {source.name}"
+        text = text.replace(old, new)
+    source.write_text(text)
+
+    if source.suffix == ".py":
+        return [sys.executable, "-S", source.name]
+    subprocess.run(["go", "build", "-trimpath", "-o", "node", source.name], cwd=source.parent, check=True)
+    return ["./node"]
+
+
+def run(verb: str, flags: str, program: list[str], folder: Path) -> tuple[dict[str, Any], float]:
+    """Returns the last line of JSON, and the CPU time."""
+    words = shlex.split(f"{verb} maelstrom --workload lin-kv --nodes 3 --jobs 1 --message-format json {flags} --")
+    before = sum(os.times()[2:4])
+    ended = subprocess.run([TRIBUNAL, *words, *program], cwd=folder, capture_output=True, text=True, check=False)
+    assert ended.returncode in (0, 1, 2), ended.stderr
+    return json.loads(ended.stdout.splitlines()[-1]), sum(os.times()[2:4]) - before
+
+
+def passes(name: str) -> bool:
+    flags, mistake = CASES[name]
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = shutil.copytree(EXAMPLES, Path(temporary, "events"))
+        program = build(folder / name.split("/")[0], mistake)
+
+        result, seconds = run("explore", f"{flags} --budget 5m", program, folder)
+        states, executions = result["searches"][-1]["progress"]["distinct"], result["program"]["executions"]
+        line = f"{name}: {result['violated'] or result['answer']}, {states} states, {executions} executions"
+        line += f", {seconds:.0f} s"
+
+        if mistake and "--audit" in sys.argv:
+            faults = "swarm" if "--crashes" in flags else "network"
+            audit, seconds = run("audit", f"--faults {faults} --seeds 0.. --budget 1m --expect invalid", program, folder)
+            line += f"; audit: {audit['conclusion']['answer']}, {seconds:.0f} s"
+
+    print(line, flush=True)
+    return bool(result["answer"] == ("invalid" if mistake else "valid"))
+
+
+TRIBUNAL = os.path.abspath(sys.argv[1])
+filters = [word for word in sys.argv[2:] if word != "--audit"] or [""]
+results = [passes(name) for name in CASES if any(part in name for part in filters)]
+assert results, "no case matches"
+sys.exit(0 if all(results) else 1)
