@@ -28,6 +28,10 @@ use crate::Time;
 /// How long a node may be busy at a stretch. A system call takes a microsecond.
 const BUSY_MAX: Duration = Duration::from_millis(500);
 
+/// The time that passes after each input. A node may look idle while Go's monitor thread, which wakes every 20 µs, has yet
+/// to schedule a goroutine.
+const GRACE: Duration = Duration::from_micros(100);
+
 /// The most that a node may log after one input.
 const STDERR_MAX: usize = 16 << 20;
 
@@ -141,6 +145,8 @@ impl Driver {
             Input::Timeout => _ = self.run_until(HORIZON, |it| it.has_acted())?,
             Input::Wait(time) => _ = self.run_until(*time, |_| false)?,
         }
+
+        self.run_until(GRACE, |_| false)?;
 
         // A thread that spins from the start is how the program waits for work.
         if self.spins && !has_spun && *input != Input::Start {
