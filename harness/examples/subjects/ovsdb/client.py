@@ -1,10 +1,11 @@
 """A client of OVSDB's JSON-RPC protocol (RFC 7047).
 
-usage: client.py HOST:PORT logged|local
+usage: client.py HOST:PORT logged|local|leader [guarded] [counter]
        client.py HOST:PORT,... setup       waits until every server has joined
 """
 
 import json
+import os
 import socket
 import sys
 import time
@@ -12,7 +13,7 @@ from typing import Any
 
 from tribunal_client import DidNotHappen, serve  # type: ignore[import-not-found]
 
-ADDRESSES, MODE = sys.argv[1:]
+ADDRESSES, MODE, *OPTIONS = sys.argv[1:]
 # Only a transaction that changes something goes through the log.
 TICK = {"op": "mutate", "table": "clock", "where": [], "mutations": [["n", "+=", 1]]}
 
@@ -23,6 +24,7 @@ class Client:
         self.address = host, int(port)
         self.server: socket.socket | None = None
         self.received = ""
+        self.name, self.updates = os.urandom(8).hex(), 0
 
     def receive(self, server: socket.socket) -> Any:
         """Returns the next message. Messages have no delimiter."""
@@ -38,7 +40,7 @@ class Client:
                 self.received = self.received[end:]
                 return message
 
-    def transact(self, *steps: object) -> Any:
+    def transact(self, *steps: object, database: str = "kv") -> Any:
         """Returns the result of the first step."""
         try:
             server = self.server = self.server or socket.create_connection(self.address)
@@ -46,7 +48,7 @@ class Client:
             raise DidNotHappen(error) from error
 
         try:
-            server.sendall(json.dumps({"id": 1, "method": "transact", "params": ["kv", *steps]}).encode())
+            server.sendall(json.dumps({"id": 1, "method": "transact", "params": [database, *steps]}).encode())
             while (reply := self.receive(server)).get("method") == "echo":
                 server.sendall(json.dumps({"id": reply["id"], "result": reply["params"], "error": None}).encode())
         except OSError:
@@ -58,22 +60,51 @@ class Client:
             raise OSError(json.dumps(reply))
         return reply["result"][0]
 
+    def update(self, *steps: object) -> Any:
+        """With the guard, a transaction that the server repeats ends in an error, and its outcome is unknown."""
+        if "guarded" not in OPTIONS:
+            return self.transact(*steps, TICK)
+
+        self.updates += 1
+        mine = ["k", "==", self.name]
+        marker = {"table": "kv", "where": [mine, ["v", "==", self.updates]]}
+        return self.transact(
+            *steps,
+            {"op": "wait", **marker, "columns": ["v"], "until": "==", "rows": [], "timeout": 0},
+            {"op": "delete", "table": "kv", "where": [mine]},
+            {"op": "insert", "table": "kv", "row": {"k": self.name, "v": self.updates}},
+        )
+
+    def leads(self) -> bool:
+        where = [["name", "==", "kv"], ["leader", "==", True], ["connected", "==", True]]
+        select = {"op": "select", "table": "Database", "where": where, "columns": ["name"]}
+        return bool(self.transact(select, database="_Server")["rows"])
+
+    def read(self, row: dict[str, Any]) -> object:
+        select = {"op": "select", **row}
+        at_leader = MODE == "leader" and self.leads()
+        rows = self.transact(select, *([] if at_leader or MODE == "local" else [TICK]))["rows"]
+        if at_leader and not self.leads():
+            raise DidNotHappen("no longer the leader")
+        return rows[0]["v"] if rows else None
+
     def carry_out(self, f: str, key: object, value: Any) -> object:
         has_key = ["k", "==", str(key)]
-        row = {"table": "kv", "where": [has_key]}
+        row = {"table": "clock", "where": []} if "counter" in OPTIONS else {"table": "kv", "where": [has_key]}
         if f == "read":
-            rows = self.transact({"op": "select", **row}, *([TICK] if MODE == "logged" else []))["rows"]
-            return rows[0]["v"] if rows else None
+            return self.read(row)
 
-        if f == "delete":
-            self.transact({"op": "delete", **row}, TICK)
+        if f == "add":
+            self.update({"op": "mutate", **row, "mutations": [["v", "+=", value]]})
+        elif f == "delete":
+            self.update({"op": "delete", **row})
         elif f == "write":
             insert = {"op": "insert", "table": "kv", "row": {"k": str(key), "v": value}}
-            self.transact({"op": "delete", **row}, insert, TICK)
+            self.update({"op": "delete", **row}, insert)
         else:
             old, new = value
             update = {"op": "update", "table": "kv", "where": [has_key, ["v", "==", old]], "row": {"v": new}}
-            if not self.transact(update, TICK)["count"]:
+            if not self.update(update)["count"]:
                 raise DidNotHappen("another value")
         return None
 

@@ -1,14 +1,14 @@
 #!/bin/sh
 # An OVSDB server, with its files in the current folder. The first node creates the cluster, and the others join it.
-# usage: node.sh HOST CLIENT_PORT RAFT_PORT FIRST_RAFT_ADDRESS
+# usage: node.sh HOST CLIENT_PORT RAFT_PORT FIRST_RAFT_ADDRESS ELECTION_MS
 set -eu
-host=$1 port=$2 address=$1:$3 first=$4
+host=$1 port=$2 address=$1:$3 first=$4 election_ms=$5
 PATH=$PATH:/usr/sbin
 export OVS_RUNDIR="$PWD"
 
 if [ ! -e kv.db ]; then
     if [ "$address" = "$first" ]; then
-        ovsdb-tool create-cluster kv.db "$(dirname "$0")/kv.schema" "tcp:$address"
+        ovsdb-tool --election-timer="$election_ms" create-cluster kv.db "$(dirname "$0")/kv.schema" "tcp:$address"
     else
         ovsdb-tool join-cluster kv.db kv "tcp:$address" "tcp:$first"
     fi
