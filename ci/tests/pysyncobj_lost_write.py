@@ -1,4 +1,4 @@
-"""Shows without Tribunal or events that PySyncObj 0.3.17 can lose an acknowledged write in two ways (docs/findings.md).
+"""Shows without Tribunal or events that PySyncObj 0.3.17 can lose acknowledged writes (docs/findings.md).
 
 The library is unmodified, and runs on a scripted transport. As on TCP, messages are neither reordered nor duplicated.
 """
@@ -6,6 +6,7 @@ The library is unmodified, and runs on a scripted transport. As on TCP, messages
 # The library has no type annotations.
 # mypy: disable-error-code="import-not-found", allow-subclassing-any
 
+import tempfile
 import time
 from collections import defaultdict
 from typing import Any
@@ -19,12 +20,12 @@ from pysyncobj.transport import Transport
 class Member(Transport):
     """A node whose messages wait until the test delivers them."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, **options: object) -> None:
         super().__init__(None, None, None)
         self.node, self.values = Node(name), ReplList()
         self.sent: dict[Node, list[dict[str, Any]]] = defaultdict(list)
         peers = [Node(other) for other in "abc" if other != name]
-        conf = SyncObjConf(autoTick=False, raftMaxTimeout=0.5)
+        conf = SyncObjConf(autoTick=False, raftMaxTimeout=0.5, **options)
         self.raft = SyncObj(self.node, peers, conf, [self.values], transport=self)
         for peer in peers:
             self._onNodeConnected(peer)
@@ -118,8 +119,41 @@ def partial_snapshot(ticks_between_chunks: bool) -> bool:
     return outcomes == [FAIL_REASON.SUCCESS]
 
 
+def restart_after_snapshot(compacts_journal_first: bool) -> Any:
+    with tempfile.TemporaryDirectory() as folder:
+        files = {"journalFile": f"{folder}/journal", "fullDumpFile": f"{folder}/snapshot", "useFork": False}
+        a, b, c = Member("a"), Member("b", **files), Member("c")
+        a.values.append("old")
+        run(a, b)
+
+        # a commits an entry that only b has too.
+        outcomes = []
+        a.values.append("new", callback=lambda _, outcome: outcomes.append(outcome))
+        a.tick()
+        a.tick()
+        a.deliver(b)
+        b.deliver(a)
+
+        # One tick writes b's snapshot, and the next removes its entries from the journal.
+        b.raft.forceLogCompaction()
+        b.raft.doTick()
+        if compacts_journal_first:
+            b.raft.doTick()
+        a.tick()
+        assert outcomes == [FAIL_REASON.SUCCESS]
+
+        # b restarts cleanly. Then a fails, and b takes over.
+        b.raft.destroy()
+        b = Member("b", **files)
+        b.values.append("later")
+        run(b, c)
+        return b.values.rawData()
+
+
 assert late_snapshot(delivers_second_snapshot=False) == ["old", "new", "later"]
 assert late_snapshot(delivers_second_snapshot=True) == ["old", "later"]
 assert not partial_snapshot(ticks_between_chunks=False)
 assert partial_snapshot(ticks_between_chunks=True)
-print("a late snapshot and a partial one have each lost an acknowledged write")
+assert restart_after_snapshot(compacts_journal_first=True) == ["old", "new", "later"]
+assert restart_after_snapshot(compacts_journal_first=False) == ["old", "later"]
+print("a late snapshot, a partial one and a restart have each lost an acknowledged write")
