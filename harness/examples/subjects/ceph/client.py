@@ -25,6 +25,7 @@ def carry_out(f: str, key: object, value: object) -> int | None:
     return int(output) if output else None
 
 
-cluster = rados.Rados(conffile=CONFIGURATION, conf={"mon_host": f"[v2:{ADDRESS}]"})
+# With mon_host, librados would only learn the members there, and then choose any of them.
+cluster = rados.Rados(conffile=CONFIGURATION, conf={"mon_host_override": f"[v2:{ADDRESS}]"})
 cluster.connect()
 serve(carry_out)
