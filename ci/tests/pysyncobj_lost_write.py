@@ -51,12 +51,15 @@ def run(leader: Member, follower: Member) -> None:
         follower.deliver(leader)
 
 
-def late_snapshot(delivers_second_snapshot: bool) -> Any:
+def late_answer(compacts: bool, delivers_second: bool) -> Any:
+    """The old entries arrive twice, as a snapshot or as one full batch. Returns the values after them."""
     a, b, c = map(Member, "abc")
-    a.values.append("old")
+    for _ in range(2):
+        a.values.append("old" * 12_000)
     run(a, c)
-    a.raft.forceLogCompaction()
-    run(a, c)
+    if compacts:
+        a.raft.forceLogCompaction()
+        run(a, c)
 
     # b has missed everything so far, and rejects two messages. From here on, c does not hear from a.
     a.sent[b.node].clear()
@@ -66,7 +69,7 @@ def late_snapshot(delivers_second_snapshot: bool) -> Any:
     a.tick()
     a.deliver(b)
 
-    # a answers each rejection with its snapshot and the new entry. b receives the first answer, and a commits.
+    # a answers each rejection with the old entries and then the new one. b receives the first answer, and a commits.
     b.deliver(a, 1)
     a.tick()
     answer = len(a.sent[b.node])
@@ -77,14 +80,14 @@ def late_snapshot(delivers_second_snapshot: bool) -> Any:
     a.tick()
     assert outcomes == [FAIL_REASON.SUCCESS]
 
-    if delivers_second_snapshot:
+    if delivers_second:
         a.deliver(b, answer - 1)
 
     # a fails, and b takes over.
     run(b, c)
     b.values.append("later")
     run(b, c)
-    return b.values.rawData()
+    return b.values.rawData()[2:]
 
 
 def partial_snapshot(ticks_between_chunks: bool) -> bool:
@@ -150,10 +153,11 @@ def restart_after_snapshot(compacts_journal_first: bool) -> Any:
         return b.values.rawData()
 
 
-assert late_snapshot(delivers_second_snapshot=False) == ["old", "new", "later"]
-assert late_snapshot(delivers_second_snapshot=True) == ["old", "later"]
+for with_snapshot in (True, False):
+    assert late_answer(with_snapshot, delivers_second=False) == ["new", "later"]
+    assert late_answer(with_snapshot, delivers_second=True) == ["later"]
 assert not partial_snapshot(ticks_between_chunks=False)
 assert partial_snapshot(ticks_between_chunks=True)
 assert restart_after_snapshot(compacts_journal_first=True) == ["old", "new", "later"]
 assert restart_after_snapshot(compacts_journal_first=False) == ["old", "later"]
-print("a late snapshot, a partial one and a restart have each lost an acknowledged write")
+print("a late snapshot, a late batch, a partial snapshot and a restart have each lost an acknowledged write")

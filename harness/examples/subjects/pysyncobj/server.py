@@ -1,6 +1,6 @@
 """A key-value store on PySyncObj that answers HTTP requests and prints Raft events.
 
-usage: server.py NAME HOST PORT NAME=RAFT_ADDRESS,... ENTRIES_BETWEEN_SNAPSHOTS
+usage: server.py NAME HOST PORT NAME=RAFT_ADDRESS,... ENTRIES_BETWEEN_SNAPSHOTS BATCH_BYTES
 """
 
 # The library has no type annotations.
@@ -23,7 +23,7 @@ try:
 except ImportError:
     sys.exit("PySyncObj is missing; install it with `pip install pysyncobj==0.3.17`")
 
-NAME, HOST, PORT, MEMBERS, COMPACT = sys.argv[1:]
+NAME, HOST, PORT, MEMBERS, COMPACT, BATCH = sys.argv[1:]
 ADDRESSES = dict(member.split("=") for member in MEMBERS.split(","))
 
 
@@ -45,7 +45,11 @@ class ObservedTransport(TCPTransport):
 class Store(SyncObj):
     def __init__(self) -> None:
         conf = SyncObjConf(
-            journalFile="journal", fullDumpFile="snapshot", logCompactionMinEntries=int(COMPACT), autoTick=False
+            journalFile="journal",
+            fullDumpFile="snapshot",
+            logCompactionMinEntries=int(COMPACT),
+            appendEntriesBatchSizeBytes=int(BATCH),
+            autoTick=False,
         )
         peers = [address for name, address in ADDRESSES.items() if name != NAME]
         super().__init__(ADDRESSES[NAME], peers, conf, transportClass=ObservedTransport)
