@@ -1,4 +1,4 @@
-"""Shows without Tribunal or events that PySyncObj 0.3.17 can lose acknowledged writes (docs/findings.md).
+"""Shows without Tribunal or events that PySyncObj 0.3.17 can lose acknowledged writes, or hang (docs/findings.md).
 
 The library is unmodified, and runs on a scripted transport. As on TCP, messages are neither reordered nor duplicated.
 """
@@ -153,6 +153,25 @@ def restart_after_snapshot(compacts_journal_first: bool) -> Any:
         return b.values.rawData()
 
 
+def deposed_leader_catches_up(value_bytes: int) -> bool:
+    a, b, c = map(Member, "abc")
+    run(a, b)
+    a.values.append("uncommitted")
+    a.tick()
+
+    run(b, c)
+    for _ in range(6):
+        b.values.append("v" * value_bytes)
+    run(b, c)
+    a.sent.clear()
+    b.sent[a.node].clear()
+
+    # a rejects each batch, and its last rejection makes b start at the same index again.
+    for _ in range(3):
+        run(b, a)
+    return bool(a.raft.raftCommitIndex == b.raft.raftCommitIndex)
+
+
 for with_snapshot in (True, False):
     assert late_answer(with_snapshot, delivers_second=False) == ["new", "later"]
     assert late_answer(with_snapshot, delivers_second=True) == ["later"]
@@ -161,3 +180,6 @@ assert partial_snapshot(ticks_between_chunks=True)
 assert restart_after_snapshot(compacts_journal_first=True) == ["old", "new", "later"]
 assert restart_after_snapshot(compacts_journal_first=False) == ["old", "later"]
 print("a late snapshot, a late batch, a partial snapshot and a restart have each lost an acknowledged write")
+assert deposed_leader_catches_up(value_bytes=10)
+assert not deposed_leader_catches_up(value_bytes=40_000)
+print("a follower with a conflicting entry and a backlog of several batches has not caught up")
