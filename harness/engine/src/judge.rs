@@ -19,6 +19,9 @@ pub use crate::coverage::Operations;
 /// The name of the violation if a cluster does not answer in time.
 pub const LIVENESS: &str = "liveness";
 
+/// The name of the part of a verdict that has its signature.
+pub(crate) const SIGNATURE: &str = "signature";
+
 /// The name of the violation if a history is not linearizable; see [`violated_by`].
 pub const LINEARIZABILITY: &str = "linearizability";
 
@@ -308,6 +311,12 @@ pub fn holds(checker: &str, sentence: &str, count: u64) -> Verdict {
     };
     let judgement = Judgement::Valid { evidence };
     Verdict::new(checker, judgement, vec![sentence.to_owned()]).with_statistics(seen(count))
+}
+
+/// Adds a text to a verdict about nodes that tells it from other violations of its property.
+pub fn with_signature(mut verdict: Verdict, signature: &str) -> Verdict {
+    verdict.parts.push(holds(SIGNATURE, signature, 1));
+    verdict
 }
 
 fn broken(violation: &Violation, observations: u64) -> Verdict {

@@ -51,6 +51,29 @@ fn different_exits_are_different_failures() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn violations_by_different_events_are_different_failures() {
+    let place = store("node.environment.SEED = '{seed}'");
+    let events = r#"
+import json, os, sys
+def emit(event, **fields):
+    print(json.dumps(dict(tribunal="raft/1", event=event, index=1, **fields)), file=sys.stderr)
+emit("append", term=1, value="a")
+emit("commit")
+emit("truncate") if os.environ["SEED"] == "8" else emit("append", term=2, value="b")
+"#;
+    place.write("store.py", events.to_owned() + &place.read("store.py"));
+    place.write(FILE, "3 another.toml\n");
+
+    let ended = place.run(&format!("{AUDIT} --seeds 0,8 --regressions {FILE}"));
+    assert!(
+        ended.err.contains("has entries for `another.toml`"),
+        "{ended:?}"
+    );
+    ended.with(1).says("2 distinct failures");
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn a_changed_program_is_not_nondeterministic() {
     let place = store_with("sys.exit('no index')");
     place.write("tribunal.toml", "profile.default.nearby-runs = 2");

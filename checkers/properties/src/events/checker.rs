@@ -21,6 +21,8 @@ const FORGET_EVERY: u64 = 1_024;
 pub struct Breach {
     pub origins: Vec<Origin>,
     pub diagram: Option<LogDiagram>,
+    /// The name of the event that completed the violation, unless time had to pass first.
+    pub event: Option<&'static str>,
 }
 
 /// A malformed or inconsistent event.
@@ -103,7 +105,7 @@ impl EventChecker {
 
     pub(crate) fn observe(&mut self, at: Origin, event: &ProtocolEvent) -> Result<(), Violation> {
         let result = self.check(at, event);
-        self.conclude(result)
+        self.conclude(result, Some((at, event.name())))
     }
 
     fn check(&mut self, at: Origin, event: &ProtocolEvent) -> Checked {
@@ -181,10 +183,14 @@ impl EventChecker {
             return Ok(());
         };
         let result = family.settle(&mut self.details.0.cx, time);
-        self.conclude(result)
+        self.conclude(result, None)
     }
 
-    fn conclude(&mut self, result: Checked) -> Result<(), Violation> {
+    fn conclude(
+        &mut self,
+        result: Checked,
+        latest: Option<(Origin, &'static str)>,
+    ) -> Result<(), Violation> {
         let Err(problem) = result else {
             return Ok(());
         };
@@ -200,6 +206,14 @@ impl EventChecker {
             .as_ref()
             .and_then(|it| it.diagram(&details.cx, self.active, &problem));
         details.breach = Some(Breach {
+            event: latest
+                .filter(|(at, _)| {
+                    problem
+                        .origins
+                        .iter()
+                        .any(|it| (it.source, it.line) == (at.source, at.line))
+                })
+                .map(|(_, name)| name),
             origins: problem.origins,
             diagram,
         });

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
-use tribunal_engine::regression::with_signature;
+use tribunal_engine::judge::with_signature;
 use tribunal_histories::NodeId;
 
 use super::logs::reports::last_words;
 use crate::ending::invalid;
-use crate::output::{end_of_log, near};
+use crate::output::{end_of_log, near, shown};
 use crate::platform::process::node::NodeExit;
 
 /// The property that nodes and helper programs keep running.
@@ -91,6 +91,13 @@ impl Crash {
             .lines()
             .last()
             .filter(|it| status.code().is_some() && !is_routine(it));
+
+        // A long stack trace pushes the cause out of the tail.
+        let cause = output.lines().find(|line| last_words(line).is_some());
+        let tail = match cause.filter(|line| !tail.contains(line.trim())) {
+            Some(line) => format!("\n    {}\n    …{tail}", shown(line)),
+            None => tail,
+        };
         Self {
             last_line: last_line.map(str::to_owned),
             node,
@@ -177,4 +184,23 @@ pub(crate) fn with_log(mut sentences: Vec<String>, log: &Path) -> Vec<String> {
         sentences.push(format!("Its data is in {}.", near(&folder)));
     }
     sentences
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crash_shows_its_cause_once_however_long_the_stack_is() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        for frames in [1, 30] {
+            std::fs::write(
+                &log,
+                "panic: no snapshot\n".to_owned() + &"main.run()\n".repeat(frames),
+            )
+            .unwrap();
+            let crash = Crash::new(NodeId::from_index(0), ExitStatus::default(), log.path(), 0);
+            assert_eq!(crash.log.matches("panic: no snapshot").count(), 1);
+        }
+    }
 }

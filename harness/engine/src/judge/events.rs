@@ -5,6 +5,8 @@ use tribunal_checkers::properties::events::{EventChecker, LogDiagram, Origin, as
 use tribunal_checkers::verdict::{Counterexample, Judgement};
 use tribunal_histories::Value;
 
+use super::with_signature;
+
 /// The checker's name in the verdict on a malformed or inconsistent event.
 pub const INSTRUMENTATION: &str = "instrumentation";
 
@@ -33,6 +35,9 @@ pub(super) fn complete(mut verdict: Verdict, checker: &EventChecker) -> Vec<Verd
             verdict
                 .sentences
                 .extend(assumption(&verdict.checker).map(str::to_owned));
+            if let Some(event) = breach.event {
+                verdict = with_signature(verdict, &format!("at {event}"));
+            }
         }
         parts.extend(breach.diagram.as_ref().and_then(as_part));
     }

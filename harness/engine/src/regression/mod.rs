@@ -14,7 +14,7 @@ mod tests;
 pub use self::excuse::{Excusing, known_in};
 pub use self::needs::Needs;
 pub use self::standing::{Standing, State};
-pub use self::symptom::{Symptom, with_signature};
+pub use self::symptom::Symptom;
 use crate::script::Script;
 
 /// An entry of a regression [file](mod@file).

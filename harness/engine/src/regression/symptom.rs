@@ -5,6 +5,7 @@
 //! | `read x` returns `[4, 7, 7]` | `linearizability` | `duplicate` |
 //! | a checker says "order o12 was charged 2 times" | `charged-once` | `order # was charged # times` |
 //! | a node exits | `processes` | its last words |
+//! | a node truncates committed entries | `RI6` | `at truncate` |
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -14,13 +15,10 @@ use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_histories::{History, Operation, Outcome, Value};
 
 use crate::anomaly::{Anomaly, decisive};
-use crate::judge::{Outcomes, holds, violated_by};
+use crate::judge::{Outcomes, SIGNATURE, violated_by};
 
 const LOST: &str = "lost write";
 const STALE: &str = "stale or inconsistent result";
-
-/// The name of the part of a verdict that has its signature.
-const SIGNATURE: &str = "signature";
 
 const WORDS_MAX: usize = 16;
 
@@ -29,12 +27,6 @@ pub struct Symptom {
     pub property: String,
     /// Empty if the property fails in only one way.
     pub detail: String,
-}
-
-/// Adds a text to a verdict about nodes that tells it from other violations of its property.
-pub fn with_signature(mut verdict: Verdict, signature: &str) -> Verdict {
-    verdict.parts.push(holds(SIGNATURE, signature, 1));
-    verdict
 }
 
 /// Returns the verdicts of a run's checkers.

@@ -14,7 +14,7 @@ use tribunal_engine::subject::{Repeat, Subject};
 use tribunal_histories::History;
 use tribunal_report::directory::kept;
 use tribunal_report::exit::Failure;
-use tribunal_report::progress::Progress;
+use tribunal_report::progress::{Progress, note};
 
 use crate::cli::again;
 use crate::cli::answer::AnswerArgs;
@@ -79,6 +79,18 @@ impl Regressions {
             file::read(&path)
         };
         let mut entries = entries.map_err(|error| Failure::usage(format!("{error:#}")))?;
+        if let Some(other) = entries.first()
+            && flags.file.is_some()
+            && flags.test_name.is_none()
+            && entries.iter().all(|it| it.test != test)
+        {
+            note(&format!(
+                "warning: {} has entries for `{}`, but none for `{test}`",
+                path.display(),
+                other.test
+            ));
+        }
+
         entries.retain(|it| it.test == test);
         for entry in entries.iter_mut().filter(|it| it.id.is_empty()) {
             entry.id = format!("seed {}", entry.seed);
