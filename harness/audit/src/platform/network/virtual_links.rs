@@ -75,7 +75,7 @@ impl VirtualLinks {
         let mut traffic = Traffic::default();
         for link in hosts::traffic().unwrap_or_default() {
             traffic.passed += link.passed;
-            if node_on(link.from).and(node_on(link.to)).is_some() {
+            if link.from != link.to && node_on(link.from).and(node_on(link.to)).is_some() {
                 traffic.between_nodes += link.passed;
             }
         }
