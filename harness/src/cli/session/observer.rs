@@ -40,6 +40,7 @@ pub(super) struct Observer<'a> {
     descriptions: Vec<Description>,
     folder: PathBuf,
     verbose: bool,
+    has_seen_unknown: bool,
     /// The checkers that decided at least one run.
     checkers: SortedSet<String>,
     /// The run with the most successful operations. The page draws it if nothing fails.
@@ -56,6 +57,7 @@ impl<'a> Observer<'a> {
             descriptions: subjects.iter().map(|subject| subject.describe()).collect(),
             folder: folder.to_owned(),
             verbose,
+            has_seen_unknown: false,
             checkers: SortedSet::new(),
             busiest: None,
             groups: Groups::default(),
@@ -114,11 +116,11 @@ impl<'a> Observer<'a> {
                 &self.folder.join(RUNS).join(outcomes.seed.to_string()),
                 &outcomes.history,
             ));
-            if totals
-                .failures
-                .get(&outcomes.violated)
-                .is_some_and(|runs| runs.len() == 1)
-            {
+            let failures = totals.failures.get(&outcomes.violated);
+            let is_first_unknown = outcomes.verdict.answer() == Answer::Unknown
+                && self.descriptions[ended.run.plan].sampling == Sampling::Search
+                && !std::mem::replace(&mut self.has_seen_unknown, true);
+            if is_first_unknown || failures.is_some_and(|runs| runs.len() == 1) {
                 let what = sentences::headline(&outcomes.verdict);
                 progress.say(&format!("seed {}: {what}", outcomes.seed));
             }
