@@ -301,10 +301,7 @@ fn shrunk(shrinking: &Shrinking) -> String {
     } else {
         "shrinking stopped early"
     };
-    format!(
-        "Shrunk from {size} in {}; {end}.",
-        counted(shrinking.tried as u64, "attempt")
-    )
+    format!("Shrunk from {size}; {end}.")
 }
 
 fn smaller(run: &SmallerRun) -> String {

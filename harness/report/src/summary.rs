@@ -192,12 +192,15 @@ pub fn divergence(divergence: &Divergence, advice: &str) -> Vec<Fact> {
 
 fn held(conclusion: &Conclusion) -> String {
     let subjects = &conclusion.subjects;
-    let mut text = match &conclusion.plain_checkers()[..] {
-        [] => "linearizable".to_owned(),
-        checkers => format!("histories pass {}", checkers.join(", ")),
+    let (mut text, liveness) = match &conclusion.plain_checkers()[..] {
+        [] => ("linearizable".to_owned(), " and live"),
+        checkers => (
+            format!("no violation of {}", checkers.join(", ")),
+            " or liveness",
+        ),
     };
     if subjects.iter().all(|subject| subject.checks_liveness) {
-        text += " and live";
+        text += liveness;
     }
     let coverage = conclusion.totals.evidence.events.as_deref();
     let exercised = conclusion.totals.exercised.iter();

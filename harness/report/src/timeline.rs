@@ -193,10 +193,10 @@ pub fn turning_point(timeline: &Timeline) -> Option<String> {
     let later = if after.runs == 0 {
         String::new()
     } else {
-        format!(", and {} from after", share(after))
+        format!(", and {} if after", share(after))
     };
     Some(format!(
-        "it went wrong {}{happened} (under other seeds, {} runs fail from before{later})",
+        "it went wrong {}{happened} ({} reruns fail if they branch off before that{later})",
         when([before, after]),
         share(before)
     ))
@@ -284,8 +284,8 @@ mod tests {
 
         assert_eq!(
             turning_point(&timeline).unwrap(),
-            "it went wrong at 0.007 s: kill n1; n1 loses 212 bytes of log (under other seeds, 1 of 8 runs fail from \
-             before, and 8 of 8 from after)"
+            "it went wrong at 0.007 s: kill n1; n1 loses 212 bytes of log (1 of 8 reruns fail if they branch off \
+             before that, and 8 of 8 if after)"
         );
     }
 }

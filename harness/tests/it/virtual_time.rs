@@ -83,7 +83,7 @@ fn a_server_that_forgets_is_found_and_replays() {
     let ended = store(&place, "forgets", &format!("{flags} {TO_THE_END}")).with(0);
     let told = [
         "✗ INVALID  stale read",
-        " to 1 fault in ",
+        " to 1 fault; ",
         "  kill n1",
         "shrunk     tribunal replay ",
     ];
@@ -142,7 +142,7 @@ fn a_power_failure_takes_back_what_was_not_synced() {
     let ended = store(&place, "", &format!("{flags} {TO_THE_END}")).with(0);
     says(
         &ended.out,
-        &["not linearizable", " to 1 fault in ", " not synced"],
+        &["not linearizable", " to 1 fault; ", " not synced"],
     );
     let seed = &place.json("verdict.json")["findings"][0]["seeds"][0];
     for run in [seed.to_string(), format!("{seed}-smaller")] {

@@ -84,9 +84,8 @@ pub(super) fn investigate(
 
 fn shrunk(verdict: &str, state: ShrinkProgress) -> String {
     format!(
-        "{verdict}: shrunk to {}, {} in {} (Ctrl-C keeps this)",
+        "{verdict}: shrunk to {}, {} (Ctrl-C keeps this)",
         counted(state.operations as u64, "operation"),
-        counted(state.faults as u64, "fault"),
-        counted(state.tried as u64, "attempt")
+        counted(state.faults as u64, "fault")
     )
 }
