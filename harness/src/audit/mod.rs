@@ -127,7 +127,7 @@ impl<S: Spec> Audit<S> {
         self
     }
 
-    /// Sets the number of clients. The default is two for each node.
+    /// Sets the number of clients. The default is two for each node, and at least 6.
     pub fn clients(mut self, count: usize) -> Self {
         self.settings.flags.insert("clients", count.to_string());
         self
@@ -150,7 +150,8 @@ impl<S: Spec> Audit<S> {
         self
     }
 
-    /// Adds optional faults to the default: `disk` (power failures), `full-disk`, `clock` and `wipe`.
+    /// Adds optional faults to the default: `disk` (power failures), `full-disk`, `clock`, `wipe`, `sync-error` and
+    /// `corruption`.
     pub fn survives(mut self, faults: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         self.settings.survives.extend(texts(faults));
         self

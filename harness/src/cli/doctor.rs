@@ -140,7 +140,7 @@ fn determinism(_: &Args) -> anyhow::Result<String> {
         }
     }
     Ok(format!(
-        "{} gave identical runs when repeated, and on both drivers",
+        "{} gave identical runs when repeated, and on both runtimes",
         counted(SEEDS_COMPARED, "seed")
     ))
 }

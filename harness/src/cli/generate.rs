@@ -47,7 +47,7 @@ const HELP: Help = Help {
 #[derive(Debug, clap::Args)]
 #[command(with_help = HELP)]
 pub(crate) struct Args {
-    /// The kind of object, named as in `tribunal check --model`
+    /// The kind of object, named as in `tribunal check`
     #[arg(short, long, value_name = "MODEL", default_value = "register", value_parser = model())]
     model: SyntheticModel,
 

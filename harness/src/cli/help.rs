@@ -120,7 +120,7 @@ const EXAMPLES: &[(&str, &str)] = &[
 
 const GROUPS: &[(&str, &[&str])] = &[
     ("Your system", &["init", "audit", "check"]),
-    ("Built-in protocols", &["simulate", "explore"]),
+    ("Protocols", &["simulate", "explore"]),
     (
         "Failures",
         &["replay", "keep", "logs", "shrink", "serve", "clean"],

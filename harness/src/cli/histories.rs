@@ -17,9 +17,9 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// The fate of a native history whose writer died in mid-write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Torn {
-    /// Its whole lines are judged: a prefix of a history is a history.
+    /// Check the complete lines
     Allow,
-    /// It is an error, as for every other file that was cut off.
+    /// Reject the file
     Reject,
 }
 

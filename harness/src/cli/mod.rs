@@ -16,6 +16,8 @@ mod convert;
 mod corpus;
 mod doctor;
 mod explore;
+#[cfg(test)]
+mod flag_reference;
 mod generate;
 mod help;
 mod histories;
@@ -272,7 +274,7 @@ mod tests {
         let below =
             subcommands.flat_map(|sub| public_commands(format!("{name} {}", sub.get_name()), sub));
         let mut all: Vec<_> = below.collect();
-        all.push((name, command.clone()));
+        all.insert(0, (name, command.clone()));
         all
     }
 
@@ -299,6 +301,11 @@ mod tests {
             let shown = flags.filter(|arg| !arg.is_hide_set() && !arg.is_hide_short_help_set());
             assert!(shown.count() <= 12, "{name}:\n{text}");
         }
+    }
+
+    #[test]
+    fn the_flag_reference_is_up_to_date() {
+        flag_reference::assert_is_current(&flag_reference::markdown(&built()));
     }
 
     #[test]

@@ -26,7 +26,8 @@ pub(crate) struct SeedArgs {
     /// Run these seeds: 4,6 or 0..100 (end excluded), 100..+50, or 0.. with --runs or --budget
     ///
     /// By default, a simulation makes about 200 runs. An audit of a server in virtual time searches for a minute, or
-    /// runs seed 0 if --time-limit is given. A Maelstrom program runs seeds 0..20 for at most 30 seconds in virtual time.
+    /// runs seed 0 if --time-limit is given without --runs or --budget. A Maelstrom program runs seeds 0..20 for at
+    /// most 30 seconds in virtual time.
     /// In real time, only seed 0 runs.
     #[arg(long, value_name = "A..B", env = "TRIBUNAL_SEEDS", value_parser = list_or_range, conflicts_with = "seed")]
     seeds: Option<(Range<u64>, Vec<u64>)>,

@@ -79,6 +79,7 @@ fn the_tool_accepts_every_command_of_the_pages() {
             "audit",
             "audit file",
             "audit maelstrom",
+            "campaign",
             "check",
             "clean",
             "convert",

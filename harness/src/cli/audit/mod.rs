@@ -102,7 +102,7 @@ pub(crate) fn with_kind(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = WORKLOAD)]
 struct LoadArgs {
-    /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs; at least 6 for servers in virtual time]
+    /// Number of clients; 2n means two per node [default: 2n; 1n in stepped runs]
     #[arg(long, alias = "concurrency", value_name = "N", env = "TRIBUNAL_CLIENTS", value_parser = clients)]
     clients: Option<Clients>,
 

@@ -65,7 +65,7 @@ const HELP: Help = Help {
 
 /// Test a server: a built-in one, or any that a subject file or a Compose file describes
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("clients", |arg| arg.help("Number of clients; 2n means two per node [default: 2n]")))]
+#[command(mut_arg("clients", |arg| arg.help("Number of clients; 2n means two per node [default: 2n; at least 6 in virtual time]")))]
 #[command(mut_arg("ops", |arg| arg.help("Maximum number of operations per run, not counting final reads")))]
 #[command(with_help = HELP, next_help_heading = WORKLOAD)]
 pub(super) struct Args {
@@ -85,8 +85,9 @@ pub(super) struct Args {
 
     /// Faults, separated by commas, or all, swarm or none; see `tribunal list faults`
     ///
-    /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk and wipe only if the
-    /// file lists them in faults.survives. Without this flag, the file's [[schedule]] is used if it has one.
+    /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk, wipe, sync-error and
+    /// corruption only if the file lists them in faults.survives. Without this flag, the file's [[schedule]] is used if it
+    /// has one.
     #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "all")]
     #[arg(env = "TRIBUNAL_FILE_FAULTS")]
     faults: String,
