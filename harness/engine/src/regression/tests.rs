@@ -1,3 +1,5 @@
+//! Tests of regression files, symptoms and accepted failures.
+
 use tribunal_checkers::{Answer, CheckRequest, Verdict, check_history};
 use tribunal_histories::{EventRecord, History, Kind, Process, Value};
 

@@ -1,3 +1,5 @@
+//! Tests of warm runs.
+
 use std::collections::BTreeSet;
 
 use tribunal_histories::{Kind, Value};

@@ -1,3 +1,5 @@
+//! Tests of the shrinking of scripts.
+
 use std::cell::Cell;
 
 use tribunal_checkers::{Counterexample, Judgement, Verdict};
