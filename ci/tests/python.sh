@@ -31,9 +31,10 @@ finds_bug || { cat failure.txt && exit 1; }
 echo "from the wheel to the planted bug: $((SECONDS - began)) s"
 
 # The command line finds pytest's run, and replays it with the virtual environment in another folder.
+# Python lists the project's folder, so a new file there could change the run.
 mv "$folder/venv" "$folder/moved"
-PATH=$folder/moved/bin:$folder/bin exits 1 tribunal replay >replay.txt
-grep identical replay.txt
+PATH=$folder/moved/bin:$folder/bin exits 1 tribunal replay >"$folder/replay.txt"
+grep identical "$folder/replay.txt"
 mv "$folder/moved" "$folder/venv"
 
 pytest --quiet -p no:cacheprovider --rootdir "$folder" "$root/python/tests"
