@@ -7,7 +7,7 @@ usage: replace.py HOST:PORT,HOST:PORT,… --initial-advertise-peer-urls URL --in
 import sys
 import time
 
-from gateway import Etcd, encoded
+from gateway import Etcd, encoded, first_value
 
 
 def argument(name):
@@ -23,8 +23,10 @@ def replaced():
     """The members with this one anew. One joins at a time, because it is refused if others came or went before it starts."""
     lease = ETCD.ask("lease/grant", {"TTL": 3})["ID"]
     free = {"key": JOINING, "target": "CREATE", "create_revision": 0}
-    take = {"request_put": {"key": JOINING, "lease": lease}}
-    if not ETCD.ask("kv/txn", {"compare": [free], "success": [take]}).get("succeeded"):
+    take = {"request_put": {"key": JOINING, "value": encoded(URL), "lease": lease}}
+    ETCD.ask("kv/txn", {"compare": [free], "success": [take]})
+    # An earlier attempt of this member may still hold the key.
+    if first_value(ETCD.ask("kv/range", {"key": JOINING})) != URL:
         raise RuntimeError("another member is joining")
     try:
         for member in ETCD.ask("cluster/member/list", {})["members"]:
