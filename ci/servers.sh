@@ -45,7 +45,7 @@ german() {
 # violates PROPERTY_ID SUBJECT ARGUMENTS…
 violates() {
     audit invalid "${@:2}"
-    holds ".findings[].violated == \"$1\"" "$out/latest/verdict.json" || failed+=("${*:2}: $1")
+    holds ".findings | any(.violated == \"$1\")" "$out/latest/verdict.json" || failed+=("${*:2}: $1")
 }
 
 # planted PROPERTY_ID SERVER ARGUMENTS…: the same for a copy of the subject that changes an entry in one node's log.
