@@ -16,8 +16,7 @@ NODE = ctypes.c_void_p()
 def call(name: str, *arguments: object) -> None:
     if code := LIBRARY[f"dqlite_node_{name}"](*arguments):
         print(f"dqlite_node_{name} failed with {code}: {LIBRARY.dqlite_node_errmsg(NODE).decode()}", file=sys.stderr, flush=True)
-        # Any exit fails the run. In virtual time, another code would be blamed on libuv's refused probe of io_uring.
-        os._exit(0)
+        os._exit(1)
 
 
 index, listen, address, entries = sys.argv[1:]

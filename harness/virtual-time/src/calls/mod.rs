@@ -45,7 +45,7 @@ pub(crate) use call::{Call, Handler};
 pub(crate) use control::Arrival;
 pub(crate) use files::resolve_path;
 pub(crate) use inotify::Inotify;
-pub(crate) use refusals::Refusal;
+pub(crate) use refusals::{Refusal, RefusalCounts};
 pub(crate) use time::Timeout;
 
 use std::os::fd::RawFd;

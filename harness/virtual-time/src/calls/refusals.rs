@@ -2,6 +2,10 @@
 //!
 //! For example, a server calls `io_uring_setup`, and gets `ENOSYS` as on an older kernel. If it then uses threads, the
 //! refusal is only recorded. If it exits with an error, the failure is ours, and the world ends with the call's name.
+//! But if the server has worked without the call, and fails after a restart, the failure is its own.
+
+use std::collections::BTreeMap;
+use std::fs;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -14,6 +18,12 @@ use crate::supervisor::{Supervisor, program_name};
 /// For how many calls of a process a refusal explains its failure. Programs try many features while they start, and a
 /// later crash is their own. A call that is not in the table explains any later failure.
 const EXPLAINS_FOR: u64 = 200;
+
+/// The signals that end a process without a failure. Shells and the JVM report them as 128 plus their number.
+const STOP_SIGNALS: [i32; 3] = [libc::SIGKILL, libc::SIGTERM, libc::SIGINT];
+
+/// The number of refusals for each command line and call.
+pub(crate) type RefusalCounts = BTreeMap<(Vec<u8>, String), u64>;
 
 /// The last refusal that a process has met.
 #[derive(Clone, Debug)]
@@ -36,7 +46,17 @@ impl Supervisor {
         self.refused
             .insert(format!("{program}: {name}: {error:?}\n"));
 
+        let command = fs::read(format!("/proc/{}/cmdline", call.process)).unwrap_or_default();
+        let key = (command, name.clone());
+        let survived = self.survived_refusals.get(&key).copied().unwrap_or(0);
+
         let process = self.process_mut(call);
+        let count = process.refusal_counts.entry(key).or_default();
+        *count += 1;
+        if *count <= survived {
+            return error;
+        }
+
         let until = row(call).map_or(u64::MAX, |_| process.calls + EXPLAINS_FOR);
         if process
             .refusal
@@ -54,13 +74,21 @@ impl Supervisor {
 
     /// Returns the world's ending if a refusal explains why the first program, or one that it watches, has failed.
     pub(crate) fn explain_failure(&mut self, id: i32, code: i32, signal: i32) -> Option<Ending> {
-        let has_failed =
-            code != 0 || ![0, libc::SIGKILL, libc::SIGTERM, libc::SIGINT].contains(&signal);
-        let process = self.processes.get_mut(&id).filter(|_| has_failed)?;
-        let mut refusal = process
-            .refusal
-            .take()
-            .filter(|it| process.calls <= it.until)?;
+        let process = self.processes.get_mut(&id)?;
+        let mut refusal = process.refusal.take()?;
+        if process.calls > refusal.until {
+            for (key, count) in std::mem::take(&mut process.refusal_counts) {
+                let survived = self.survived_refusals.entry(key).or_default();
+                *survived = count.max(*survived);
+            }
+            return None;
+        }
+
+        let was_stopped = STOP_SIGNALS.contains(&signal) || STOP_SIGNALS.contains(&(code - 128));
+        if was_stopped || (code, signal) == (0, 0) {
+            return None;
+        }
+
         let parent = process.parent;
         if self.is_watcher(parent) || parent == 0 && refusal.until == u64::MAX {
             let Refusal { program, call, .. } = refusal;

@@ -84,6 +84,8 @@ pub(crate) struct Supervisor {
     pub(crate) inotify: BTreeMap<ObjectId, Inotify>,
     /// A line for each kind of call that was refused.
     pub(crate) refused: BTreeSet<String>,
+    /// The refusals after which earlier processes kept running.
+    pub(crate) survived_refusals: crate::calls::RefusalCounts,
     processor: Processor,
     code_files: Option<code::CodeFiles>,
     /// The files that programs have opened or run.
@@ -152,6 +154,7 @@ impl Supervisor {
             file_status: FileStatus::new(started),
             inotify: BTreeMap::new(),
             refused: BTreeSet::new(),
+            survived_refusals: BTreeMap::new(),
             processor: Processor::default(),
             code_files: code::CodeFiles::new(),
             files: BTreeSet::new(),

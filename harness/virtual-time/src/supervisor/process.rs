@@ -7,7 +7,7 @@ use super::loops::Loop;
 use super::nodes::LateSync;
 use crate::abi::Statfs;
 use crate::arch::Registers;
-use crate::calls::{Arrival, Call, Refusal, Timeout, aio};
+use crate::calls::{Arrival, Call, Refusal, RefusalCounts, Timeout, aio};
 use crate::hosts::Host;
 use crate::kernel::{Alarm, NEVER, ObjectId, Time};
 use crate::memory::Ptr;
@@ -209,6 +209,7 @@ pub(crate) struct Process {
     /// The number of calls of all its threads.
     pub(crate) calls: u64,
     pub(crate) refusal: Option<Refusal>,
+    pub(crate) refusal_counts: RefusalCounts,
     pub(crate) has_ended: bool,
     /// The folder that it has made its root, if any.
     pub(crate) root: Option<std::path::PathBuf>,
