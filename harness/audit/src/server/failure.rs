@@ -9,7 +9,7 @@ use tribunal_checkers::Verdict;
 use tribunal_engine::judge::with_signature;
 use tribunal_histories::NodeId;
 
-use super::logs::reports::last_words;
+use super::logs::reports::{last_exception, last_words};
 use crate::ending::invalid;
 use crate::output::{end_of_log, near, shown};
 use crate::platform::process::node::NodeExit;
@@ -62,7 +62,7 @@ pub(crate) struct Crash {
     log: String,
     /// The signature of the panic or other report with which it ended, if there is one.
     pub(crate) signature: Option<String>,
-    /// Without one, the last line of a node that has chosen to exit.
+    /// Without one, the last exception or line of a node that has chosen to exit.
     #[serde(default)]
     last_line: Option<String>,
 }
@@ -91,15 +91,19 @@ impl Crash {
             .lines()
             .last()
             .filter(|it| status.code().is_some() && !is_routine(it));
+        let exception = last_exception(&output).filter(|_| status.code().is_some());
 
         // A long stack trace pushes the cause out of the tail.
         let cause = output.lines().find(|line| last_words(line).is_some());
-        let tail = match cause.filter(|line| !tail.contains(line.trim())) {
+        let tail = match cause
+            .or(exception)
+            .filter(|line| !tail.contains(line.trim()))
+        {
             Some(line) => format!("\n    {}\n    …{tail}", shown(line)),
             None => tail,
         };
         Self {
-            last_line: last_line.map(str::to_owned),
+            last_line: exception.or(last_line).map(str::to_owned),
             node,
             status: status.to_string(),
             signature: last_words(&output),

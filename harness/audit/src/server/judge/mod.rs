@@ -14,9 +14,9 @@ use std::path::PathBuf;
 
 use tribunal_checkers::{Answer, CheckerEntry, Verdict};
 use tribunal_engine::evidence::{Effect, Evidence, Omission};
-use tribunal_engine::judge::RunStats;
-use tribunal_engine::judge::with_signature;
-use tribunal_engine::judge::{Judged, LIVENESS, Operations, Outcomes, history_of, holds};
+use tribunal_engine::judge::{
+    Judged, LIVENESS, Operations, Outcomes, RunStats, history_of, holds, with_signature,
+};
 use tribunal_engine::subject::Observed;
 use tribunal_histories::{EventRecord, History, Process};
 use tribunal_report::directory::kept;

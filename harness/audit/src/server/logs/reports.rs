@@ -5,6 +5,7 @@
 
 /// The most characters of a signature.
 const SIGNATURE_MAX: usize = 120;
+const LINES_AFTER_TRACE_MAX: usize = 4;
 
 /// Returns a line without the words that have digits.
 pub(crate) fn template(line: &str) -> String {
@@ -66,9 +67,34 @@ pub(crate) fn last_words(output: &str) -> Option<String> {
     })
 }
 
+/// Returns the root cause in a Java stack trace at the end of the output. A few lines about the exit may follow it.
+pub(crate) fn last_exception(output: &str) -> Option<&str> {
+    let mut lines = output.trim_end().lines().rev();
+    lines
+        .by_ref()
+        .take(LINES_AFTER_TRACE_MAX + 1)
+        .find(|line| line.starts_with("\tat "))?;
+
+    let cause = lines.find(|line| !line.starts_with('\t'))?;
+    Some(cause.trim_start_matches("Caused by: "))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_final_java_trace_gives_the_cause() {
+        let output = "java.lang.RuntimeException: cannot start\n\tat Main.run\n\
+                      Caused by: java.io.IOException: bad epoch\n\tat Log.load\n\t... 4 more\nERROR exiting\n";
+        assert_eq!(
+            last_exception(output),
+            Some("java.io.IOException: bad epoch")
+        );
+
+        let survived = output.to_owned() + &"serving\n".repeat(3);
+        assert_eq!(last_exception(&survived), None);
+    }
 
     #[test]
     fn reports_have_signatures_without_what_varies() {
