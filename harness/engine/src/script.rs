@@ -168,6 +168,19 @@ impl ScriptedOperation {
 }
 
 impl Script {
+    /// Returns the number of clients that its operations need.
+    pub fn client_count(&self) -> usize {
+        let threads = self.operations.iter().map(|it| it.thread);
+        threads.max().map_or(0, |it| it.saturating_add(1))
+    }
+
+    /// Returns the number of nodes that its crashes, pauses and holds need.
+    pub fn node_count(&self) -> usize {
+        let struck = self.faults.iter().filter_map(|it| nodes_of(&it.1));
+        let nodes = struck.flatten().chain(self.holds.iter().map(|it| &it.node));
+        nodes.max().map_or(0, |it| it.index() + 1)
+    }
+
     /// Splits each crash or pause of several nodes into one for each node, so that they can be removed separately.
     #[must_use]
     pub fn split_by_node(mut self) -> Self {

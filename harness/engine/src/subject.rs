@@ -68,6 +68,11 @@ pub trait Subject: Send + Sync {
         self.describe().affinity.map_or(0, |it| it.nodes)
     }
 
+    /// Returns the number of clients that a script may use, if it is known.
+    fn client_count(&self) -> Option<usize> {
+        self.describe().affinity.map(|it| it.clients)
+    }
+
     /// Returns whether failures of one property are [told apart](crate::regression).
     fn groups_failures(&self) -> bool {
         !self.repeat().has_steps() && self.node_count() > 0

@@ -146,6 +146,11 @@ impl Args {
             note(
                 "note: the faults that it needs are unknown, so this accepts the symptom under any faults",
             );
+        } else if entry.needs.is_none() && entry.script.is_some() {
+            note(&format!(
+                "note: it was not shrunk, and may depend on timing; before you fix it, check that `tribunal replay {}` fails",
+                path.display()
+            ));
         }
         Ok(())
     }

@@ -105,6 +105,44 @@ fn a_changed_program_is_not_nondeterministic() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn an_unshrunk_failure_is_also_run_from_its_seed() {
+    let place = store_with("sys.exit('no index')");
+    place.write("tribunal.toml", "profile.default.nearby-runs = 2");
+    place.run(&format!("{AUDIT} --seed 0")).with(1);
+    assert!(place.run("keep").with(0).err.contains("was not shrunk"));
+
+    // Without its faults, the script passes.
+    let kept = place.read(FILE);
+    let is_harmless = |line: &&str| !line.contains(" fault ") && !line.contains(" trigger ");
+    let entry = Vec::from_iter(kept.lines().filter(is_harmless)).join("\n");
+    for (line, code, answer) in [
+        ("", 1, "still fails"),
+        ("needs restart", 0, "no longer fails"),
+        (r#"at 0 call [7,"read","x",null]"#, 2, "needs 8 clients"),
+        (r#"at 0 fault {"Pause":{"nodes":[3]}}"#, 2, "needs 4 nodes"),
+    ] {
+        place.write(FILE, format!("{entry}\n{line}"));
+        place.run(&format!("replay {FILE}")).with(code).says(answer);
+    }
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_refused_call_that_a_node_has_survived_does_not_excuse_its_crash() {
+    // Call 425 is io_uring_setup.
+    let probe = "import ctypes; ctypes.CDLL(None).syscall(425, 0, 0)";
+    let audit = format!("{AUDIT} --seed 0");
+
+    let place = store_with("sys.exit('no index')");
+    place.write("store.py", format!("{probe}\n{}", place.read("store.py")));
+    place.run(&audit).with(1).says("no index");
+
+    let place = store_with(&format!("{probe}; sys.exit('no ring')"));
+    place.run(&audit).with(2).says("io_uring_setup");
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn a_search_says_if_it_got_almost_nowhere() {
     store("")
         .run(&format!("{AUDIT} --budget 1ms -j 1 -q"))

@@ -94,6 +94,10 @@ impl Subject for Plan {
         (self.settings.label(node), logs_in(&folder, &logs))
     }
 
+    fn client_count(&self) -> Option<usize> {
+        Some(self.threads())
+    }
+
     fn node_count(&self) -> usize {
         self.nodes
     }

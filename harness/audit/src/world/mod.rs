@@ -337,6 +337,10 @@ impl<E: Subject> Subject for InVirtualTime<E> {
         self.plan.describe_node(seed, node)
     }
 
+    fn client_count(&self) -> Option<usize> {
+        self.plan.client_count()
+    }
+
     fn node_count(&self) -> usize {
         self.plan.node_count()
     }

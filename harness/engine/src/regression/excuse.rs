@@ -220,6 +220,10 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
         self.subject.describe_node(seed, node)
     }
 
+    fn client_count(&self) -> Option<usize> {
+        self.subject.client_count()
+    }
+
     fn node_count(&self) -> usize {
         self.subject.node_count()
     }

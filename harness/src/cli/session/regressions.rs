@@ -41,7 +41,7 @@ pub(super) struct Found {
     pub(super) entry: Option<String>,
 }
 
-/// Returns a word of a command without the folders of this machine.
+/// Returns a word of a command without the folders of this machine, where the command can do without them.
 fn portable(word: &str) -> String {
     let (flag, value) = word.split_at(word.find("=/").map_or(0, |index| index + 1));
     let (path, here) = (
@@ -51,6 +51,8 @@ fn portable(word: &str) -> String {
     match path.strip_prefix(here) {
         _ if path.is_relative() || !path.exists() => word.to_owned(),
         Ok(inside) => format!("{flag}./{}", inside.display()),
+        // Programs are found on `PATH`, and subject files beside the regression file. Folders are not.
+        Err(_) if path.is_dir() => word.to_owned(),
         Err(_) => format!("{flag}{}", path.file_name().unwrap_or_default().display()),
     }
 }
@@ -120,24 +122,24 @@ impl Regressions {
     ) -> anyhow::Result<(Vec<Standing>, Vec<Found>)> {
         let (mut standings, mut found) = (Vec::new(), Vec::new());
         let mut progress = Progress::without_end(answer.quiet);
-        for entry in self
-            .entries
-            .iter()
-            .filter(|it| !one_seed || it.accepted.is_some())
-        {
+        let count = answer.regressions.nearby_runs.into();
+        let is_listed = |entry: &&Regression| !one_seed || entry.accepted.is_some();
+
+        for entry in self.entries.iter().filter(is_listed) {
             let mut standing = Standing::of(entry);
             match subject_for(entry, subjects) {
                 _ if one_seed => {}
                 Err(lacks) => standing.state = State::NotRun { lacks },
                 Ok(plan) => {
                     progress.tick(&format!("running the kept failure {}", entry.id));
-                    let finding = self.run_entry(
+                    let finding = self.run_script_and_seed(
                         entry,
                         subjects[plan],
-                        answer.regressions.nearby_runs.into(),
+                        count,
                         &mut standing,
                         investigate,
                     )?;
+
                     let finding = finding.filter(|new| {
                         found
                             .iter()
@@ -152,8 +154,40 @@ impl Regressions {
             }
             standings.push(standing);
         }
+
         progress.finish();
         Ok((standings, found))
+    }
+
+    /// Runs an entry, and then its seed if it was never shrunk. Only shrinking proves that a script fails: its timing
+    /// differs slightly from that of the run that it was taken from.
+    fn run_script_and_seed(
+        &self,
+        entry: &Regression,
+        subject: &dyn Subject,
+        count: usize,
+        standing: &mut Standing,
+        investigate: Investigate<'_>,
+    ) -> anyhow::Result<Option<Finding>> {
+        let finding = self.run_entry(entry, subject, count, standing, investigate)?;
+        let has_passed = matches!(
+            standing.state,
+            State::Passes { .. } | State::NotTriggered { .. }
+        );
+        if !has_passed || entry.needs.is_some() {
+            return Ok(finding);
+        }
+
+        let seed = Regression {
+            script: None,
+            ..entry.clone()
+        };
+        let mut of_seed = Standing::of(entry);
+        let finding = self.run_entry(&seed, subject, count, &mut of_seed, investigate)?;
+        if matches!(of_seed.state, State::Fails | State::FailsDifferently) {
+            *standing = of_seed;
+        }
+        Ok(finding)
     }
 
     fn run_entry(
@@ -299,6 +333,14 @@ fn subject_for(entry: &Regression, subjects: &[&dyn Subject]) -> Result<usize, S
     let Some(script) = &entry.script else {
         return Ok(plan);
     };
+
+    let (clients, nodes) = (script.client_count(), script.node_count());
+    if subjects[plan].client_count().is_some_and(|it| it < clients) {
+        return Err(format!("{clients} clients"));
+    }
+    if (1..nodes).contains(&subjects[plan].node_count()) {
+        return Err(format!("{nodes} nodes"));
+    }
 
     match script
         .faults
