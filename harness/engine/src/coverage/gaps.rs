@@ -179,9 +179,16 @@ impl Coverage {
             let ended = self.ended(&names);
             let is_failing = ended.ok == 0 && ended.total() >= tries;
             is_failing.then(|| {
+                let is_optional = demands.may_refuse && workload.expected.contains(&names[0]);
+                let advice = if is_optional && ended.fail > ended.info && ended.info > 0 {
+                    "; if the system lacks it, let the client fail it without connecting"
+                } else {
+                    ""
+                };
+
                 let (names, name) = (names.join(" or "), workload.name);
                 let ended = outcomes(ended);
-                format!("no {names} succeeded, so workload {name} proves nothing: {ended}")
+                format!("no {names} succeeded, so workload {name} proves nothing: {ended}{advice}")
             })
         });
         failing.collect()
@@ -313,7 +320,7 @@ mod tests {
         assert_eq!(run(ended(0, 50, 0)).refused(&demands), ["cas"]);
         assert_eq!(told(&strict, &[run(ended(0, 8, 0))]), "", "by chance");
         insta::assert_snapshot!(told(&strict, &[run(ended(0, 15, 0)), run(ended(0, 15, 0))]), @"operations: no cas succeeded, so workload kv proves nothing: 30 of 30 failed");
-        insta::assert_snapshot!(told(&demands, &[run(ended(0, 20, 4))]), @"operations: no cas succeeded, so workload kv proves nothing: of 24, 20 failed and 4 timed out");
+        insta::assert_snapshot!(told(&demands, &[run(ended(0, 20, 4))]), @"operations: no cas succeeded, so workload kv proves nothing: of 24, 20 failed and 4 timed out; if the system lacks it, let the client fail it without connecting");
     }
 
     #[test]

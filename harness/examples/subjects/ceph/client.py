@@ -17,6 +17,8 @@ COMMANDS = {"read": "get", "write": "set", "delete": "rm"}
 def carry_out(f: str, key: object, value: object) -> int | None:
     if f not in COMMANDS:
         raise DidNotHappen("not supported")
+    if cluster.state != "connected":
+        cluster.connect()
 
     command = json.dumps({"prefix": f"config-key {COMMANDS[f]}", "key": str(key)})
     code, output, reason = cluster.mon_command(command, str(value).encode() if f == "write" else b"")
@@ -27,5 +29,4 @@ def carry_out(f: str, key: object, value: object) -> int | None:
 
 # With mon_host, librados would only learn the members there, and then choose any of them.
 cluster = rados.Rados(conffile=CONFIGURATION, conf={"mon_host_override": f"[v2:{ADDRESS}]"})
-cluster.connect()
 serve(carry_out)
