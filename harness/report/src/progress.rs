@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use tribunal_engine::quantity::counted;
 
 pub enum Progress {
     /// A bar on a terminal, or a spinner.
@@ -61,7 +62,9 @@ impl Progress {
                 bar.set_position(done);
                 bar.set_message(message);
             }
-            Self::Lines { total: 0, .. } => self.tick(&format!("{done} runs  {message}")),
+            Self::Lines { total: 0, .. } => {
+                self.tick(&format!("{}  {message}", counted(done, "run")))
+            }
             Self::Lines { total, .. } => {
                 let text = format!("{done}/{total} runs  {message}");
                 self.tick(&text);

@@ -329,6 +329,7 @@ impl Args {
         let seed = self.sweep(audit, corpus, &clock)?.seeds.start;
         // Errors in the flags are reported before anything is written.
         self.plans(audit, &clock, Path::new(""))?;
+
         interrupt::listen()?;
         let directory = run_directory(&self.answer.out, name)?;
         let folder = directory.join(NODES);
@@ -339,6 +340,7 @@ impl Args {
             .load_without_clients(plans[0].workload)
             .is_none();
         let worlds = in_virtual_time(plans, &folder, self.world_limit(audit));
+
         let (began, is_told) = (now(), Cell::new(has_containers));
         let stop = || {
             if !is_told.get() && began.elapsed() >= SLOW_WORLD {
@@ -350,6 +352,7 @@ impl Args {
             }
             interrupted()
         };
+
         // `tribunal serve` lists the audit from now on.
         let listed = RunFolder::at(&self.answer.out, directory.clone(), Default::default());
         let tried = if has_clients && !has_containers {
@@ -358,6 +361,7 @@ impl Args {
             worlds[0].try_start(seed, &stop)
         };
         drop(listed);
+
         Ok(match tried {
             Ok(run) => match run.startup_error() {
                 Some(why) => return Err(Failure::unavailable(why).into()),

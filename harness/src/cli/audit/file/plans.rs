@@ -476,7 +476,9 @@ impl Args {
         let mut names: Vec<_> = plans.iter().map(|plan| plan.workload.name).collect();
         names.dedup();
         let parameters = plans[0].settings.parameters.iter();
-        let parameters = parameters.map(|(name, value)| format!(", {name} {value}"));
+        let parameters = parameters
+            .filter(|(_, value)| !value.is_empty())
+            .map(|(name, value)| format!(", {name} {value}"));
         format!(
             "{} ({}{}), {}{}, workload {}{}, {}, {clock}",
             plans[0].settings.name,
