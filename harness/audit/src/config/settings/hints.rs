@@ -22,6 +22,9 @@ impl Settings {
 
         texts.extend(node.environment.values());
         let has = |part| texts.iter().any(|text| text.get_ref().contains(part));
+        // Without a proxy, a node may look up its address in the list of members.
+        let has_own_address = self.network == NetworkKind::Namespaces && has("{all");
+
         let hint = if texts.is_empty()
             || node.ports.is_empty()
             || matches!(node.health.probe, Probe::None)
@@ -29,7 +32,7 @@ impl Settings {
             return None;
         } else if has("{port}") && !has("{listen") {
             "node.command has {port}, where others reach the node, but not {listen}. The server must listen on {listen}."
-        } else if !has("{listen") && !has("{port") {
+        } else if !has("{listen") && !has("{port") && !has_own_address {
             "node.command has no {listen}. Tribunal chooses the port of each node, and the server must listen on {listen}."
         } else if self.network == NetworkKind::Namespaces && (has("127.0.0.1") || has("localhost"))
         {
@@ -100,6 +103,7 @@ mod tests {
                 "Write `{here}/server.py`",
             ),
             ("['run', '{port}']", "has {port}"),
+            ("['run', '{node}', '{all}']", "raise timeout_ms"),
             ("['run', '8080']", "has no {listen}"),
             ("['run', '127.0.0.1:{listen}']", "must listen on {host}"),
             (
