@@ -81,7 +81,8 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         operation = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         try:
-            status, reply = 200, store.apply(operation, sync=True, timeout=2)
+            # Clients give up first. An error would make a node that hangs look like a standby.
+            status, reply = 200, store.apply(operation, sync=True, timeout=4)
         except SyncObjException as error:
             status, reply = 503, str(error.errorCode)
 
