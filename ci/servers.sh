@@ -56,6 +56,15 @@ planted() {
     violates "$1" "$subject" --time-limit 5 --seed 0 "${@:3}"
 }
 
+# still_fails FILE…: the regression files of docs/findings.md.
+still_fails() {
+    local file
+    for file; do
+        exits '0|1|2' "$tribunal" replay "$file" --out "$out" >"$out/answer"
+        grep 'still fails' "$out/answer" || failed+=("$file")
+    done
+}
+
 short() {
     ci/install.sh etcd
     audit valid etcd --time-limit 5 --rate 200
@@ -103,6 +112,8 @@ ovsdb() {
     audit valid ovsdb --seeds 0..3
     audit invalid ovsdb/local --nemesis partition --time-limit 12 --seeds 0..5
     planted RI4 ovsdb --nemesis none # log-matching
+    still_fails harness/examples/subjects/ovsdb/regressions/*.txt
+    python3 ci/tests/ovsdb_paused_server.py
 }
 
 postgres() {
@@ -131,6 +142,7 @@ pysyncobj() {
     planted RI4 pysyncobj --nemesis none # log-matching
     # In 0.3.17, installing a snapshot can lose writes (docs/findings.md).
     violates RI6 pysyncobj/snapshots --nemesis packet --seeds 0..10 # state-machine-safety
+    still_fails harness/examples/subjects/pysyncobj/regressions/*.txt
     python3 ci/tests/pysyncobj_lost_write.py
 }
 
