@@ -17,6 +17,7 @@ static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/subjects");
 /// file. The server's name without a suffix stands for the strongest promise.
 const SUBJECTS: &str = "\
 ceph                      ceph/ceph.toml
+dqlite                    dqlite/dqlite.toml
 etcd                      etcd/etcd.toml
 etcd/serializable         etcd/etcd.toml            reads=serializable
 etcd/lock                 etcd/lock.toml
@@ -27,6 +28,8 @@ mariadb/read-committed    mariadb/mariadb.toml      isolation=READ COMMITTED
 mariadb/repeatable-read   mariadb/mariadb.toml
 mariadb/serializable      mariadb/mariadb.toml      isolation=SERIALIZABLE
 nats                      nats/nats.toml
+nats/kv                   nats/kv.toml
+openbao                   openbao/openbao.toml
 ovsdb                     ovsdb/ovsdb.toml
 ovsdb/local               ovsdb/ovsdb.toml          reads=local
 postgres                  postgres/postgres.toml
@@ -47,12 +50,14 @@ sqlite                    sqlite/sqlite.toml
 zookeeper                 zookeeper/zookeeper.toml
 zookeeper/local           zookeeper/zookeeper.toml  reads=local";
 
-/// For each server or subject: a program or file that it needs, and the Debian packages that provide it.
-const REQUIREMENTS: [(&str, &str, &str); 12] = [
+/// For each server or subject: a program or file that it needs, and the Debian packages that provide it, if any.
+const REQUIREMENTS: [(&str, &str, &str); 14] = [
     ("ceph", "ceph-mon", "ceph-mon python3-rados"),
+    ("dqlite", "python3", "python3 libdqlite0"),
     ("etcd", "etcd", "etcd-server"),
     ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
     ("nats", "nats-server", "nats-server"),
+    ("openbao", "bao", ""),
     ("ovsdb", "ovsdb-server", "openvswitch-common"),
     ("postgres", "pg_isready", "postgresql"),
     ("postgres/asynchronous", "patroni", PATRONI),
@@ -106,9 +111,12 @@ pub fn check_installed(name: &str, path: &OsStr) -> Result<(), String> {
             } else {
                 "is not on PATH"
             };
-            return Err(format!(
-                "`{program}` {problem}; install it (Debian: `apt install {packages}`)"
-            ));
+            let hint = if packages.is_empty() {
+                String::new()
+            } else {
+                format!(" (Debian: `apt install {packages}`)")
+            };
+            return Err(format!("`{program}` {problem}; install it{hint}"));
         }
     }
     Ok(())
