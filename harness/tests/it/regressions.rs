@@ -10,7 +10,7 @@ const AUDIT: &str =
     "audit subject.toml --virtual-time --clients 2 --faults kill --time-limit 2 --shrink off";
 
 /// Returns a store that runs this line whenever it is restarted.
-fn store_with(line: &str) -> Place {
+pub(crate) fn store_with(line: &str) -> Place {
     let place = store("node.environment.SEED = '{seed}'");
     let start = format!("import os, sys\nif os.listdir(): {line}\n");
     place.write("store.py", start + &place.read("store.py"));

@@ -4,6 +4,7 @@ use tribunal_test_needs::needs;
 
 use crate::audit::{audit as audit_program, rust};
 use crate::invocation::{Ended, Place};
+use crate::regressions::store_with;
 
 const SUBJECT: &str = r#"
 nodes = 1
@@ -101,6 +102,21 @@ fn a_failure_after_a_warm_up_repeats_by_its_seed() {
         &format!("--faults kill --time-limit 2 --seed {seed}"),
     )
     .with(1);
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn hints_name_the_whole_seed_of_a_warm_run() {
+    let (place, seed) = (
+        store_with("print('ERROR: no index', file=sys.stderr)"),
+        3_u64 << 62,
+    );
+    audit(
+        &place,
+        "none",
+        &format!("--faults kill --time-limit 2 --seed {seed}"),
+    )
+    .says(&format!("first in seed {seed})"));
 }
 
 #[needs(python3, ptrace)]

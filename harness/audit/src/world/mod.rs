@@ -29,6 +29,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tribunal_checkers::Verdict;
+use tribunal_engine::evidence::ErrorLine;
 use tribunal_engine::guide::{Corpus, Lineage};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::nemesis::Fault;
@@ -278,6 +279,9 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         let mut run = lived?.run;
         (run.outcomes.seed, run.feedback) = (seed, feedback);
+        let lines = std::mem::take(&mut run.evidence.error_lines);
+        let lines = lines.iter().cloned().map(|line| ErrorLine { seed, ..line });
+        run.evidence.error_lines.extend(lines);
         Ok(run)
     }
 }
