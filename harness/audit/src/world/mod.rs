@@ -279,6 +279,14 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         let mut run = lived?.run;
         (run.outcomes.seed, run.feedback) = (seed, feedback);
+        if extras.script.is_some() {
+            // The folder of an attempt is moved or removed later. Reports link to the one that is kept.
+            let prefix = format!("{}/", inner.display());
+            for sentence in &mut run.outcomes.verdict.sentences {
+                *sentence = sentence.replace(&prefix, "");
+            }
+        }
+
         let lines = std::mem::take(&mut run.evidence.error_lines);
         let lines = lines.iter().cloned().map(|line| ErrorLine { seed, ..line });
         run.evidence.error_lines.extend(lines);
