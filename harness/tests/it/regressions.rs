@@ -84,6 +84,7 @@ fn a_changed_program_is_not_nondeterministic() {
         ("print(1); sys.exit", 1, "still fails"),
         ("os.abort(); print", 1, "fails in another way"),
         ("(", 2, "SyntaxError"),
+        ("(", 2, "Last lines of n1.log"),
         ("print", 0, "no longer fails in 2 nearby runs"),
     ] {
         place.write("store.py", program.replacen("sys.exit", new, 1));
@@ -101,6 +102,33 @@ fn a_changed_program_is_not_nondeterministic() {
         .run(&format!("replay {FILE}"))
         .with(2)
         .says("its trigger was never reached");
+}
+
+#[needs(python3, ptrace)]
+#[test]
+fn a_fix_does_not_pass_if_a_node_refuses_all_requests() {
+    let place = store("node.environment.NODE = '{node}'");
+    let audit = format!("{AUDIT} --nodes 2 --nearby-runs 3");
+    // The nodes do not replicate.
+    place.run(&format!("{audit} --seed 0")).with(1);
+    place.run("keep").with(0);
+
+    let refusal = r"(b'-ERR standby\r\n' if os.environ['NODE'] == 'n2' else reply(*words))";
+    place.write(
+        "store.py",
+        place.read("store.py").replace("reply(*words)", refusal),
+    );
+    for entry in [place.read(FILE), "0 subject.toml\n".to_owned()] {
+        place.write(FILE, entry);
+        place
+            .run(&format!("{audit} --runs 0"))
+            .with(2)
+            .says("no client of n2 succeeded after the faults");
+        place
+            .run(&format!("{audit} --runs 0 --accept-untested nodes"))
+            .with(0)
+            .says("n2 did not recover");
+    }
 }
 
 #[needs(python3, ptrace)]

@@ -153,6 +153,10 @@ pub(super) fn of_kept(kept: &Standing) -> Option<Doubt> {
             "the kept failure {id} has no verdict: {why}"
         ))),
         State::NotTriggered { .. } => Some(Doubt::Omitted(Omission::TriggerNotReached { id })),
+        State::NotRecovered { node } => Some(Doubt::Omitted(Omission::NodeNotRecovered {
+            id,
+            node: node.to_string(),
+        })),
         _ => None,
     }
 }

@@ -123,6 +123,14 @@ impl Coverage {
         self.aimed_well += run.aimed_well;
     }
 
+    /// Lists the nodes of one run at which all operations after the faults failed.
+    #[doc(hidden)]
+    pub fn unrecovered_nodes(&self) -> impl Iterator<Item = (&NodeId, &NodeCoverage)> {
+        self.nodes
+            .iter()
+            .filter(|(_, node)| node.last.total() > 0 && node.last.ok == 0)
+    }
+
     /// Subtracts faults that hit nothing, by kind.
     #[must_use]
     pub fn without(mut self, idle: &SortedMap<&'static str, u64>) -> Self {

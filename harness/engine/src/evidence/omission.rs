@@ -83,6 +83,8 @@ pub enum Omission {
 
     /// No run of a kept failure made the call at which its fault is aimed.
     TriggerNotReached { id: String },
+    /// In a run of a kept failure, a node served no client after the faults.
+    NodeNotRecovered { id: String, node: String },
     /// An accepted failure of a node ended a run before its final checks.
     KnownFailureEndedRun,
     /// A checker could not judge a history without its accepted failures.
@@ -112,7 +114,7 @@ impl Omission {
             | Self::SharedVolumeSpared { .. }
             | Self::TriggerNotReached { .. }
             | Self::ScheduleIncomplete { .. } => Some(Topic::Faults),
-            Self::FinalOperationFailed { .. } => Some(Topic::Nodes),
+            Self::FinalOperationFailed { .. } | Self::NodeNotRecovered { .. } => Some(Topic::Nodes),
             Self::LogTruncated { has_properties } => has_properties.then_some(Topic::Operations),
             Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
             Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),

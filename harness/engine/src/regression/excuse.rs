@@ -136,6 +136,9 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
             return losses;
         }
         if losses.is_cut_short {
+            // Only complete runs count towards the coverage that a pass needs.
+            run.faults = Coverage::default();
+
             // The other checks need the end of the run.
             let needs_no_end = |it: &Verdict| {
                 CheckerEntry::named(&it.checker).is_some_and(|it| it.is_linearizability)
@@ -169,8 +172,6 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing
 
         let omissions = &mut run.evidence.omissions;
         if losses.is_cut_short {
-            // Only complete runs count towards the coverage that a pass needs.
-            run.outcomes.faults = Coverage::default();
             *omissions = [Omission::KnownFailureEndedRun].into_iter().collect();
         }
         omissions.extend(

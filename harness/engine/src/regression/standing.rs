@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use tribunal_histories::NodeId;
 
 use super::Regression;
 
@@ -28,6 +29,10 @@ pub enum State {
     Passes {
         runs: usize,
         undecided: usize,
+    },
+    /// No run fails, but in one of them this node served no client after the faults.
+    NotRecovered {
+        node: NodeId,
     },
     FailsDifferently,
     Fails,

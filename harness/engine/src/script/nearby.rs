@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use tribunal_checkers::{Answer, Verdict};
-use tribunal_histories::History;
+use tribunal_histories::{History, NodeId};
 use tribunal_protocols::draw::{Domain, Draw};
 
 use super::cuts::{AFTERMATH_US, renamings};
@@ -33,7 +33,7 @@ pub struct Nearby {
 }
 
 /// Runs a script and then variants of it, up to `count` in all, until one `fails`. The subject [keeps](Scripted::keep)
-/// that run, or else the first.
+/// that run, or else the first in which a node did not recover, or else the first.
 pub fn search_near(
     subject: &dyn Scripted,
     (seed, script): (u64, &Script),
@@ -51,7 +51,11 @@ pub fn search_near(
             return Some((attempt, run));
         }
         lock().add(number, &run, subject.script_of(seed, attempt));
-        if number > 0 {
+        if subject.has_real_programs()
+            && let Some(node) = unrecovered_node(&run, &script)
+        {
+            lock().unrecovered.insert((number, node));
+        } else if number > 0 {
             subject.discard(seed, attempt);
         }
         None
@@ -64,9 +68,12 @@ pub fn search_near(
         })
         .map(|it| it.1);
     }
+
+    let unrecovered = lock().unrecovered.first().copied();
+    let failing = found.as_ref().map(|it| it.0.number);
     let (mut shown, attempt) = variant(
         script,
-        found.as_ref().map_or(0, |it| it.0.number),
+        failing.or(unrecovered.map(|it| it.0)).unwrap_or(0),
         subject.cluster(),
     );
     if shown.workload_until_us.is_some() {
@@ -87,9 +94,12 @@ pub fn search_near(
                 .map_or("the run did not end", |it| &it.1),
         ),
         None if !seen.has_trigger_of(script) => State::NotTriggered { runs: count },
-        None => State::Passes {
-            runs: seen.valid,
-            undecided: count - seen.valid,
+        None => match unrecovered {
+            Some((_, node)) => State::NotRecovered { node },
+            None => State::Passes {
+                runs: seen.valid,
+                undecided: count - seen.valid,
+            },
         },
     };
     Nearby {
@@ -99,6 +109,20 @@ pub fn search_near(
     }
 }
 
+/// Returns a node that served no client after the faults of an otherwise valid run.
+fn unrecovered_node(run: &Outcomes, script: &Script) -> Option<NodeId> {
+    if run.verdict.answer() != Answer::Valid {
+        return None;
+    }
+
+    // A script repeats its final reads only at nodes that have served before, and one early attempt proves nothing.
+    let has_workload = script.workload_until_us.is_some();
+    run.faults
+        .unrecovered_nodes()
+        .find(|(_, operations)| has_workload || operations.all.ok > 0)
+        .map(|(node, _)| *node)
+}
+
 /// What the runs so far have shown.
 #[derive(Default)]
 struct Seen {
@@ -106,6 +130,8 @@ struct Seen {
     valid: usize,
     reasons: BTreeSet<(usize, String)>,
     points: BTreeSet<u64>,
+    /// The numbers of the runs in which a node did not recover, and that node.
+    unrecovered: BTreeSet<(usize, NodeId)>,
 }
 
 impl Seen {

@@ -97,6 +97,9 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::TriggerNotReached { id } => {
             format!("kept failure {id}: its trigger was never reached; if the program no longer makes that call, remove its `trigger` lines")
         }
+        Omission::NodeNotRecovered { id, node } => {
+            format!("kept failure {id}: no client of {node} succeeded after the faults")
+        }
         Omission::KnownFailureEndedRun => "runs in which a node had a known failure may lack their final checks".to_owned(),
         Omission::KnownFailureMayHide { checker } => {
             format!("`{checker}` could not look past a known failure, so it may have missed others in the same run")

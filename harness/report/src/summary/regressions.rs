@@ -82,6 +82,7 @@ fn state(state: &State) -> String {
             "no longer fails in {} ({undecided} more had no verdict)",
             nearby(runs)
         ),
+        State::NotRecovered { node } => format!("no violation, but {node} did not recover"),
         State::FailsDifferently => "fails in another way".to_owned(),
         State::Fails => "still fails".to_owned(),
     }

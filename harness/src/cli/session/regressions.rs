@@ -172,7 +172,7 @@ impl Regressions {
         let finding = self.run_entry(entry, subject, count, standing, investigate)?;
         let has_passed = matches!(
             standing.state,
-            State::Passes { .. } | State::NotTriggered { .. }
+            State::Passes { .. } | State::NotTriggered { .. } | State::NotRecovered { .. }
         );
         if !has_passed || entry.needs.is_some() {
             return Ok(finding);
@@ -212,7 +212,12 @@ impl Regressions {
                 let run = subject.observe(entry.seed, &interrupted).outcomes;
                 let state = match run.verdict.answer() {
                     _ if fails(&run) => State::Fails,
-                    Answer::Valid => State::SeedPasses,
+                    Answer::Valid => match run.faults.unrecovered_nodes().next() {
+                        Some((&node, _)) if subject.describe().demands.clients_stay => {
+                            State::NotRecovered { node }
+                        }
+                        _ => State::SeedPasses,
+                    },
                     _ => State::Undecided {
                         why: run.verdict.sentences.join("\n"),
                     },
