@@ -61,7 +61,7 @@ const HELP: Help = Help {
         "quiet", "verbose",
     ],
     notes: "Without bounds, `explore` runs the protocol's small searches, its default search (see `tribunal list searches`), \
-            and searches around rare states that guided simulation reaches. That takes less than half a minute.\n\n\
+            and searches around rare states that guided simulation reaches. That takes about half a minute.\n\n\
             For a Maelstrom program, it raises --actors, --timeouts and the operations of --client for a minute, unless they are \
             given, and reports the largest bounds that it completed.\n\n\
             The verdict is valid only if every state within the bounds was visited. If a limit stops the search, it is \
