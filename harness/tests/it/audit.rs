@@ -107,7 +107,7 @@ fn fails(workload: &str, faults: &str, broken: &str, because: &str) {
 fn broken_programs_are_found_and_explained() {
     // The workload, the faults, the program, and a part of the explanation.
     let broken = "\
-        lin-kv none kv-from-local-memory: stale read
+        lin-kv none kv-from-local-memory: not linearizable
         broadcast partition broadcast-that-forgets: lost element
         unique-ids kill ids-that-repeat: was generated twice
         pn-counter none counter-that-loses: not a possible sum of the additions
@@ -125,7 +125,9 @@ fn broken_programs_are_found_and_explained() {
 fn a_failure_is_shrunk_to_a_few_steps() {
     let place = Place::new();
     let flags = "--workload kv --faults none --nodes 2 --ops 40 --seed 0 --shrink-budget 20m";
-    audit(&place, flags, &rust("kv-from-local-memory")).with(1);
+    audit(&place, flags, &rust("kv-from-local-memory"))
+        .with(1)
+        .says("stale read");
 
     let shrinking = &place.json("verdict.json")["findings"][0]["shrinking"];
     let steps = |name: &str| shrinking[name].as_u64().expect("it was shrunk");
