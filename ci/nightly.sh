@@ -15,7 +15,7 @@ cd "$(dirname "$0")/.."
 unset RUSTFLAGS
 logs=$PWD/target/nightly
 
-# A step is stopped after its MINUTES. Those of a group add up to at most 320, to fit into one job of the workflow.
+# A step is stopped after its MINUTES. Those of a group add up to at most 340, to fit into one job of the workflow.
 steps() {
     cat <<'END'
 STEP            GROUP      MINUTES  TESTS
@@ -41,7 +41,8 @@ redis           audits     15       the Redis rows
 sqlite          audits     20       the SQLite row
 zookeeper       audits     30       the ZooKeeper rows
 debugger        audits     10       gdb on replays of Go and Rust servers
-scaffolds       audits     20       the Go, Java and Rust projects of `tribunal init`
+scaffolds       audits     20       the Go, Java, Python and Rust projects of `tribunal init`
+corpus          audits     10       that a search is the same on any number of threads, and passes its corpus on
 slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
 matrix          tests      60       the slow cells of the fault matrix
@@ -127,7 +128,11 @@ run_step() {
         ci/install.sh gdb go
         ci/tests/debugger.sh "$TRIBUNAL" go rust
         ;;
-    scaffolds) ci/tests/scaffolds.sh "$TRIBUNAL" ;;
+    scaffolds)
+        ci/tests/scaffolds.sh "$TRIBUNAL"
+        ci/tests/python.sh "$TRIBUNAL" ${QUICK:+short}
+        ;;
+    corpus) ci/tests/search.sh "$TRIBUNAL" ;;
     slurm) ci/tests/slurm.sh "$TRIBUNAL" ;;
     release)
         ci/release.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The search of audits must find the planted bugs of a small server, must not accuse the correct one, and must give the
 # same runs on any number of threads. Its corpus must reach the next search.
-# usage: ci/tests/search.sh path/to/tribunal
+# usage: ci/tests/search.sh path/to/tribunal [short]      (short: only the planted bugs)
 set -euo pipefail
 . "$(dirname "$0")/../lib.sh"
 tribunal=$(realpath "${1:?path to the tribunal binary}")
@@ -35,6 +35,7 @@ must_find retries-sync --faults sync-error
 must_find no-checksum --faults corruption
 
 audit --seeds 0..3 --faults corruption,sync-error --rate 300 || fail "the correct server fails with disk errors"
+[ "${2:-}" != short ] || exit 0
 
 # With the corpus of a long search, half of the runs after the first ten are branches.
 audit --seeds 0..3 --corpus corpus.json || fail "the correct server is not valid"
