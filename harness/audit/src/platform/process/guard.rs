@@ -16,28 +16,38 @@ use super::owner::VARIABLE;
 
 /// Daemons have left the process group, and are found by their mark.
 const SCRIPT: &str = r#"
-read ended && exit
-kill -9 "-$1"
+group=
+while read line; do
+    [ "$line" = ended ] && exit
+    group=$line
+done
+[ -z "$group" ] || kill -9 "-$group"
 for process in /proc/[0-9]*; do
-    grep -qsz "^$2$" "$process/environ" && kill -9 "${process#/proc/}"
+    grep -qsz "^$1$" "$process/environ" && kill -9 "${process#/proc/}"
 done"#;
 
 #[derive(Debug)]
 pub(crate) struct Guard(Child);
 
 impl Guard {
-    /// Guards a process with its group, and everything that carries its mark.
-    pub(crate) fn new(process: u32, mark: &str) -> io::Result<Self> {
+    /// Guards everything that carries a mark. Call this before the node starts, because we may be killed at any time.
+    pub(crate) fn new(mark: &str) -> io::Result<Self> {
         let marked = format!("{VARIABLE}={mark}");
         let mut shell = Command::new("sh");
         shell
-            .args(["-c", SCRIPT, "guard", &process.to_string(), &marked])
+            .args(["-c", SCRIPT, "guard", &marked])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             // Ctrl-C must not reach it.
             .process_group(0);
         shell.spawn().map(Self)
+    }
+
+    /// Also guards the process group of the node.
+    pub(crate) fn set_group(&mut self, group: u32) -> io::Result<()> {
+        let stdin = self.0.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
+        stdin.write_all(format!("{group}\n").as_bytes())
     }
 }
 
@@ -68,11 +78,23 @@ mod tests {
 
     #[needs(shell)]
     #[test]
+    fn a_node_ends_with_us_before_its_group_is_known() {
+        let mark = format!("{}-starting/n1", std::process::id());
+        let mut guard = Guard::new(&mark).unwrap();
+        let mut node = sleeper(&mark);
+
+        guard.0.stdin = None;
+        assert_eq!(node.wait().unwrap().signal(), Some(9));
+    }
+
+    #[needs(shell)]
+    #[test]
     fn a_node_and_its_daemons_end_with_us() {
         let mark = format!("{}-guarded/n1", std::process::id());
-        let (mut node, mut daemon) = (sleeper(&mark), sleeper(&mark));
+        let (mut node, mut daemon) = (sleeper(""), sleeper(&mark));
         let mut other = sleeper(&format!("{mark}2"));
-        let mut guard = Guard::new(node.id(), &mark).unwrap();
+        let mut guard = Guard::new(&mark).unwrap();
+        guard.set_group(node.id()).unwrap();
         // As when this program is killed.
         guard.0.stdin = None;
         assert_eq!(node.wait().unwrap().signal(), Some(9));
@@ -80,7 +102,9 @@ mod tests {
         drop(guard);
         assert!(other.try_wait().unwrap().is_none());
 
-        drop(Guard::new(other.id(), "").unwrap());
+        let mut guard = Guard::new(&mark).unwrap();
+        guard.set_group(other.id()).unwrap();
+        drop(guard);
         assert!(
             other.try_wait().unwrap().is_none(),
             "it was not ours to end"

@@ -58,6 +58,13 @@ impl ProgramStart {
     /// Starts the program. If it has a listener, it also gets an input. Otherwise it reads nothing, and its output goes
     /// only to its log.
     pub(crate) fn spawn(&self, listener: Option<Listener>) -> Result<Program, String> {
+        let guard = self
+            .owner
+            .filter(|owner| matches!(owner, ProcessOwner::Node(_)) && self.outlives_us())
+            .map(|owner| Guard::new(&self.processes.mark(owner)))
+            .transpose()
+            .map_err(|error| cannot_start("sh", &error))?;
+
         let program = &self.command[0];
         let spawn = || {
             let log = File::options().create(true).append(true).open(&self.log)?;
@@ -116,14 +123,13 @@ impl ProgramStart {
         }
         let mut program = Program {
             child,
-            guard: None,
+            guard,
             processes: self.processes.clone(),
         };
-        if let Some(owner @ ProcessOwner::Node(_)) = self.owner
-            && self.outlives_us()
-        {
-            let guard = Guard::new(program.child.id(), &self.processes.mark(owner));
-            program.guard = Some(guard.map_err(|error| cannot_start("sh", &error))?);
+        if let Some(guard) = &mut program.guard {
+            guard
+                .set_group(program.child.id())
+                .map_err(|error| cannot_start("sh", &error))?;
         }
         Ok(program)
     }
