@@ -76,7 +76,7 @@ impl Conclusion {
         doubts.extend(doubt::undecided(&totals));
 
         if totals.answer() != Answer::Invalid {
-            doubts.extend(doubt::omissions(&all, &totals));
+            doubts.extend(doubt::omissions(&all, &totals.evidence, totals.answer()));
         }
         if totals.answer() == Answer::Valid {
             doubts.extend(doubt::gaps(subjects, &all, &totals));
@@ -126,6 +126,12 @@ impl Conclusion {
         if standings.iter().any(Standing::fails_test) {
             answer = Answer::Invalid;
         }
+        if answer != Answer::Invalid {
+            let mut omitted = doubt::omissions_of_kept(standings);
+            omitted.retain(|new| !doubts.iter().any(|known| known.is_like(new)));
+            doubts.append(&mut omitted);
+        }
+
         self.kept = standings.len();
         self.decision = decide(answer, doubts, accepted);
     }

@@ -27,7 +27,7 @@ pub use shrink::{ShrinkProgress, Shrunk, shrink};
 
 use crate::judge::Outcomes;
 use crate::nemesis::Fault;
-use crate::subject::Affinity;
+use crate::subject::{Affinity, Observed};
 
 /// A subject that can repeat a run from a script.
 pub trait Scripted: Sync {
@@ -41,7 +41,7 @@ pub trait Scripted: Sync {
         script: &Script,
         attempt: Attempt,
         stop: &dyn Fn() -> bool,
-    ) -> Option<Outcomes>;
+    ) -> Option<Observed>;
 
     /// Returns the script of an attempt as it happened, if that may differ from the one it was given and is asked for the
     /// first time. Aimed faults follow their calls, and busy clients are late.

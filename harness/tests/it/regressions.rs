@@ -133,6 +133,31 @@ fn a_fix_does_not_pass_if_a_node_refuses_all_requests() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn a_fix_does_not_pass_if_it_moves_the_data_out_of_reach() {
+    let place = store("node.environment.OUTSIDE = '{data}.outside'");
+    let audit = AUDIT.replace("kill", "disk") + " --keys 20 --nearby-runs 3";
+    // The store never syncs.
+    place.run(&format!("{audit} --seed 0")).with(1);
+    place.run("keep").with(0);
+
+    let program = place.read("store.py");
+    place.write(
+        "store.py",
+        program.replace(r#"Path("log")"#, "Path(os.environ['OUTSIDE'])"),
+    );
+    for entry in [place.read(FILE), "0 subject.toml\n".to_owned()] {
+        place.write(FILE, entry);
+        for (flags, code) in [("", 2), ("--accept-untested faults", 0)] {
+            place
+                .run(&format!("{audit} --runs 0 {flags}"))
+                .with(code)
+                .says("n1 keeps data in");
+        }
+    }
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn an_unshrunk_failure_is_also_run_from_its_seed() {
     let place = store_with("sys.exit('no index')");
     place.write("tribunal.toml", "profile.default.nearby-runs = 2");

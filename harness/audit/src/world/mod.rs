@@ -408,7 +408,7 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
         script: &Script,
         attempt: Attempt,
         stop: &dyn Fn() -> bool,
-    ) -> Option<Outcomes> {
+    ) -> Option<Observed> {
         let parent = self
             .attempts_folder(original.seed)
             .join(attempt.number.to_string());
@@ -416,11 +416,7 @@ impl<E: Subject> Scripted for InVirtualTime<E> {
             script: Some((script, attempt)),
             ..Extras::default()
         };
-        Some(
-            self.live(original.seed, extras, &parent, stop)
-                .ok()?
-                .outcomes,
-        )
+        self.live(original.seed, extras, &parent, stop).ok()
     }
 
     fn script_of(&self, seed: u64, attempt: Attempt) -> Option<Script> {

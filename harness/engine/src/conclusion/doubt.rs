@@ -6,7 +6,7 @@ use tribunal_checkers::properties::property;
 use tribunal_histories::SortedSet;
 
 use crate::coverage::{Gap, Operations, Topic};
-use crate::evidence::{Effect, Omission};
+use crate::evidence::{Effect, Evidence, Omission};
 use crate::nemesis::Capability;
 use crate::regression::{Standing, State};
 use crate::subject::{Description, Subject};
@@ -91,6 +91,11 @@ impl Doubt {
         }
     }
 
+    /// Returns whether one of the two can stand for both in a report.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        matches!((self, other), (Self::Omitted(one), Self::Omitted(other)) if one.is_like(other))
+    }
+
     /// Returns whether it defeats nothing that the user asked for.
     fn is_minor(&self) -> bool {
         matches!(self, Self::Omitted(omission) if omission.topic().is_none())
@@ -161,9 +166,23 @@ pub(super) fn of_kept(kept: &Standing) -> Option<Doubt> {
     }
 }
 
+/// Lists what the runs of the passing regression tests have left out.
+pub(super) fn omissions_of_kept(standings: &[Standing]) -> Vec<Doubt> {
+    let mut evidence = Evidence::default();
+    for kept in standings {
+        if kept.accepted.is_none() && kept.has_verdict() && !kept.fails_test() {
+            evidence.add(&kept.evidence);
+        }
+    }
+    omissions(&[], &evidence, Answer::Valid)
+}
+
 /// Lists what the subjects and their runs have left out.
-pub(super) fn omissions(described: &[Description], totals: &Totals) -> Vec<Doubt> {
-    let evidence = &totals.evidence;
+pub(super) fn omissions(
+    described: &[Description],
+    evidence: &Evidence,
+    found: Answer,
+) -> Vec<Doubt> {
     let mut omissions = evidence.omissions.clone();
     omissions.extend(described.iter().flat_map(|it| it.omissions.clone()));
 
@@ -173,7 +192,7 @@ pub(super) fn omissions(described: &[Description], totals: &Totals) -> Vec<Doubt
         omissions.insert(Omission::DiskUnused);
     }
     if let Some(coverage) = evidence.events.as_ref().filter(|it| it.checks.is_empty())
-        && totals.answer() == Answer::Valid
+        && found == Answer::Valid
     {
         omissions.insert(Omission::EventsUnused {
             events: coverage.events.values().sum(),

@@ -17,7 +17,7 @@ use crate::anomaly::decisive;
 use crate::coverage::Coverage;
 use crate::culprits::wrong_answer;
 use crate::events::Timeline;
-use crate::evidence::Omission;
+use crate::evidence::{Evidence, Omission};
 use crate::guide::Corpus;
 use crate::judge::{Outcomes, history_of, holds};
 use crate::nemesis::Fault;
@@ -91,6 +91,17 @@ struct Losses {
     is_cut_short: bool,
     /// A checker that could not judge the rest of the history.
     unfinished: Option<String>,
+}
+
+impl Losses {
+    fn record(self, evidence: &mut Evidence) {
+        if self.is_cut_short {
+            evidence.omissions = [Omission::KnownFailureEndedRun].into_iter().collect();
+        }
+        if let Some(checker) = self.unfinished {
+            evidence.omit(Omission::KnownFailureMayHide { checker });
+        }
+    }
 }
 
 impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
@@ -168,17 +179,8 @@ impl<'s, S: Deref<Target = dyn Subject + 's>> Excusing<'_, S> {
 impl<'s, S: Deref<Target = dyn Subject + 's> + Send + Sync> Subject for Excusing<'s, S> {
     fn observe(&self, seed: u64, stop: &dyn Fn() -> bool) -> Observed {
         let mut run = self.subject.observe(seed, stop);
-        let losses = self.excuse(&mut run.outcomes, None, stop);
-
-        let omissions = &mut run.evidence.omissions;
-        if losses.is_cut_short {
-            *omissions = [Omission::KnownFailureEndedRun].into_iter().collect();
-        }
-        omissions.extend(
-            losses
-                .unfinished
-                .map(|checker| Omission::KnownFailureMayHide { checker }),
-        );
+        self.excuse(&mut run.outcomes, None, stop)
+            .record(&mut run.evidence);
         run
     }
 
@@ -263,11 +265,12 @@ impl<'s, S: Deref<Target = dyn Subject + 's> + Sync> Scripted for Excusing<'s, S
         script: &Script,
         attempt: Attempt,
         stop: &dyn Fn() -> bool,
-    ) -> Option<Outcomes> {
+    ) -> Option<Observed> {
         let mut run = self
             .scripted()
             .run_script(original, script, attempt, stop)?;
-        self.excuse(&mut run, Some(script), stop);
+        self.excuse(&mut run.outcomes, Some(script), stop)
+            .record(&mut run.evidence);
         Some(run)
     }
 

@@ -144,7 +144,7 @@ impl Needs {
         };
         let other = scripted.run_script(run, &weaker, attempt, stop);
         scripted.discard(run.seed, attempt);
-        let Some(other) = other else {
+        let Some(other) = other.map(|it| it.outcomes) else {
             return stop();
         };
         let all = parts(&other.verdict)

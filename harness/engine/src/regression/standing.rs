@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_histories::NodeId;
 
 use super::Regression;
+use crate::evidence::Evidence;
 
 /// The result of running a kept failure, from the least to the most telling.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -48,6 +49,9 @@ pub struct Standing {
     /// The number of other runs that have shown it, if it is accepted.
     pub seen: u64,
     pub logs: Option<PathBuf>,
+    /// The evidence of its runs. Its omissions are stored with the verdict.
+    #[serde(skip)]
+    pub evidence: Evidence,
 }
 
 impl Standing {
@@ -59,6 +63,7 @@ impl Standing {
             state: State::Skipped,
             seen: 0,
             logs: None,
+            evidence: Evidence::default(),
         }
     }
 

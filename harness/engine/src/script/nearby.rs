@@ -15,10 +15,11 @@ use super::cuts::{AFTERMATH_US, renamings};
 use super::parts::Part;
 use super::trials::in_parallel;
 use super::{Attempt, Script, Scripted, ScriptedOperation};
+use crate::evidence::{Evidence, Omission};
 use crate::judge::Outcomes;
 use crate::nemesis::log_uniform;
 use crate::regression::State;
-use crate::subject::Affinity;
+use crate::subject::{Affinity, Observed};
 
 /// The operations of a warm-up that is worth a snapshot.
 const LONG_WARM_UP: usize = 200;
@@ -30,6 +31,8 @@ pub struct Nearby {
     /// The run that fails, and its script. If none does, the run has only its seed.
     pub run: Outcomes,
     pub script: Script,
+    /// The evidence of the valid runs.
+    pub evidence: Evidence,
 }
 
 /// Runs a script and then variants of it, up to `count` in all, until one `fails`. The subject [keeps](Scripted::keep)
@@ -46,11 +49,15 @@ pub fn search_near(
     let lock = || seen.lock().unwrap_or_else(PoisonError::into_inner);
     let trial = |number: usize, cancelled: &dyn Fn() -> bool| {
         let (script, attempt) = variant(script, number, subject.cluster());
-        let run = subject.run_script(&original, &script, attempt, cancelled)?;
+        let Observed {
+            outcomes: run,
+            evidence,
+            ..
+        } = subject.run_script(&original, &script, attempt, cancelled)?;
         if fails(&run) {
             return Some((attempt, run));
         }
-        lock().add(number, &run, subject.script_of(seed, attempt));
+        lock().add(number, &run, evidence, subject.script_of(seed, attempt));
         if subject.has_real_programs()
             && let Some(node) = unrecovered_node(&run, &script)
         {
@@ -106,6 +113,7 @@ pub fn search_near(
         state,
         run: found.map_or(original, |it| it.1),
         script: shown,
+        evidence: seen.evidence.clone(),
     }
 }
 
@@ -128,6 +136,7 @@ fn unrecovered_node(run: &Outcomes, script: &Script) -> Option<NodeId> {
 struct Seen {
     has_started: bool,
     valid: usize,
+    evidence: Evidence,
     reasons: BTreeSet<(usize, String)>,
     points: BTreeSet<u64>,
     /// The numbers of the runs in which a node did not recover, and that node.
@@ -135,7 +144,13 @@ struct Seen {
 }
 
 impl Seen {
-    fn add(&mut self, number: usize, run: &Outcomes, happened: Option<Script>) {
+    fn add(
+        &mut self,
+        number: usize,
+        run: &Outcomes,
+        mut evidence: Evidence,
+        happened: Option<Script>,
+    ) {
         self.has_started |= run.simulated_us > 0;
         self.points.extend(
             happened
@@ -144,6 +159,14 @@ impl Seen {
                 .map(|hold| hold.point),
         );
         if run.verdict.answer() == Answer::Valid {
+            // A variant may miss an aimed fault or a final read. `has_trigger_of` and `unrecovered_node` judge those.
+            evidence.omissions.retain(|it| {
+                !matches!(
+                    it,
+                    Omission::ScheduleIncomplete { .. } | Omission::FinalOperationFailed { .. }
+                )
+            });
+            self.evidence.add(&evidence);
             self.valid += 1;
         } else {
             self.reasons

@@ -60,7 +60,7 @@ impl Trials<'_> {
         let run = self
             .subject
             .run_script(self.original, script, attempt, stop)?;
-        Some((attempt, run))
+        Some((attempt, run.outcomes))
     }
 
     pub(super) fn violates_the_same(&self, run: &Outcomes) -> bool {

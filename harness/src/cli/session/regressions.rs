@@ -9,7 +9,7 @@ use tribunal_engine::finding::Finding;
 use tribunal_engine::investigate::{Effort, Investigator};
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::regression::{Regression, Standing, State, Symptom, file, known_in};
-use tribunal_engine::script::{Nearby, search_near};
+use tribunal_engine::script::{Script, search_near};
 use tribunal_engine::subject::{Repeat, Subject};
 use tribunal_histories::History;
 use tribunal_report::directory::kept;
@@ -198,38 +198,11 @@ impl Regressions {
         standing: &mut Standing,
         investigate: Investigate<'_>,
     ) -> anyhow::Result<Option<Finding>> {
-        let fails = |run: &Outcomes| {
-            run.verdict.answer() == Answer::Invalid
-                || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
-        };
-        let (state, run, script) = match (&entry.script, subject.repeat()) {
-            (Some(script), Repeat::Script(scripted)) => {
-                let Nearby { state, run, script } =
-                    search_near(scripted, (entry.seed, script), count, &fails, &interrupted);
-                (state, run, Some(script))
-            }
-            _ => {
-                let run = subject.observe(entry.seed, &interrupted).outcomes;
-                let state = match run.verdict.answer() {
-                    _ if fails(&run) => State::Fails,
-                    Answer::Valid => match run.faults.unrecovered_nodes().next() {
-                        Some((&node, _)) if subject.describe().demands.clients_stay => {
-                            State::NotRecovered { node }
-                        }
-                        _ => State::SeedPasses,
-                    },
-                    _ => State::Undecided {
-                        why: run.verdict.sentences.join("\n"),
-                    },
-                };
-                (state, run, None)
-            }
-        };
+        let (run, script) = repeat(entry, subject, count, standing);
         let recording = subject
             .artifacts(&run)
             .recording
             .filter(|it| it.exists() && script.is_some());
-        standing.state = state;
 
         let mut finding = None;
         if let Some(symptom) = Symptom::of_run(&run) {
@@ -313,6 +286,43 @@ impl Regressions {
             kept(keepable.write(folder));
         }
     }
+}
+
+/// Runs near the script of an entry, or else its seed, and updates its standing. Returns the deciding run and its script.
+fn repeat(
+    entry: &Regression,
+    subject: &dyn Subject,
+    count: usize,
+    standing: &mut Standing,
+) -> (Outcomes, Option<Script>) {
+    let fails = |run: &Outcomes| {
+        run.verdict.answer() == Answer::Invalid
+            || entry.accepted.is_some() && known_in(run).any(|id| *id == entry.id)
+    };
+
+    if let (Some(script), Repeat::Script(scripted)) = (&entry.script, subject.repeat()) {
+        let nearby = search_near(scripted, (entry.seed, script), count, &fails, &interrupted);
+        standing.state = nearby.state;
+        standing.evidence = nearby.evidence;
+        return (nearby.run, Some(nearby.script));
+    }
+
+    let observed = subject.observe(entry.seed, &interrupted);
+    let run = observed.outcomes;
+    standing.evidence = observed.evidence;
+    standing.state = match run.verdict.answer() {
+        _ if fails(&run) => State::Fails,
+        Answer::Valid => match run.faults.unrecovered_nodes().next() {
+            Some((&node, _)) if subject.describe().demands.clients_stay => {
+                State::NotRecovered { node }
+            }
+            _ => State::SeedPasses,
+        },
+        _ => State::Undecided {
+            why: run.verdict.sentences.join("\n"),
+        },
+    };
+    (run, None)
 }
 
 /// Returns the finding for a run in which an entry still fails. It was shrunk before it was kept.

@@ -6,9 +6,11 @@ use tribunal_checkers::{Counterexample, Judgement, Verdict};
 use tribunal_histories::{History, Value};
 
 use super::*;
+use crate::evidence::Evidence;
 use crate::judge::holds;
 use crate::nemesis::{Fault, Grudge};
 use crate::script::{Script, ScriptedOperation};
+use crate::subject::Observed;
 
 /// Forty writes and three partitions. A run fails if the function says so.
 struct Fake(fn(&Script, u64) -> bool, Option<Affinity>);
@@ -58,13 +60,13 @@ impl Scripted for Fake {
         script: &Script,
         attempt: Attempt,
         _: &dyn Fn() -> bool,
-    ) -> Option<Outcomes> {
-        let valid = || Outcomes::new(7, History::default(), holds("stale", "", 1));
-        Some(if self.0(script, attempt.variation) {
+    ) -> Option<Observed> {
+        let outcomes = if self.0(script, attempt.variation) {
             failing_run()
         } else {
-            valid()
-        })
+            Outcomes::new(7, History::default(), holds("stale", "", 1))
+        };
+        Some(Observed::new(outcomes, Evidence::default()))
     }
 
     fn variations(&self) -> u64 {

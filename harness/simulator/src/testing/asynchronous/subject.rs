@@ -100,13 +100,13 @@ impl<S: Spec> Scripted for Plan<S> {
         script: &Script,
         attempt: Attempt,
         _: &dyn Fn() -> bool,
-    ) -> Option<Outcomes> {
+    ) -> Option<Observed> {
         let rerun = Rerun {
             script: script.clone(),
             variation: attempt.variation,
             checks_liveness: original.violated == LIVENESS,
         };
-        Some(run(self, original.seed, Some(&rerun)).0.outcomes)
+        Some(run(self, original.seed, Some(&rerun)).0)
     }
 
     fn variations(&self) -> u64 {
