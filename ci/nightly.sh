@@ -241,6 +241,7 @@ fi
 export QUICK='' SEED=${SEED:-$(date +%Y%m%d)}
 # Packages outside the workspace get its dev profile, so that they share its compiled dependencies.
 export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
+export CARGO_PROFILE_TEST_DEBUG_ASSERTIONS=true
 chosen=()
 for argument; do
     case $argument in
