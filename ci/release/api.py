@@ -476,11 +476,18 @@ def run_rustdoc() -> Path:
     for stale in folder.glob("*.json"):
         stale.unlink()
 
-    # JSON output is unstable. If cargo itself saw RUSTC_BOOTSTRAP, it would compile the dependencies again.
+    # `cargo doc` would check all crates again. For doctests, cargo gives rustdoc the libraries of the test build instead.
+    # JSON output is unstable, and cargo would compile the dependencies again if it saw RUSTC_BOOTSTRAP.
     wrapper = folder.with_name("rustdoc-json")
-    wrapper.write_text(f'#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc {RUSTDOC_FLAGS} "$@"\n')
+    wrapper.write_text(f"""#!/bin/sh
+for argument; do
+    shift
+    [ "$argument" = --test ] || set -- "$@" "$argument"
+done
+RUSTC_BOOTSTRAP=1 exec rustdoc {RUSTDOC_FLAGS} --out-dir "$(dirname "$0")/doc" "$@"
+""")
     wrapper.chmod(0o755)
-    command = ["cargo", "doc", "--quiet", "--workspace", "--exclude", "tribunal-test-needs", "--lib", "--no-deps"]
+    command = ["cargo", "test", "--quiet", "--workspace", "--exclude", "tribunal-test-needs", "--doc"]
     subprocess.run(command, cwd=ROOT, env={**os.environ, "RUSTDOC": str(wrapper)}, check=True)
     return folder
 

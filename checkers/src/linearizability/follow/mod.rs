@@ -182,6 +182,7 @@ impl Running<'_> {
 #[cfg(feature = "cross-check")]
 impl Follower {
     /// Follows a history of a register, and returns the most events and processes that were kept at any time.
+    #[doc(hidden)]
     pub fn most_kept(events: &mut dyn Iterator<Item = EventRecord>) -> (usize, usize) {
         let request = CheckRequest::new("register");
         let follower = Self::of::<crate::model::Register>(&request, ProcessReuse::Reject);
