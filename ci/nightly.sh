@@ -42,7 +42,7 @@ sqlite          audits     20       the SQLite row
 zookeeper       audits     30       the ZooKeeper rows
 debugger        audits     10       gdb on replays of Go and Rust servers
 scaffolds       audits     20       the Go, Java, Python and Rust projects of `tribunal init`
-corpus          audits     10       that a search is the same on any number of threads, and passes its corpus on
+corpus          audits     10       that a search finds planted bugs on any number of threads, and passes its corpus on
 slurm           audits     20       a campaign on Slurm
 release         audits     20       the archive, the wheel and the CI recipes
 matrix          tests      60       the slow cells of the fault matrix
@@ -132,7 +132,7 @@ run_step() {
         ci/tests/scaffolds.sh "$TRIBUNAL"
         ci/tests/python.sh "$TRIBUNAL" ${QUICK:+short}
         ;;
-    corpus) ci/tests/search.sh "$TRIBUNAL" ;;
+    corpus) ci/tests/search.sh "$TRIBUNAL" ${QUICK:+short} ;;
     slurm) ci/tests/slurm.sh "$TRIBUNAL" ;;
     release)
         ci/release.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A Python user's first minutes, in a new virtual environment without Rust: install the wheel, write the scaffold, see its
 # test pass, plant the bug, and see the test fail. Then runs the tests of the package against the installed wheel.
-# usage: ci/tests/python.sh TRIBUNAL [short]      (short: shrinks the failure only a little)
+# usage: ci/tests/python.sh TRIBUNAL [short]      (short: two runs, and little shrinking)
 set -euo pipefail
 . "$(dirname "$0")/../lib.sh"
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -19,7 +19,7 @@ PATH=$folder/venv/bin:$folder/bin
 began=$SECONDS
 pip install --quiet --disable-pip-version-check "$folder"/*.whl pytest
 tribunal init python
-[ "${2:-}" != short ] || sed -i 's/shrink_runs=[0-9]*/shrink_runs=3/' test_store.py
+[ "${2:-}" != short ] || sed -i 's/ runs=[0-9]*/ runs=2/; s/shrink_runs=[0-9]*/shrink_runs=3/' test_store.py
 pytest --quiet
 
 # The failure is expected, so its output is shown only if something is wrong with it. It must link to the report.
