@@ -11,7 +11,7 @@ import socket
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
@@ -90,14 +90,19 @@ def leader_first(servers: list[Server]) -> list[Server]:
                 return [server, *(other for other in servers if other is not server)]
 
 
-def effect_of_one_increment(servers: list[Server], pause: float) -> Any:
+def compare_and_set(old: int) -> object:
+    return {"op": "update", "table": "counter", "where": [["n", "==", old]], "row": {"n": old + 1}}
+
+
+def add_one(servers: list[Server], update: Callable[[int], object], pause: float) -> tuple[int, int]:
+    """Sends one update while the followers are paused. Returns the rows that it reports, and the counter's growth."""
     leader, *followers = leader_first(servers)
     before = leader.row("db", INCREMENT, READ)["n"]
     with paused(*followers):
-        leader.send("db", INCREMENT)
+        leader.send("db", update(before))
         time.sleep(pause)
-    assert leader.receive() == [{"count": 1}]
-    return leader.row("db", READ)["n"] - before
+    [reply] = leader.receive()
+    return reply["count"], leader.row("db", READ)["n"] - before
 
 
 def leader_reads_old_value(servers: list[Server]) -> bool:
@@ -121,8 +126,11 @@ with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
     cluster[0].row("db", {"op": "insert", "table": "counter", "row": {"n": 0}}, READ)
 
     # A command times out after two election timers, which is two seconds.
-    assert effect_of_one_increment(cluster, pause=0.3) == 1
-    assert any(effect_of_one_increment(cluster, pause=3) == 2 for _ in range(3))
+    assert add_one(cluster, lambda _: INCREMENT, pause=0.3) == (1, 1)
+    assert any(add_one(cluster, lambda _: INCREMENT, pause=3) == (1, 2) for _ in range(3))
     print("one increment has added two")
+    assert add_one(cluster, compare_and_set, pause=0.3) == (1, 1)
+    assert any(add_one(cluster, compare_and_set, pause=3) == (0, 1) for _ in range(3))
+    print("a compare-and-set has committed, and reported no match")
     assert any(leader_reads_old_value(cluster) for _ in range(3))
     print("a server that calls itself the leader has returned an old value")
