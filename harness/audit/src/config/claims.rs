@@ -1,11 +1,13 @@
-//! Faults that are injected only into servers that claim to survive them. The server's file lists them in `survives`.
+//! Faults that are injected only into servers that claim to survive them. The server's file lists them in `survives`,
+//! or the user adds them to a selection, as in `--faults all,disk`.
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::nemesis::{Capability, Family, Selection, add_disk_family};
+use tribunal_engine::nemesis::{Capability, FAMILIES, Family, Selection, add_disk_family};
+use tribunal_engine::spelling;
 
 /// The capabilities for these faults. They are used if the server claims to survive them, or if the user names them.
-pub(crate) const CLAIMED: [Capability; 4] = [
+const CLAIMED: [Capability; 4] = [
     Capability::Clock,
     Capability::Disk,
     Capability::Space,
@@ -39,8 +41,47 @@ pub(crate) const CORRUPTION: &str = "corruption";
 /// The faults that only audits have. They exist once a file claims to survive them, or the user names them.
 pub(crate) const DISK_ERRORS: [&str; 2] = [CORRUPTION, SYNC_ERROR];
 
-/// Makes a disk error known. No cluster survives the corruption of all copies.
-pub(crate) fn register_disk_error(name: &str) -> &'static Family {
+/// Returns the optional fault with this name. The error lists all of them.
+pub(crate) fn optional_fault(name: &str) -> Result<&'static Family, String> {
+    if DISK_ERRORS.contains(&name) {
+        return Ok(register_disk_error(name));
+    }
+
+    let is_optional = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
+    let families = || FAMILIES.iter().filter(is_optional);
+    families().find(|it| it.name == name).ok_or_else(|| {
+        let names = families().map(|it| it.name).chain(DISK_ERRORS);
+        spelling::unknown("optional fault ", name, names)
+    })
+}
+
+/// Parses the `--faults` of an audit. Also returns the optional faults that it adds to `all` or `swarm`.
+pub fn parse_faults(text: &str) -> Result<(Selection, Vec<&'static Family>), String> {
+    let names = || text.split(',').map(str::trim);
+    let base = names().find_map(|name| match name.parse() {
+        Ok(selection @ (Selection::All | Selection::Swarm)) => Some((name, selection)),
+        _ => None,
+    });
+    let Some((base, selection)) = base else {
+        register_named(text);
+        let selection = text.parse::<Selection>().map_err(|it| it.to_string())?;
+        return Ok((selection, Vec::new()));
+    };
+
+    let added = names().filter(|name| *name != base).map(optional_fault);
+    let added = added.collect::<Result<_, _>>();
+    let added =
+        added.map_err(|why| format!("only optional faults can be added to `{base}`: {why}"))?;
+    Ok((selection, added))
+}
+
+/// Makes a disk error known, unless a fault has its name already.
+fn register_disk_error(name: &str) -> &'static Family {
+    if let Ok(Selection::Families(known)) = name.parse() {
+        return known[0];
+    }
+
+    // No cluster survives the corruption of all copies.
     let targets: &[&str] = if name == SYNC_ERROR {
         &["one", "all"]
     } else {
@@ -50,9 +91,9 @@ pub(crate) fn register_disk_error(name: &str) -> &'static Family {
 }
 
 /// Makes the disk errors among the names in `--faults` known, unless the file has faults of its own with their names.
-pub fn register_named(names: &str) {
+pub(crate) fn register_named(names: &str) {
     for name in names.split(',').map(str::trim) {
-        if DISK_ERRORS.contains(&name) && name.parse::<Selection>().is_err() {
+        if DISK_ERRORS.contains(&name) {
             register_disk_error(name);
         }
     }

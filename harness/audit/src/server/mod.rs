@@ -41,7 +41,7 @@ pub use self::earlier_faults::EarlierFaults;
 pub use self::failure::PROCESSES;
 pub use self::plan::{Plan, SearchOptions, Technique};
 pub use crate::config::built_in;
-pub use crate::config::claims::{claimed, needs_disks, register_named};
+pub use crate::config::claims::{claimed, needs_disks, parse_faults};
 pub use crate::config::network_kind::NetworkKind;
 pub use crate::config::operations::operations;
 pub use crate::config::settings::Settings;

@@ -115,6 +115,21 @@ fn a_sync_error_needs_a_sync() {
 
 #[needs(cc, ptrace)]
 #[test]
+fn an_optional_fault_can_be_added_to_all() {
+    audits(
+        &store(""),
+        "store.toml --virtual-time --seeds 0..8",
+        "0 --set how=pwrite --faults all
+         1 --set how=pwrite --faults all,disk => not linearizable
+         0 --set how=pwrite,fsync --faults all,disk => power failures
+         64 --faults all,kill => only optional faults can be added to `all`
+         64 --faults swarm,dsik => did you mean `disk`?
+         64 --faults none,disk => cannot be combined",
+    );
+}
+
+#[needs(cc, ptrace)]
+#[test]
 fn an_earlier_schedule_keeps_its_power_failures() {
     audits(
         &store(""),

@@ -14,7 +14,7 @@ use std::num::NonZeroU32;
 
 use serde::Deserialize;
 use toml::Spanned;
-use tribunal_engine::nemesis::{FAMILIES, Family, Pace};
+use tribunal_engine::nemesis::{Family, Pace};
 use tribunal_engine::workload::{Entry, System};
 use tribunal_histories::NodeId;
 
@@ -26,7 +26,7 @@ use self::output::OutputTable;
 use self::schedule::ScheduleTable;
 use self::test_template::{NO_CLIENTS, TemplateTable};
 use self::workload::WorkloadTable;
-use super::claims::{CLAIMED, DISK_ERRORS, register_disk_error};
+use super::claims::optional_fault;
 use super::error::{CommandLine, ConfigError, Text, default_ms, ensure, named, wrong};
 use super::network_kind::NetworkKind;
 use super::placeholders::is_taken;
@@ -359,14 +359,9 @@ impl Tables {
 
     /// Returns the families of faults that the file claims to survive, of those that need such a claim.
     pub(crate) fn survives(&self) -> Result<Vec<&'static Family>, ConfigError> {
-        let is_claim = |family: &&Family| family.needs.iter().any(|need| CLAIMED.contains(need));
-        let claims = FAMILIES.iter().filter(is_claim);
-        let claims = claims.map(|family| (family.name, Some(family)));
-        let claims: Vec<_> = claims.chain(DISK_ERRORS.map(|name| (name, None))).collect();
-        let claimed = self.faults.survives.iter().map(|name| {
-            let family = named("optional fault", name, &claims)?;
-            Ok(family.unwrap_or_else(|| register_disk_error(name.get_ref())))
-        });
+        let names = self.faults.survives.iter();
+        let claimed =
+            names.map(|name| optional_fault(name.get_ref()).map_err(|why| wrong(name, why)));
         claimed.collect()
     }
 

@@ -86,8 +86,8 @@ pub(super) struct Args {
     /// Faults, separated by commas, or all, swarm or none; see `tribunal list faults`
     ///
     /// `all` includes the faults that the subject file defines. It includes clock, disk, full-disk, wipe, sync-error and
-    /// corruption only if the file lists them in faults.survives. Without this flag, the file's [[schedule]] is used if it
-    /// has one.
+    /// corruption only if the file lists them in faults.survives, or if you add them, as in all,disk. Without this flag,
+    /// the file's [[schedule]] is used if it has one.
     #[arg(long, alias = "nemesis", value_name = "NAMES", default_value = "all")]
     #[arg(env = "TRIBUNAL_FILE_FAULTS")]
     faults: String,

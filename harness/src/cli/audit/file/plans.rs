@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use tribunal_audit::server::{
     Choices, EarlierFaults, NetworkKind, Plan, SearchOptions, Settings, built_in, claimed, enter,
-    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, prepare,
-    register_named,
+    entered_because, has_clocks, has_disks, has_namespaces, inside, needs_disks, parse_faults,
+    prepare,
 };
 use tribunal_audit::world::{ARGUMENTS, is_in_world};
 use tribunal_engine::evidence::Omission;
-use tribunal_engine::nemesis::{Capability, Pace, ScheduledRound, Selection};
+use tribunal_engine::nemesis::{Capability, Family, Pace, ScheduledRound, Selection};
 use tribunal_engine::quantity::counted;
 use tribunal_engine::spelling;
 use tribunal_report::progress::note;
@@ -35,6 +35,8 @@ pub(super) struct Audit {
 /// The faults of a run.
 struct Faults {
     nemesis: Selection,
+    /// The optional faults that the user has added to `all` or `swarm`.
+    added: Vec<&'static Family>,
     /// The faults that the file wants at given times, unless the user asked for others.
     schedule: Vec<ScheduledRound>,
     /// The faults of an earlier run, which replace all others.
@@ -227,6 +229,7 @@ impl Args {
             }
             return Ok(Faults {
                 nemesis: Selection::None,
+                added: Vec::new(),
                 schedule: Vec::new(),
                 repeated: None,
             });
@@ -237,6 +240,7 @@ impl Args {
             let earlier = EarlierFaults::of(run).map_err(why)?;
             return Ok(Faults {
                 nemesis: earlier.selection(settings.nodes).map_err(why)?,
+                added: Vec::new(),
                 schedule: Vec::new(),
                 repeated: Some(earlier),
             });
@@ -247,14 +251,14 @@ impl Args {
         } else {
             Vec::new()
         };
-        register_named(&self.faults);
-        let nemesis = match &*schedule {
+        let (nemesis, added) = match &*schedule {
             // The file may have faults of its own, so names are looked up when it has been read.
-            [] => self
-                .faults
-                .parse()
+            [] => parse_faults(&self.faults)
                 .map_err(|error| Failure::usage(format!("--faults {}: {error}", self.faults)))?,
-            rounds => Selection::Families(rounds.iter().map(|round| round.family).collect()),
+            rounds => {
+                let families = rounds.iter().map(|round| round.family);
+                (Selection::Families(families.collect()), Vec::new())
+            }
         };
         if settings.exposed_nodes() == 0
             && schedule.is_empty()
@@ -266,6 +270,7 @@ impl Args {
         }
         Ok(Faults {
             nemesis,
+            added,
             schedule,
             repeated: None,
         })
@@ -277,20 +282,19 @@ impl Args {
         &self,
         settings: &Settings,
         network: NetworkKind,
-        nemesis: &Selection,
+        Faults { nemesis, added, .. }: &Faults,
         clock: &Clock,
         omissions: &mut Vec<Omission>,
     ) -> Result<BTreeSet<Capability>, Failure> {
-        let mut claimed = claimed(nemesis, &settings.survives);
+        let mut claimed = claimed(nemesis, &[&settings.survives[..], added].concat());
         if self.self_test {
             claimed.insert(Capability::Disk);
         }
         let mut skip = |why: String, faults: &str| {
-            let (faults, is_requested) = (faults.to_owned(), self.file.is_file());
             omissions.push(Omission::FaultsUnavailable {
-                faults,
+                faults: faults.to_owned(),
                 why,
-                is_requested,
+                is_requested: self.file.is_file() || !added.is_empty(),
             });
         };
         if settings.other_machines().is_some() {
@@ -382,8 +386,7 @@ impl Args {
         let (settings, faults) = (&audit.settings, &audit.faults);
         let network = self.network(settings, clock)?;
         let mut omissions = self.fallbacks(settings, network, clock);
-        let claimed =
-            self.optional_faults(settings, network, &faults.nemesis, clock, &mut omissions)?;
+        let claimed = self.optional_faults(settings, network, faults, clock, &mut omissions)?;
         let time_limit = self.time_limit(audit);
         let names = match &*self.workload {
             [] => vec![settings.workloads[0].name],
