@@ -69,10 +69,7 @@ pub fn parse_faults(text: &str) -> Result<(Selection, Vec<&'static Family>), Str
     };
 
     let added = names().filter(|name| *name != base).map(optional_fault);
-    let added = added.collect::<Result<_, _>>();
-    let added =
-        added.map_err(|why| format!("only optional faults can be added to `{base}`: {why}"))?;
-    Ok((selection, added))
+    Ok((selection, added.collect::<Result<_, _>>()?))
 }
 
 /// Makes a disk error known, unless a fault has its name already.

@@ -122,7 +122,7 @@ fn an_optional_fault_can_be_added_to_all() {
         "0 --set how=pwrite --faults all
          1 --set how=pwrite --faults all,disk => not linearizable
          0 --set how=pwrite,fsync --faults all,disk => power failures
-         64 --faults all,kill => only optional faults can be added to `all`
+         64 --faults all,kill => unknown optional fault `kill`
          64 --faults swarm,dsik => did you mean `disk`?
          64 --faults none,disk => cannot be combined",
     );
