@@ -102,7 +102,7 @@ install_one() {
     axe) install_axe ;;
     book) install_book ;;
     cargo-deny) install_cargo_deny ;;
-    ceph) { has ceph-mon ceph-kvstore-tool && has_python_module rados; } || apt_install ceph-mon python3-rados ;;
+    ceph) { has ceph-mon ceph-kvstore-tool && has_python_module rados; } || apt_install ceph-base ceph-mon python3-rados ;;
     chromium) has chromium || apt_install chromium ;;
     etcd) has etcd || apt_install etcd-server ;;
     gdb) has gdb || apt_install gdb ;;

@@ -51,8 +51,9 @@ zookeeper                 zookeeper/zookeeper.toml
 zookeeper/local           zookeeper/zookeeper.toml  reads=local";
 
 /// For each server or subject: a program or file that it needs, and the Debian packages that provide it, if any.
-const REQUIREMENTS: [(&str, &str, &str); 14] = [
-    ("ceph", "ceph-mon", "ceph-mon python3-rados"),
+const REQUIREMENTS: [(&str, &str, &str); 15] = [
+    ("ceph", "ceph-mon", CEPH),
+    ("ceph", "monmaptool", CEPH),
     ("dqlite", "python3", "python3 libdqlite0"),
     ("etcd", "etcd", "etcd-server"),
     ("mariadb", "mariadbd", "mariadb-server-core python3-pymysql"),
@@ -72,6 +73,7 @@ const REQUIREMENTS: [(&str, &str, &str); 14] = [
     ),
 ];
 
+const CEPH: &str = "ceph-base ceph-mon python3-rados";
 const PATRONI: &str = "patroni python3-etcd etcd-server";
 
 /// The name and value of a parameter of a subject file.
