@@ -36,6 +36,21 @@ fn durability_does_not_apply_to_a_cache() {
     assert!(results(&place).starts_with("not-applicable not-applicable caught"));
 }
 
+#[needs(ptrace)]
+#[test]
+fn a_node_that_cannot_start_is_not_blamed_on_the_test() {
+    let command = r#"["sh", "-c", "echo no such option; exit 3", "{listen}","#;
+    let subject = SUBJECT.replace(r#"["{here}/store", "{listen}","#, command);
+    let place = Place::with("store.toml", subject);
+    let ended = place.run(&format!("audit {SELF_TEST}")).with(2);
+    let ended = ended
+        .says("the self-test could not run: n1 exited before its health check passed")
+        .says("/unmodified/0/n1.log")
+        .says("no such option");
+    assert!(!ended.out.contains("did not catch"), "{}", ended.out);
+    assert!(place.file("unmodified/0/n1.log").contains("no such option"));
+}
+
 #[needs(cc, ptrace)]
 #[test]
 fn data_outside_the_disk_is_exposed() {

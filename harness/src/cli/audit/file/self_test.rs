@@ -162,7 +162,7 @@ impl Args {
         };
         let rows = trials.run_all(self.answer.quiet);
 
-        let mut report = report(title, &rows, &self.answer.accept_untested);
+        let mut report = report(title, &rows, folder, &self.answer.accept_untested);
         let ran = format!(
             "{}: {}",
             counted(trials.runs, "run"),
@@ -183,7 +183,19 @@ impl Args {
 }
 
 /// Returns the verdict on the test, and a line for each control. It is enough if one workload catches a control.
-fn report<'a>(title: String, rows: &[Row], accepted: &[Topic]) -> Report<'a> {
+fn report<'a>(title: String, rows: &[Row], folder: &Path, accepted: &[Topic]) -> Report<'a> {
+    if let Some(why) = shared_obstacle(rows).filter(|_| !interrupted()) {
+        let moved = |name| {
+            format!(
+                "/{}/{name}/",
+                folder.file_name().unwrap_or_default().display()
+            )
+        };
+        let why = why.replace(&moved(SCRATCH), &moved(UNMODIFIED));
+        let doubt = Doubt::Incomplete(format!("the self-test could not run: {why}"));
+        return Report::of_decision(title, &decide(Answer::Valid, vec![doubt], accepted), "");
+    }
+
     let has = |control, is_meant: fn(&Outcome) -> bool| {
         rows.iter()
             .any(|row| row.control == control && is_meant(&row.outcome))
@@ -229,6 +241,17 @@ fn report<'a>(title: String, rows: &[Row], accepted: &[Topic]) -> Report<'a> {
         ));
     }
     report
+}
+
+/// Returns why the run without a planted bug has no verdict, if that has prevented every control.
+fn shared_obstacle(rows: &[Row]) -> Option<&str> {
+    let reasons = rows.iter().map(|row| match &row.outcome {
+        Outcome::Inconclusive {
+            reason: Reason::Undecided(why),
+        } => Some(why.as_str()),
+        _ => None,
+    });
+    reasons.collect::<Option<Vec<_>>>()?.first().copied()
 }
 
 fn name(control: Control) -> &'static str {
