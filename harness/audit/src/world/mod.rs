@@ -268,7 +268,12 @@ impl<E: Subject> InVirtualTime<E> {
         } else {
             own.join(root.to_string())
         };
-        let lived = live(&mut recipe, &inner, stop);
+        let mut lived = live(&mut recipe, &inner, stop);
+        if let Ok(judged) = &mut lived {
+            // The folder of an attempt is moved or removed later. Reports link to the one that is kept.
+            let kept = extras.script.is_none().then_some(&*folder);
+            outcomes::replace_folder(&mut judged.run.outcomes.verdict, &inner, kept);
+        }
         if root != seed {
             fs::rename(&inner, &folder).map_err(|error| error.to_string())?;
             // The list exists only if a call was refused, and a folder that remains does no harm.
@@ -279,13 +284,6 @@ impl<E: Subject> InVirtualTime<E> {
         let feedback = feedback::take(&folder);
         let mut run = lived?.run;
         (run.outcomes.seed, run.feedback) = (seed, feedback);
-        if extras.script.is_some() {
-            // The folder of an attempt is moved or removed later. Reports link to the one that is kept.
-            let prefix = format!("{}/", inner.display());
-            for sentence in &mut run.outcomes.verdict.sentences {
-                *sentence = sentence.replace(&prefix, "");
-            }
-        }
 
         let lines = std::mem::take(&mut run.evidence.error_lines);
         let lines = lines.iter().cloned().map(|line| ErrorLine { seed, ..line });

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Verdict;
+use tribunal_checkers::verdict::Judgement;
 use tribunal_engine::conclusion::{Decision, Doubt, decide};
 use tribunal_engine::coverage::{Coverage, Topic};
 use tribunal_engine::evidence::{Evidence, Omission};
@@ -49,6 +50,29 @@ impl JudgedRun {
             | Doubt::Unreached(_) => false,
             _ => true,
         });
+    }
+}
+
+/// Corrects the paths of logs in a verdict, before the folder of its run moves. Without a new folder, only the names
+/// of the files remain.
+pub(super) fn replace_folder(verdict: &mut Verdict, old: &Path, new: Option<&Path>) {
+    let new = new.map_or(String::new(), |new| format!("{}/", new.display()));
+    let absolute = fs::canonicalize(old).ok();
+    for old in absolute.as_deref().into_iter().chain([old]) {
+        replace_text(verdict, &format!("{}/", old.display()), &new);
+    }
+}
+
+fn replace_text(verdict: &mut Verdict, old: &str, new: &str) {
+    let why = match &mut verdict.judgement {
+        Judgement::Unknown { why, .. } => Some(why),
+        _ => None,
+    };
+    for text in verdict.sentences.iter_mut().chain(why) {
+        *text = text.replace(old, new);
+    }
+    for part in &mut verdict.parts {
+        replace_text(part, old, new);
     }
 }
 
