@@ -258,7 +258,11 @@ impl<'a> SweepCommand<'a> {
         report
             .facts
             .extend(self.divergence(subjects, options.twice_every, conclusion));
-        if first.is_none() && results.has_swept {
+        // More seeds do not help if the system never started.
+        let totals = &conclusion.totals;
+        let is_broken =
+            totals.operations.ok == 0 && totals.valid == 0 && !totals.undecided.is_empty();
+        if first.is_none() && results.has_swept && !is_broken {
             let next = next_command(
                 subjects,
                 (seeds, options),

@@ -46,6 +46,25 @@ fn stops_and_upgrades_find_what_kills_do_not() {
     }
 }
 
+#[needs(ptrace)]
+#[test]
+fn a_node_that_cannot_start_is_reported_once_with_its_log() {
+    let command = r#"["sh", "-c", "echo no such option; exit 3","#;
+    let subject = SUBJECT.replace(r#"["python3", "-IS","#, command);
+    let place = Place::with("subject.toml", subject);
+    let out = audit(&place, "none", "--runs 50").with(2).out;
+    assert_eq!(out.matches("no such option").count(), 1, "{out}");
+    assert!(
+        out.contains("runs, first: seed 0") && !out.contains("--runs 500"),
+        "{out}"
+    );
+
+    // The folder of a warm run is renamed when it has ended.
+    let seed = "13835058055286284288";
+    let ended = audit(&place, "none", &format!("--seed {seed}")).with(2);
+    ended.says(&format!("/nodes/{seed}/n1.log"));
+}
+
 #[needs(python3, ptrace)]
 #[test]
 fn clocks_jump_by_hours_unless_the_file_limits_that() {

@@ -1,5 +1,7 @@
 //! The reasons why a test without a violation may still not be valid, and the one function that can call it valid.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tribunal_checkers::Answer;
 use tribunal_checkers::properties::property;
@@ -244,9 +246,20 @@ pub(super) fn undecided(totals: &Totals) -> Vec<Doubt> {
     if !totals.differing.is_empty() {
         doubts.push(Doubt::Nondeterministic(totals.differing.clone()));
     }
-    for (why, runs) in totals.undecided.clone() {
-        doubts.push(Doubt::Undecided { why, runs });
+
+    // Further lines quote the logs of one run. Each reason is listed once, with the details of its first run.
+    let mut reasons: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (why, runs) in totals.undecided.iter() {
+        let same = reasons.entry(why.lines().next()).or_default();
+        same.extend(runs.iter().map(|run| (*run, why)));
     }
+    doubts.extend(reasons.values().filter_map(|same| {
+        Some(Doubt::Undecided {
+            why: same.iter().min()?.1.clone(),
+            runs: same.iter().map(|(run, _)| *run).collect(),
+        })
+    }));
+
     for (message, runs) in totals.panics.clone() {
         doubts.push(Doubt::Panicked { message, runs });
     }

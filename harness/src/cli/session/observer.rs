@@ -121,7 +121,8 @@ impl<'a> Observer<'a> {
                 && self.descriptions[ended.run.plan].sampling == Sampling::Search
                 && !std::mem::replace(&mut self.has_seen_unknown, true);
             if is_first_unknown || failures.is_some_and(|runs| runs.len() == 1) {
-                let what = sentences::headline(&outcomes.verdict);
+                let headline = sentences::headline(&outcomes.verdict);
+                let what = headline.lines().next().unwrap_or_default();
                 progress.say(&format!("seed {}: {what}", outcomes.seed));
             }
         }
