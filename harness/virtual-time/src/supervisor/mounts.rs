@@ -123,8 +123,10 @@ fn mount_changeable(real: &Path, at: &Path, changes: &Path) -> io::Result<()> {
     fs::create_dir_all(changes.join("upper"))?;
     fs::create_dir_all(changes.join("work"))?;
     let (real, changes) = (real.display(), changes.display());
-    let layers =
-        format!("userxattr,lowerdir={real},upperdir={changes}/upper,workdir={changes}/work");
+    // Without `xino`, folders are numbered in the order in which they are looked up, which a snapshot cannot restore.
+    let layers = format!(
+        "userxattr,xino=on,lowerdir={real},upperdir={changes}/upper,workdir={changes}/work"
+    );
     Ok(mount(
         Some(NAME),
         at,

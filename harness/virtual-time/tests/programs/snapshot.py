@@ -13,6 +13,10 @@ os.umask(0o027)
 for name in ["b", "gone", "a", "/tmp/snapshot-sockets"]:
     os.mkdir(name)
 os.rmdir("gone")
+folders = [f"/tmp/snapshot-{number}" for number in range(3)]
+for name in folders:
+    os.mkdir(name)
+    open(f"{name}/file", "x").close()
 log = os.open("log", os.O_RDWR | os.O_CREAT)
 os.link("log", "link")
 fcntl.lockf(log, fcntl.LOCK_EX)
@@ -61,6 +65,7 @@ signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGUSR1])
 thread.join()
 os.mkdir("new")
 print([(name, os.stat(name)) for name in os.listdir()])
+print([(os.stat(name).st_ino, os.stat(name).st_mtime_ns) for name in reversed(folders)])
 print(os.waitpid(zombie, 0), os.waitpid(child, 0), os.urandom(4), id(bytearray(1 << 20)))
 with open("branch-0") as note:
     print(note.read())
