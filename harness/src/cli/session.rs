@@ -17,7 +17,7 @@ use tribunal_engine::deadline::Deadline;
 use tribunal_engine::guide::Searched;
 use tribunal_engine::judge::Outcomes;
 use tribunal_engine::quantity::counted;
-use tribunal_engine::regression::{Excusing, Standing};
+use tribunal_engine::regression::{Excusing, Standing, State};
 use tribunal_engine::subject::{Sampling, Subject, erased};
 use tribunal_engine::sweep::{self, Finish, Options};
 use tribunal_report::directory::{kept, new_directory, run_directory, write_json};
@@ -312,10 +312,12 @@ impl<'a> SweepCommand<'a> {
             finding.subject.flags, finding.run.seed
         ));
         if let Some(id) = &found.entry {
-            let how = if *id == failure.id {
-                "still fails"
-            } else {
+            // The symptom decides, because fingerprints change between versions.
+            let mut standings = results.standings.iter();
+            let how = if standings.any(|it| it.id == *id && it.state == State::FailsDifferently) {
                 "fails in another way"
+            } else {
+                "still fails"
             };
             failure.context[0] = format!("the kept failure {id} {how}");
             reproduce = if is_test {

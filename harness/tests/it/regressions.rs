@@ -158,6 +158,20 @@ fn a_fix_does_not_pass_if_it_moves_the_data_out_of_reach() {
 
 #[needs(python3, ptrace)]
 #[test]
+fn a_kept_failure_with_an_old_fingerprint_still_fails() {
+    let place = store_with("sys.exit('no index')");
+    place.run(&format!("{AUDIT} --seed 0")).with(1);
+    place.run("keep").with(0);
+
+    let kept = place.read(FILE);
+    let id = kept.lines().find(|line| line.starts_with("  failure "));
+    place.write(FILE, kept.replace(id.unwrap(), "  failure 000000"));
+    let ended = place.run(&format!("{AUDIT} --runs 0")).with(1);
+    ended.says("the kept failure 000000 still fails");
+}
+
+#[needs(python3, ptrace)]
+#[test]
 fn an_unshrunk_failure_is_also_run_from_its_seed() {
     let place = store_with("sys.exit('no index')");
     place.write("tribunal.toml", "profile.default.nearby-runs = 2");
