@@ -3,6 +3,7 @@
 # does not promise breaks, under the same faults.
 # usage: ci/servers.sh [TRIBUNAL [SERVER…]]      (default target/release/tribunal, and all servers)
 #        ci/servers.sh TRIBUNAL short            etcd for some seconds, each node at an address of its own
+#        ci/servers.sh TRIBUNAL findings         the eight systems of docs/findings.md, which you install in those versions
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . ci/lib.sh
@@ -68,6 +69,15 @@ still_fails() {
 short() {
     ci/install.sh etcd
     audit valid etcd --time-limit 5 --rate 200
+}
+
+# Debian 12 lacks most of these versions, so this installs nothing.
+findings() {
+    local subject
+    for subject in ceph dqlite etcd nats/kv openbao ovsdb pysyncobj zookeeper; do
+        audit valid $subject --self-test --virtual-time
+    done
+    still_fails harness/examples/subjects/*/*.txt harness/examples/subjects/*/regressions/*.txt
 }
 
 ceph() {
