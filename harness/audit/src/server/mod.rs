@@ -23,6 +23,7 @@ mod codec;
 mod command;
 mod controls;
 mod earlier_faults;
+mod ended_run;
 mod failure;
 mod hang;
 mod judge;

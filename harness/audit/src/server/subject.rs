@@ -12,10 +12,11 @@ use tribunal_engine::subject::{
 };
 use tribunal_histories::{History, NodeId};
 
+use super::ended_run::EndedRun;
 use super::failure::PROCESSES;
 use super::judge::{check_again, judge};
 use super::plan::Plan;
-use super::run::{EndedRun, make};
+use super::run::make;
 use crate::ending::logs_in;
 use crate::world::{JudgedApart, ValueLimit};
 

@@ -5,6 +5,7 @@
 mod cleanup;
 mod output;
 mod programs;
+mod recovery;
 mod redelivery;
 mod stored;
 mod success;
@@ -27,12 +28,12 @@ use self::cleanup::tidy;
 use self::programs::Programs;
 pub(super) use self::programs::check_again;
 use self::stored::JudgedFiles;
-use self::success::{succeeded, unanswered_final};
+use self::success::succeeded;
 use super::assertions::store;
+use super::ended_run::EndedRun;
 use super::failure::{PROCESSES, violated_by_report};
 use super::logs::errors::error_lines;
 use super::plan::Plan;
-use super::run::EndedRun;
 use crate::config::tables::test_template::NO_CLIENTS;
 use crate::ending::judge_availability;
 use crate::{Time, embedded, events, timeline};
@@ -259,30 +260,6 @@ impl Judge<'_> {
         (verdict, violated, exercised)
     }
 
-    /// Adds the verdict on a hang, unless a crash explains it.
-    fn add_hang(&self, judged: &mut Judged) {
-        let Some(hang) = self
-            .run
-            .hang
-            .as_ref()
-            .filter(|_| self.run.crashed.is_none())
-        else {
-            return;
-        };
-        let verdict = hang.judge(&self.plan.settings, &self.folder);
-        if verdict.answer() == Answer::Invalid {
-            add_violation(judged, LIVENESS, verdict);
-        } else {
-            judged.parts.insert(0, verdict);
-        }
-    }
-
-    /// Returns whether the run lacks its final reads because of a fault that needs an operator.
-    fn needs_operator(&self) -> bool {
-        let mut omissions = self.run.evidence.omissions.iter();
-        omissions.any(|it| matches!(it, Omission::OperatorNeeded { .. }))
-    }
-
     /// Completes the evidence of the run. `excused` is a line of its output that reports a defect.
     fn evidence(
         &self,
@@ -304,17 +281,7 @@ impl Judge<'_> {
             let has_properties = !output.never.is_empty() || !output.agree.is_empty();
             evidence.omit(Omission::LogTruncated { has_properties });
         }
-
-        // A Rust test has its own rule for its final operations.
-        if self.plan.has_clients()
-            && embedded::host().is_none()
-            && !self.needs_operator()
-            && let Some(operation) = run
-                .healed_after
-                .and_then(|since| unanswered_final(history, since))
-        {
-            evidence.omit(Omission::FinalOperationFailed { operation });
-        }
+        self.add_final_evidence(history, &mut evidence);
         evidence
     }
 
@@ -425,32 +392,5 @@ impl Judge<'_> {
             addresses: &self.run.addresses,
             waits: Some(&self.run.waits),
         }
-    }
-
-    /// Judges whether any operation succeeded after everything was healed. In real time, a failure proves nothing.
-    fn check_recovery(&self, history: &History) -> Verdict {
-        if self.needs_operator() {
-            return holds(
-                LIVENESS,
-                "the cluster need not recover without an operator",
-                1,
-            );
-        }
-        let test = embedded::host().zip(self.run.healed_after);
-        if let Some(doubt) = test.and_then(|(test, since)| test.doubt(history, since)) {
-            return doubt;
-        }
-
-        let is_answered = self.run.healed_after.is_some_and(|since| {
-            let mut late = history.operations().filter(|late| late.invoked >= since);
-            // This does not matter for a workload without final reads.
-            since == history.len() || late.any(|late| late.returned.is_some())
-        });
-        if is_answered {
-            let text = "operations succeeded after all faults were healed";
-            return holds(LIVENESS, text, 1);
-        }
-        let unknown = vec!["whether the system recovers".to_owned()];
-        Verdict::unknown(LIVENESS, "no final read succeeded", unknown)
     }
 }
