@@ -2,8 +2,14 @@
 
 mod assertions;
 mod disks;
+mod endings;
+mod inputs;
+mod kept;
+mod obligations;
 mod operations;
+mod recovery;
 mod self_test;
+mod world;
 
 use std::process::Command;
 

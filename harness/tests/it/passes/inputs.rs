@@ -1,0 +1,1 @@
+//! Ordinary input is accepted, and means what its format says.

@@ -1,0 +1,1 @@
+//! A kept failure always runs, and an accepted one excuses only itself.

@@ -1,0 +1,1 @@
+//! A pass needs positive evidence for everything that was requested.

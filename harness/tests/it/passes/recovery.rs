@@ -1,0 +1,1 @@
+//! A system must work again after the faults.

@@ -1,0 +1,1 @@
+//! Virtual time is neither kinder nor harsher than Linux.
