@@ -236,6 +236,7 @@ pub struct Hit {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum NodeOrder {
     Add(Node),
+    Boot(Host),
     Begin(Timing, i32),
     Retime(Timing),
     DelayBranches(Duration),
@@ -256,6 +257,12 @@ fn order(order: NodeOrder) -> io::Result<()> {
 /// Makes a host a node, before it has processes.
 pub fn add(node: Node) -> io::Result<()> {
     order(NodeOrder::Add(node))
+}
+
+/// Boots a host that has no processes, which gives it its own boot ID and monotonic clock. At its first boot, it has been
+/// running for up to a day. After a later one, its monotonic clock starts over.
+pub fn boot(host: Host) -> io::Result<()> {
+    order(NodeOrder::Boot(host))
 }
 
 /// Begins to delay threads. Each [`Hit`] is written as a line of JSON to `hits`, which is the descriptor of a pipe.

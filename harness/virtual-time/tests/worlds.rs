@@ -436,6 +436,15 @@ fn mutexes_stops_and_handlers_behave_as_in_linux() {
 
 #[needs(ptrace, cc)]
 #[test]
+fn timers_behave_as_in_linux_and_follow_the_date() {
+    let folder = tempfile::tempdir().unwrap();
+    let binary = compiled(folder.path(), "timers.c", &[]);
+    assert!(Command::new(&binary).status().unwrap().success());
+    run_twice(&[binary.to_str().unwrap(), "set-date"]);
+}
+
+#[needs(ptrace, cc)]
+#[test]
 fn rdrand_is_hidden_or_reported() {
     const HIDDEN: &str = "0 90a20f90\n";
     let folder = tempfile::tempdir().unwrap();

@@ -28,7 +28,7 @@ use tribunal_engine::script::Script;
 const FILE: &str = "world.json";
 
 /// The version of the simulation. It is raised when a change makes the same programs run differently.
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
 
 /// The file beside the recipe with a checksum of each system call.
 const CHECKSUMS: &str = "checksums.bin";
@@ -53,7 +53,7 @@ const SHELL_VARIABLES: [&str; 12] = [
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Recipe {
     program: PathBuf,
-    arguments: Vec<String>,
+    pub(super) arguments: Vec<String>,
     directory: PathBuf,
     /// The run that the program makes: see [`INSIDE`].
     pub(super) run: String,

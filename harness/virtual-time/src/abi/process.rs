@@ -33,7 +33,7 @@ pub(crate) struct TimerSiginfo {
     pub(crate) code: i32,
     pub(crate) _padding: u32,
     pub(crate) timer: i32,
-    pub(crate) _overruns: i32,
+    pub(crate) overruns: i32,
     pub(crate) value: u64,
     pub(crate) _rest: [u64; 12],
 }

@@ -21,10 +21,6 @@ impl Timespec {
         }
     }
 
-    pub(crate) fn is_zero(self) -> bool {
-        self.seconds == 0 && self.nanoseconds == 0
-    }
-
     /// Converts it to nanoseconds. Fails with `EINVAL` if a field is out of range.
     pub(crate) fn to_time(self) -> Result<Time, Errno> {
         let is_valid = self.seconds.cast_signed() >= 0 && self.nanoseconds < SECOND;
@@ -33,7 +29,7 @@ impl Timespec {
             .ok_or(Errno::EINVAL)
     }
 
-    pub(crate) fn saturating_time(self) -> Time {
+    fn saturating_time(self) -> Time {
         let whole = self.seconds.saturating_mul(SECOND);
         whole.saturating_add(self.nanoseconds)
     }

@@ -5,15 +5,16 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::time::absolute_on;
+use super::time::check_can_wait_on;
 use super::{Call, CallResult, Reply};
 use crate::abi::{Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
-use crate::kernel::{Alarm, Time};
+use crate::hosts::Host;
+use crate::kernel::{Alarm, Clock, Schedule, Time};
 use crate::memory::Ptr;
-use crate::supervisor::Supervisor;
+use crate::supervisor::{Supervisor, system};
 
-/// The number of the one timer that every process has from the start.
-const REAL_TIMER: i32 = -1;
+/// The number of the one timer that every process has from the start, and keeps when it starts another program.
+pub(crate) const REAL_TIMER: i32 = -1;
 
 impl Supervisor {
     fn alarm(&mut self, process: i32, number: i32) -> Result<&mut Alarm, Errno> {
@@ -26,50 +27,60 @@ impl Supervisor {
         alarms.get_mut(&number).ok_or(Errno::EINVAL)
     }
 
-    /// Sets an alarm. Returns its previous [setting](Alarm::setting).
+    /// Returns the period of an alarm, and the time until it expires.
+    fn alarm_setting(&mut self, process: i32, number: i32) -> Result<[Time; 2], Errno> {
+        let schedule = self.alarm(process, number)?.schedule;
+        Ok(self.kernel.setting_of(schedule))
+    }
+
+    /// Sets an alarm, and returns its previous setting.
     fn set_alarm(
         &mut self,
         process: i32,
         number: i32,
-        next: Option<Time>,
-        period: Time,
+        schedule: Schedule,
     ) -> Result<[Time; 2], Errno> {
-        let now = self.kernel.now;
-        let alarm = self.alarm(process, number)?;
-        let old = alarm.setting(now);
-        (alarm.next, alarm.period) = (next, period);
-        if let Some(next) = next {
-            self.kernel.plan_alarm(next, (process, number));
-        }
+        let old = self.alarm_setting(process, number)?;
+        self.alarm(process, number)?.schedule = schedule;
+        self.kernel.plan_alarm(schedule, (process, number));
         Ok(old)
     }
 
-    /// Handles an alarm whose time has come. Since it was planned, the program may have changed it, or the process may
-    /// have ended.
+    /// Handles an alarm whose time has come. Since it was planned, the program may have changed it, the date may have
+    /// been set, or the process may have ended.
     pub(crate) fn fire_alarm(&mut self, (process, number): (i32, i32)) {
-        let now = self.kernel.now;
-        let Some(known) = self
-            .processes
-            .get_mut(&process)
-            .filter(|process| !process.has_ended)
-        else {
+        let known = self.processes.get_mut(&process).filter(|it| !it.has_ended);
+        let Some(alarm) = known.and_then(|it| it.alarms.get_mut(&number)) else {
             return;
         };
-        let Some(alarm) = known.alarms.get_mut(&number) else {
+        let shown = self.kernel.read_clock(alarm.schedule.clock);
+        let count = i32::try_from(alarm.schedule.advance(shown)).unwrap_or(i32::MAX);
+        if count == 0 {
             return;
-        };
-        // The program may have set the alarm to a later time. Another event is planned for that.
-        let Some(due) = alarm.next.filter(|due| *due <= now) else {
+        }
+        self.kernel.plan_alarm(alarm.schedule, (process, number));
+        if alarm.signal == 0 {
             return;
-        };
-        alarm.next = (alarm.period > 0).then_some(due + alarm.period);
-        let alarm = *alarm;
-        if let Some(next) = alarm.next {
-            self.kernel.plan_alarm(next, (process, number));
         }
 
-        if alarm.signal != 0 {
+        // A timer has at most one signal in the queue.
+        if number != REAL_TIMER && system::is_alarm_queued(process, number, alarm) {
+            alarm.overruns = alarm.overruns.saturating_add(count);
+        } else {
+            alarm.earlier_overruns = std::mem::replace(&mut alarm.overruns, count - 1);
+            let alarm = *alarm;
             self.send_alarm(process, number, &alarm);
+        }
+    }
+
+    /// Plans the alarms again that wait for a date on a host.
+    pub(super) fn replan_alarms(&mut self, host: Host) {
+        for (process, known) in self.processes.iter().filter(|(_, it)| !it.has_ended) {
+            for (number, alarm) in &known.alarms {
+                if alarm.schedule.clock == Clock::Date(host) {
+                    self.kernel.plan_alarm(alarm.schedule, (*process, *number));
+                }
+            }
         }
     }
 }
@@ -81,8 +92,9 @@ pub(super) fn set_real_timer(
     delay: Time,
     period: Time,
 ) -> Result<[Time; 2], Errno> {
-    let next = (delay > 0).then_some(supervisor.kernel.now.saturating_add(delay));
-    supervisor.set_alarm(call.process, REAL_TIMER, next, period)
+    let clock = Clock::Uptime(supervisor.host_of(call));
+    let schedule = supervisor.relative_schedule(clock, delay, period);
+    supervisor.set_alarm(call.process, REAL_TIMER, schedule)
 }
 
 pub(super) fn setitimer(
@@ -111,9 +123,8 @@ pub(super) fn getitimer(
     which: i32,
     result: Ptr<Itimerval>,
 ) -> CallResult {
-    let now = supervisor.kernel.now;
     let setting = match which {
-        libc::ITIMER_REAL => supervisor.alarm(call.process, REAL_TIMER)?.setting(now),
+        libc::ITIMER_REAL => supervisor.alarm_setting(call.process, REAL_TIMER)?,
         libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => [0; 2],
         _ => return Err(Errno::EINVAL),
     };
@@ -124,12 +135,15 @@ pub(super) fn getitimer(
 pub(super) fn timer_create(
     supervisor: &mut Supervisor,
     call: &Call,
-    clock: i32,
+    clock_id: i32,
     event: Ptr<Sigevent>,
     result: Ptr<i32>,
 ) -> CallResult {
+    supervisor.clock_of(call, clock_id)?;
+    check_can_wait_on(clock_id)?;
+
     let mut alarm = Alarm::new(libc::SIGALRM);
-    alarm.clock = clock;
+    alarm.clock_id = clock_id;
     if let Some(event) = event.read_optional()? {
         let is_silent = event.notify == libc::SIGEV_NONE;
         alarm.value = event.value;
@@ -152,10 +166,10 @@ pub(super) fn timer_settime(
     new: Ptr<Itimerspec>,
     old: Ptr<Itimerspec>,
 ) -> CallResult {
-    let [period, expiry] = new.read()?;
-    let clock = absolute_on(supervisor.alarm(call.process, timer)?.clock, flags);
-    let next = (!expiry.is_zero()).then_some(supervisor.deadline(call, Some(expiry), clock)?);
-    let setting = supervisor.set_alarm(call.process, timer, next, period.saturating_time())?;
+    let clock_id = supervisor.alarm(call.process, timer)?.clock_id;
+    let clock = supervisor.clock_of(call, clock_id)?;
+    let schedule = supervisor.schedule_of(clock, flags, new.read()?)?;
+    let setting = supervisor.set_alarm(call.process, timer, schedule)?;
     old.write_optional(setting.map(Timespec::new))?;
     Ok(Reply::Result(0))
 }
@@ -166,10 +180,20 @@ pub(super) fn timer_gettime(
     timer: i32,
     result: Ptr<Itimerspec>,
 ) -> CallResult {
-    let now = supervisor.kernel.now;
-    let setting = supervisor.alarm(call.process, timer)?.setting(now);
+    let setting = supervisor.alarm_setting(call.process, timer)?;
     result.write(setting.map(Timespec::new))?;
     Ok(Reply::Result(0))
+}
+
+/// Returns the further expiries that the last delivered signal of a timer stood for.
+pub(super) fn timer_getoverrun(supervisor: &mut Supervisor, call: &Call, timer: i32) -> CallResult {
+    let alarm = supervisor.alarm(call.process, timer)?;
+    let overruns = if system::is_alarm_queued(call.process, timer, alarm) {
+        alarm.earlier_overruns
+    } else {
+        alarm.overruns
+    };
+    Ok(Reply::Result(overruns.into()))
 }
 
 pub(super) fn timer_delete(supervisor: &mut Supervisor, call: &Call, timer: i32) -> CallResult {

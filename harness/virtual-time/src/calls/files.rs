@@ -168,7 +168,7 @@ impl Supervisor {
         self.process_mut(call).root = root.filter(|root| root.parent().is_some());
     }
 
-    fn root_of(&self, call: &Call) -> Option<&Path> {
+    pub(crate) fn root_of(&self, call: &Call) -> Option<&Path> {
         self.processes.get(&call.process)?.root.as_deref()
     }
 

@@ -7,7 +7,7 @@ use nix::libc;
 
 use super::{Call, CallResult, Reply};
 use crate::abi::Timespec;
-use crate::kernel::{Waiter, Word};
+use crate::kernel::{Clock, Waiter, Word};
 use crate::memory::Ptr;
 use crate::supervisor::{Awaited, Supervisor};
 
@@ -86,9 +86,9 @@ pub(super) fn futex(
     let command = operation & libc::FUTEX_CMD_MASK;
     let is_date = operation & libc::FUTEX_CLOCK_REALTIME != 0 || command == libc::FUTEX_LOCK_PI;
     let clock = if is_date {
-        libc::CLOCK_REALTIME
+        Clock::Date(supervisor.host_of(call))
     } else {
-        libc::CLOCK_MONOTONIC
+        Clock::Uptime(supervisor.host_of(call))
     };
 
     let woken = match command {
@@ -143,8 +143,9 @@ fn wait(
     futex: Ptr<u32>,
     expected: u64,
     timeout: Ptr<Timespec>,
-    clock: Option<i32>,
+    clock: Option<Clock>,
 ) -> CallResult {
+    let until = supervisor.deadline(call, timeout, clock)?;
     match call.again {
         None => {
             // The word has changed since the program read it, so the thread that changed it has already woken the
@@ -156,15 +157,13 @@ fn wait(
         }
         // The call is looked at again because another thread has woken this one, or because its time is up.
         Some(_) if !supervisor.futexes.has(call.thread) => return Ok(Reply::Result(0)),
-        Some(until) if supervisor.kernel.now >= until => {
+        Some(_) if supervisor.kernel.now >= until => {
             supervisor.futexes.forget(call.thread);
             return Err(Errno::ETIMEDOUT);
         }
         Some(_) => {}
     }
-    supervisor.wait_until(call, Awaited::Futex, |supervisor| {
-        supervisor.deadline(call, timeout.read_optional()?, clock)
-    })
+    supervisor.wait_until(call, Awaited::Futex, |_| Ok(until))
 }
 
 /// Takes a mutex with priority inheritance, whose word is the id of its owner. Threads have no priorities here.
@@ -174,7 +173,7 @@ fn lock(
     waiter: Waiter,
     futex: Ptr<u32>,
     timeout: Ptr<Timespec>,
-    clock: i32,
+    clock: Clock,
 ) -> CallResult {
     supervisor.futexes.forget(call.thread);
     let (word, own) = (futex.read()?, call.thread as u32);
@@ -196,7 +195,7 @@ fn lock(
         return Err(Errno::ETIMEDOUT);
     }
 
-    let until = supervisor.deadline(call, timeout.read_optional()?, Some(clock))?;
+    let until = supervisor.deadline(call, timeout, Some(clock))?;
     futex.write(word | HAS_WAITERS)?;
     supervisor.futexes.wait(waiter);
     supervisor.wait_until(call, Awaited::Futex, |_| Ok(until))

@@ -5,7 +5,7 @@ use nix::mount::{MntFlags, umount2};
 
 use super::{Call, CallResult, Reply};
 use crate::hosts::Order;
-use crate::kernel::{BEGINNING, HostClock, Kind, NEVER, Time};
+use crate::kernel::{Kind, NEVER};
 use crate::supervisor::{Supervisor, mounts};
 
 impl Supervisor {
@@ -40,8 +40,9 @@ impl Supervisor {
                 ahead_ns,
                 rate_ppm,
             } => {
-                let clock = HostClock::new(self.kernel.now, ahead_ns, rate_ppm);
-                self.kernel.clocks.insert(host, clock);
+                self.kernel.set_date(host, ahead_ns, rate_ppm);
+                self.replan_alarms(host);
+                self.follow_date(host);
             }
             Order::Begin => {
                 self.kernel.journal.since = Some(self.kernel.now);
@@ -81,14 +82,5 @@ impl Supervisor {
             }
         }
         Ok(Reply::Result(order.len() as i64))
-    }
-
-    /// Returns the date at which the world began, calculated from what a process's clock shows now.
-    pub(crate) fn beginning(&self, process: i32) -> Time {
-        let host = self.processes.get(&process).map(|process| process.host);
-        let clock = host.and_then(|host| self.kernel.clocks.get(&host));
-        clock.map_or(BEGINNING, |clock| {
-            BEGINNING.saturating_add_signed(clock.ahead_ns(self.kernel.now))
-        })
     }
 }

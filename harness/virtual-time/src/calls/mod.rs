@@ -38,8 +38,10 @@ mod splice;
 pub(crate) mod status;
 pub(crate) mod table;
 mod time;
+mod timers;
 pub(crate) mod users;
 
+pub(crate) use alarms::REAL_TIMER;
 pub(crate) use buffers::Buffers;
 pub(crate) use call::{Call, Handler};
 pub(crate) use control::Arrival;
@@ -138,9 +140,11 @@ impl Supervisor {
     }
 
     pub(crate) fn host_of(&self, call: &Call) -> Host {
-        self.processes
-            .get(&call.process)
-            .map_or(NOWHERE, |process| process.host)
+        self.host_of_process(call.process)
+    }
+
+    pub(crate) fn host_of_process(&self, process: i32) -> Host {
+        self.processes.get(&process).map_or(NOWHERE, |it| it.host)
     }
 }
 

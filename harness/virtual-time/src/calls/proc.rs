@@ -7,9 +7,10 @@ use nix::libc;
 
 use super::addresses::octets;
 use super::options::{TCP_CLOSED, tcp_state};
+use super::time::TICK;
 use super::{Call, CallResult, Reply};
 use crate::arch::{MACHINE, instructions};
-use crate::kernel::{Address, BEGINNING, SECOND, Time, UPTIME};
+use crate::kernel::{Address, SECOND, Time};
 use crate::memory::Ptr;
 use crate::supervisor::Supervisor;
 use crate::supervisor::mounts::{LISTED, NAME};
@@ -29,8 +30,12 @@ impl Supervisor {
         if path == "/etc/mtab" {
             return Some(mounts(false));
         }
+        // A container has its own file.
+        if path == "/etc/hostname" && self.root_of(call).is_none() {
+            return Some(format!("{}\n", self.host_name_of(call.process)));
+        }
         let (name, own) = (path.strip_prefix("/proc/")?, call.process);
-        let uptime = (UPTIME + self.kernel.now) / SECOND;
+        let ticks = self.uptime(call) / TICK;
         Some(match name {
             "net/tcp" | "self/net/tcp" => self.connections(call, libc::AF_INET),
             "net/tcp6" | "self/net/tcp6" => self.connections(call, libc::AF_INET6),
@@ -45,20 +50,22 @@ impl Supervisor {
             "version" => format!("Linux version {RELEASE}\n"),
             "cgroups" => "#subsys_name\thierarchy\tnum_cgroups\tenabled\n".to_owned(),
             "mounts" => mounts(false),
-            "uptime" => format!("{uptime}.00 {uptime}.00\n"),
+            "uptime" => format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100),
             "loadavg" => "0.00 0.00 0.00 1/20 1\n".to_owned(),
             "meminfo" => "MemTotal: 8388608 kB\nMemFree: 6291456 kB\nMemAvailable: 6291456 kB\n\
                           Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
                 .to_owned(),
             "stat" => {
-                let idle = uptime * 100;
-                let booted = (BEGINNING - UPTIME) / SECOND;
+                let booted = self.date(call).saturating_sub(self.uptime(call)) / SECOND;
                 format!(
-                    "cpu  0 0 0 {idle} 0 0 0 0 0 0\ncpu0 0 0 0 {idle} 0 0 0 0 0 0\nctxt 0\nbtime {booted}\nprocesses 1\n"
+                    "cpu  0 0 0 {ticks} 0 0 0 0 0 0\ncpu0 0 0 0 {ticks} 0 0 0 0 0 0\nctxt 0\nbtime {booted}\nprocesses 1\n"
                 )
             }
-            "sys/kernel/random/uuid" => self.random_name(self.kernel.now),
-            "sys/kernel/random/boot_id" => self.random_name(0),
+            "sys/kernel/random/uuid" => self.random_uuid(self.kernel.now),
+            "sys/kernel/random/boot_id" => match self.kernel.clocks.boot_id(self.host_of(call)) {
+                Some(id) => uuid(id),
+                None => self.random_uuid(0),
+            },
             _ => {
                 let (process, file) = name.split_once('/')?;
                 let process = if process == "self" {
@@ -83,19 +90,8 @@ impl Supervisor {
         })
     }
 
-    /// Returns a random UUID of version 4.
-    fn random_name(&self, time: Time) -> String {
-        let bytes = self.randomness.bytes(16, u64::MAX, time);
-        let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        let parts = [
-            &text[..8],
-            &text[8..12],
-            &text[13..16],
-            &text[17..20],
-            &text[20..],
-        ];
-        let [first, second, third, fourth, last] = parts;
-        format!("{first}-{second}-4{third}-a{fourth}-{last}\n")
+    fn random_uuid(&self, time: Time) -> String {
+        uuid(&self.randomness.bytes(16, u64::MAX, time))
     }
 
     /// Returns the kernel's text about a process or thread, but with no processor time and a fixed amount of memory.
@@ -148,6 +144,14 @@ impl Supervisor {
         });
         CONNECTIONS.to_owned() + &lines.collect::<String>()
     }
+}
+
+/// Formats 16 random bytes as a line with a UUID of version 4.
+fn uuid(bytes: &[u8]) -> String {
+    let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    let [first, second, third, fourth, last] =
+        [0..8, 8..12, 13..16, 17..20, 20..32].map(|part| &text[part]);
+    format!("{first}-{second}-4{third}-a{fourth}-{last}\n")
 }
 
 /// Reads a file such as `self/task/7/stat`, whose first folder means `process`.

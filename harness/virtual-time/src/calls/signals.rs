@@ -86,8 +86,16 @@ pub(super) fn prctl(
     option: i32,
     value: i32,
 ) -> CallResult {
-    if option == libc::PR_SET_PDEATHSIG {
-        supervisor.process_mut(call).parent_death_signal = value;
+    let process = supervisor.process_mut(call);
+    match (option, value) {
+        (libc::PR_SET_PDEATHSIG, _) => process.parent_death_signal = value,
+        // Linux would hide the descriptors of an undumpable process from the supervisor, and so its writes.
+        (libc::PR_SET_DUMPABLE, 0 | 1) => {
+            process.is_undumpable = value == 0;
+            return Ok(Reply::Result(0));
+        }
+        (libc::PR_GET_DUMPABLE, _) => return Ok(Reply::Result((!process.is_undumpable).into())),
+        _ => {}
     }
     Ok(Reply::Kernel)
 }

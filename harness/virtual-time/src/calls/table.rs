@@ -10,7 +10,7 @@ use syscalls::Sysno;
 
 use super::{
     Call, CallResult, Handler, aio, alarms, children, data, descriptors, files, futex, inotify,
-    options, poll, proc, signals, sockets, splice, status, time,
+    options, poll, proc, signals, sockets, splice, status, time, timers,
 };
 use crate::supervisor::Supervisor;
 
@@ -73,11 +73,11 @@ const ROWS: &[(Sysno, Row)] = &[
     (Sysno::timer_create, answer!(alarms::timer_create)),
     (Sysno::timer_settime, answer!(alarms::timer_settime)),
     (Sysno::timer_gettime, answer!(alarms::timer_gettime)),
-    (Sysno::timer_getoverrun, Succeeds),
+    (Sysno::timer_getoverrun, answer!(alarms::timer_getoverrun)),
     (Sysno::timer_delete, answer!(alarms::timer_delete)),
-    (Sysno::timerfd_create, answer!(time::timerfd_create)),
-    (Sysno::timerfd_settime, answer!(time::timerfd_settime)),
-    (Sysno::timerfd_gettime, answer!(time::timerfd_gettime)),
+    (Sysno::timerfd_create, answer!(timers::timerfd_create)),
+    (Sysno::timerfd_settime, answer!(timers::timerfd_settime)),
+    (Sysno::timerfd_gettime, answer!(timers::timerfd_gettime)),
     (Sysno::adjtimex, answer!(time::adjtimex)),
     (Sysno::clock_adjtime, answer!(time::clock_adjtime)),
     (Sysno::clock_settime, Without(Errno::EPERM)),

@@ -1,18 +1,19 @@
-//! Clocks, sleeping, and timers with a descriptor.
+//! Clocks and sleeping.
 //!
 //! The world begins on 15 January 2027 at 8:00 UTC, and its machine was started 1000 s before. If a program sleeps for
 //! an hour, it continues at once, and it is 9:00.
-
-use std::os::fd::RawFd;
 
 use nix::errno::Errno;
 use nix::libc;
 
 use super::{Call, CallResult, Reply};
-use crate::abi::{Itimerspec, Rusage, Sysinfo, Timespec, Timeval, Timex, Tms};
-use crate::kernel::{CALL, Kind, NEVER, ObjectId, SECOND, Time, UPTIME};
+use crate::abi::{Rusage, Sysinfo, Timespec, Timeval, Timex, Tms};
+use crate::kernel::{CALL, Clock, NEVER, SECOND, Time};
 use crate::memory::Ptr;
 use crate::supervisor::{Awaited, Supervisor};
+
+/// The unit of `times` and of the times in /proc.
+pub(super) const TICK: Time = SECOND / 100;
 
 /// The relative timeout of a call. A negative number or a null pointer means that there is none.
 #[derive(Clone, Copy, Debug)]
@@ -22,44 +23,66 @@ pub(crate) enum Timeout {
     Timeval(Ptr<Timeval>),
 }
 
-/// Returns the clock if the flags make a time absolute.
-pub(super) fn absolute_on(clock: i32, flags: i32) -> Option<i32> {
-    (flags & libc::TIMER_ABSTIME != 0).then_some(clock)
+/// Fails if no timer or sleep may use a clock.
+pub(super) fn check_can_wait_on(clock_id: i32) -> Result<(), Errno> {
+    match clock_id {
+        libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_MONOTONIC_COARSE | libc::CLOCK_REALTIME_COARSE => {
+            Err(Errno::EOPNOTSUPP)
+        }
+        // These need `CAP_WAKE_ALARM`.
+        libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => Err(Errno::EPERM),
+        _ => Ok(()),
+    }
 }
 
 impl Supervisor {
-    /// Returns what a clock of a process showed when the world began.
-    fn origin(&self, process: i32, clock: i32) -> u64 {
-        match clock {
-            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => {
-                self.beginning(process)
-            }
+    /// Returns the clock that the caller means by an ID.
+    pub(super) fn clock_of(&self, call: &Call, clock_id: i32) -> Result<Clock, Errno> {
+        match clock_id {
+            libc::CLOCK_REALTIME
+            | libc::CLOCK_REALTIME_COARSE
+            | libc::CLOCK_REALTIME_ALARM
+            | libc::CLOCK_TAI => Ok(Clock::Date(self.host_of(call))),
             libc::CLOCK_MONOTONIC
             | libc::CLOCK_MONOTONIC_RAW
             | libc::CLOCK_MONOTONIC_COARSE
-            | libc::CLOCK_BOOTTIME => UPTIME,
-            // The processor time of a process or thread. Computing takes no time.
-            _ => 0,
+            | libc::CLOCK_BOOTTIME
+            | libc::CLOCK_BOOTTIME_ALARM => Ok(Clock::Uptime(self.host_of(call))),
+            // A negative ID names a process or thread, or else a device, of which there are none.
+            ..0 if clock_id & 3 == 3 => Err(Errno::EINVAL),
+            libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID | ..0 => {
+                Ok(Clock::Processor)
+            }
+            _ => Err(Errno::EINVAL),
         }
     }
 
     /// Returns the date that the caller sees, in nanoseconds since 1970.
     pub(super) fn date(&self, call: &Call) -> Time {
-        self.beginning(call.process) + self.kernel.now
+        self.kernel.read_clock(Clock::Date(self.host_of(call)))
+    }
+
+    /// Returns the time since the caller's host has booted.
+    pub(super) fn uptime(&self, call: &Call) -> Time {
+        self.kernel.read_clock(Clock::Uptime(self.host_of(call)))
     }
 
     /// Converts a time on a clock, or else a duration from now, to the world's time. Without a time, returns [`NEVER`].
+    /// A call that has waited keeps its deadline, which moves only if it is a date and the clock is set.
     pub(super) fn deadline(
-        &self,
+        &mut self,
         call: &Call,
-        time: Option<Timespec>,
-        clock: Option<i32>,
+        time: Ptr<Timespec>,
+        clock: Option<Clock>,
     ) -> Result<Time, Errno> {
-        Ok(match (time.map(Timespec::to_time).transpose()?, clock) {
-            (None, _) => NEVER,
-            (Some(time), Some(clock)) => time.saturating_sub(self.origin(call.process, clock)),
-            (Some(time), None) => self.kernel.now.saturating_add(time),
-        })
+        let (Some(clock), None) = (clock, call.again) else {
+            return self.expiry(call, Timeout::Timespec(time));
+        };
+        let time = time.read_optional()?.map_or(Ok(NEVER), Timespec::to_time)?;
+        if let (Clock::Date(_), Some(thread)) = (clock, self.threads.get_mut(&call.thread)) {
+            thread.awaited_date = Some(time);
+        }
+        Ok(self.kernel.clocks.when(clock, time))
     }
 
     /// Returns when the timeout of a call expires. A call that has waited keeps its deadline.
@@ -131,23 +154,23 @@ pub(super) fn clock_adjtime(
 pub(super) fn clock_gettime(
     supervisor: &mut Supervisor,
     call: &Call,
-    clock: i32,
+    clock_id: i32,
     result: Ptr<Timespec>,
 ) -> CallResult {
     // Computing takes no time, so a process or thread has used as much processor time as its calls took.
-    let calls = match clock {
-        libc::CLOCK_PROCESS_CPUTIME_ID => {
-            supervisor.processes.get(&call.process).map(|it| it.calls)
+    let time = match supervisor.clock_of(call, clock_id)? {
+        Clock::Processor if clock_id == libc::CLOCK_PROCESS_CPUTIME_ID => {
+            supervisor.process_mut(call).calls * CALL
         }
-        libc::CLOCK_THREAD_CPUTIME_ID | ..0 => {
-            supervisor.threads.get(&call.thread).map(|it| it.calls)
+        Clock::Processor => {
+            supervisor
+                .threads
+                .get(&call.thread)
+                .map_or(0, |it| it.calls)
+                * CALL
         }
-        _ => None,
+        clock => supervisor.kernel.read_clock(clock),
     };
-    let time = calls.map_or_else(
-        || supervisor.origin(call.process, clock) + supervisor.kernel.now,
-        |calls| calls * CALL,
-    );
     result.write(Timespec::new(time))?;
     Ok(Reply::Result(0))
 }
@@ -183,7 +206,7 @@ pub(super) fn nanosleep(
 pub(super) fn clock_nanosleep(
     supervisor: &mut Supervisor,
     call: &Call,
-    clock: i32,
+    clock_id: i32,
     flags: i32,
     time: Ptr<Timespec>,
     remainder: Ptr<Timespec>,
@@ -192,19 +215,30 @@ pub(super) fn clock_nanosleep(
         return supervisor.sleep(call, until);
     }
 
-    let clock = absolute_on(clock, flags);
-    if clock.is_none() {
+    let clock = supervisor.clock_of(call, clock_id)?;
+    check_can_wait_on(clock_id)?;
+    if clock_id == libc::CLOCK_THREAD_CPUTIME_ID {
+        return Err(Errno::EINVAL);
+    }
+    if time.is_null() {
+        return Err(Errno::EFAULT);
+    }
+
+    let is_absolute = flags & libc::TIMER_ABSTIME != 0;
+    if !is_absolute {
         supervisor.set_remainder(call, Timeout::Timespec(remainder));
     }
-    let until = supervisor.deadline(call, time.read_optional()?, clock)?;
+    // Processor time stands still, so the world's time takes its place. Otherwise, the sleep would never end.
+    let until = match (is_absolute, clock) {
+        (true, Clock::Processor) => time.read()?.to_time()?,
+        _ => supervisor.deadline(call, time, is_absolute.then_some(clock))?,
+    };
     supervisor.sleep(call, until)
 }
 
-pub(super) fn times(supervisor: &mut Supervisor, _: &Call, usage: Ptr<Tms>) -> CallResult {
+pub(super) fn times(supervisor: &mut Supervisor, call: &Call, usage: Ptr<Tms>) -> CallResult {
     usage.write_optional(Tms::default())?;
-    Ok(Reply::Result(
-        ((UPTIME + supervisor.kernel.now) / 10_000_000) as i64,
-    ))
+    Ok(Reply::Result((supervisor.uptime(call) / TICK) as i64))
 }
 
 /// Answers with fixed numbers, because some programs pass on how much processor time and memory they used. NATS is an
@@ -215,9 +249,13 @@ pub(super) fn getrusage(_: &mut Supervisor, _: &Call, _who: i32, usage: Ptr<Rusa
 }
 
 /// Describes a machine with 8 GiB of memory, of which 6 GiB are free.
-pub(super) fn sysinfo(supervisor: &mut Supervisor, _: &Call, result: Ptr<Sysinfo>) -> CallResult {
+pub(super) fn sysinfo(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    result: Ptr<Sysinfo>,
+) -> CallResult {
     result.write(Sysinfo {
-        uptime: (UPTIME + supervisor.kernel.now) / SECOND,
+        uptime: supervisor.uptime(call) / SECOND,
         total_memory: 8 << 30,
         free_memory: 6 << 30,
         processes: 20,
@@ -249,67 +287,5 @@ pub(super) fn sched_getaffinity(
 pub(super) fn getcpu(_: &mut Supervisor, _: &Call, cpu: Ptr<u32>, node: Ptr<u32>) -> CallResult {
     cpu.write_optional(0)?;
     node.write_optional(0)?;
-    Ok(Reply::Result(0))
-}
-
-pub(super) fn timerfd_create(
-    supervisor: &mut Supervisor,
-    _: &Call,
-    clock: i32,
-    flags: i32,
-) -> CallResult {
-    let timer = Kind::Timer {
-        clock,
-        next: None,
-        every: 0,
-        expired: 0,
-    };
-    supervisor.open_object(timer, flags)
-}
-
-/// Returns the timer of a descriptor, its clock, and its current setting.
-fn timer_of(
-    supervisor: &mut Supervisor,
-    call: &Call,
-    descriptor: RawFd,
-) -> Result<(ObjectId, i32, Itimerspec), Errno> {
-    let id = supervisor.object_or(call, descriptor, Errno::EINVAL)?;
-    let Kind::Timer {
-        clock, next, every, ..
-    } = supervisor.kernel.object(id).kind
-    else {
-        return Err(Errno::EINVAL);
-    };
-    let left = next.map_or(0, |next| next.saturating_sub(supervisor.kernel.now));
-    Ok((id, clock, [every, left].map(Timespec::new)))
-}
-
-pub(super) fn timerfd_gettime(
-    supervisor: &mut Supervisor,
-    call: &Call,
-    descriptor: RawFd,
-    result: Ptr<Itimerspec>,
-) -> CallResult {
-    let (.., setting) = timer_of(supervisor, call, descriptor)?;
-    result.write_optional(setting)?;
-    Ok(Reply::Result(0))
-}
-
-pub(super) fn timerfd_settime(
-    supervisor: &mut Supervisor,
-    call: &Call,
-    descriptor: RawFd,
-    flags: i32,
-    new: Ptr<Itimerspec>,
-    old: Ptr<Itimerspec>,
-) -> CallResult {
-    let [period, expiry] = new.read()?;
-    let (id, clock, setting) = timer_of(supervisor, call, descriptor)?;
-    old.write_optional(setting)?;
-
-    let first = supervisor.deadline(call, Some(expiry), absolute_on(clock, flags))?;
-    let kernel = &mut supervisor.kernel;
-    let first = (!expiry.is_zero()).then_some(first.max(kernel.now + 1));
-    kernel.set_timer(id, first, period.saturating_time());
     Ok(Reply::Result(0))
 }

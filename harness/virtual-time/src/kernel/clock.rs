@@ -1,38 +1,150 @@
-//! When the world begins, and the clocks of hosts whose date is wrong.
+//! The clocks of hosts: the date, which may be wrong, and the time since the host booted.
 //!
-//! For example, at second 10 a clock is set 5 s ahead, and runs twice as fast from then on. At second 13 it shows 21,
-//! so it is 8 s ahead.
+//! For example, at second 10 a date is set 5 s ahead, and runs twice as fast from then on. At second 13 it shows 21,
+//! so it is 8 s ahead. A thread that waits until it shows 25 wakes at second 15.
 
-use super::time::{SECOND, Time};
+use std::collections::BTreeMap;
+
+use super::time::{NEVER, SECOND, Time};
+use crate::draw::KeyedRng;
+use crate::hosts::Host;
 
 /// The date at which the world begins, in nanoseconds since 1970.
 pub(crate) const BEGINNING: u64 = 1_800_000_000 * SECOND;
-/// How long the machine has been running at that time.
+/// How long the world's own machine has been running at that time. Hosts that were never booted are part of it.
 pub(crate) const UPTIME: u64 = 1000 * SECOND;
 
-/// The date that a host's processes see. Clocks that measure durations are not affected.
+/// At its first boot, a host has been running for up to this much longer.
+const UPTIME_SPREAD: Time = 24 * 3600 * SECOND;
+/// The uptime of a host that has just booted again.
+const BOOT_DURATION: Time = 10 * SECOND;
+/// Keeps the draws for boots apart from those of threads.
+const BOOT_KEY: u64 = 1 << 32;
+
+const TRUE_RATE_PPM: u32 = 1_000_000;
+/// A smaller change of the date is a rounding error, and not a jump.
+const SMALLEST_JUMP: Time = 1000;
+
+/// A clock that programs can read, and on which they can wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Clock {
+    Date(Host),
+    /// `CLOCK_MONOTONIC` and `CLOCK_BOOTTIME`, which are equal because no host is ever suspended.
+    Uptime(Host),
+    /// Processor time. Computing takes no time, so its timers never expire.
+    Processor,
+}
+
+/// What a clock showed at some moment, and its speed from then on, in millionths of the true speed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct HostClock {
+struct Course {
     since: Time,
-    ahead_ns: i64,
-    /// Its speed, in millionths of the true speed.
+    shown: Time,
     rate_ppm: u32,
 }
 
-impl HostClock {
-    pub(crate) fn new(since: Time, ahead_ns: i64, rate_ppm: u32) -> Self {
+impl Course {
+    fn steady(since: Time, shown: Time) -> Self {
         Self {
             since,
-            ahead_ns,
-            rate_ppm,
+            shown,
+            rate_ppm: TRUE_RATE_PPM,
         }
     }
 
-    /// Returns how far the clock is ahead.
-    pub(crate) fn ahead_ns(self, now: Time) -> i64 {
-        let passed = i128::from(now.saturating_sub(self.since));
-        let gained = passed * (i128::from(self.rate_ppm) - 1_000_000) / 1_000_000;
-        self.ahead_ns + i64::try_from(gained).unwrap_or(i64::MAX)
+    fn read(self, now: Time) -> Time {
+        let passed = now.saturating_sub(self.since);
+        if self.rate_ppm == TRUE_RATE_PPM {
+            return self.shown.saturating_add(passed);
+        }
+        let passed = u128::from(passed) * u128::from(self.rate_ppm) / u128::from(TRUE_RATE_PPM);
+        Time::try_from(u128::from(self.shown) + passed).unwrap_or(NEVER)
+    }
+
+    fn when(self, shown: Time) -> Time {
+        let missing = u128::from(shown.saturating_sub(self.shown));
+        if shown == NEVER || self.rate_ppm == 0 && missing > 0 {
+            return NEVER;
+        }
+        let wait = (missing * u128::from(TRUE_RATE_PPM)).div_ceil(self.rate_ppm.max(1).into());
+        Time::try_from(u128::from(self.since) + wait).unwrap_or(NEVER)
+    }
+}
+
+/// The latest boot of a host.
+#[derive(Debug)]
+struct Boot {
+    /// The number of earlier boots.
+    number: u64,
+    id: Vec<u8>,
+    uptime: Course,
+}
+
+/// The clocks of all hosts.
+#[derive(Debug, Default)]
+pub(crate) struct Clocks {
+    dates: BTreeMap<Host, Course>,
+    boots: BTreeMap<Host, Boot>,
+}
+
+impl Clocks {
+    fn course(&self, clock: Clock) -> Course {
+        match clock {
+            Clock::Date(host) => {
+                let set = self.dates.get(&host).copied();
+                set.unwrap_or(Course::steady(0, BEGINNING))
+            }
+            Clock::Uptime(host) => {
+                let boot = self.boots.get(&host);
+                boot.map_or(Course::steady(0, UPTIME), |boot| boot.uptime)
+            }
+            Clock::Processor => Course {
+                rate_ppm: 0,
+                ..Course::steady(0, 0)
+            },
+        }
+    }
+
+    /// Returns what a clock shows at a time of the world.
+    pub(crate) fn read(&self, clock: Clock, now: Time) -> Time {
+        self.course(clock).read(now)
+    }
+
+    /// Returns the time of the world at which a clock reaches a value, unless it is set before.
+    pub(crate) fn when(&self, clock: Clock, shown: Time) -> Time {
+        self.course(clock).when(shown)
+    }
+
+    /// Sets the date of a host ahead of the true one. Returns whether that is a jump.
+    pub(super) fn set_date(&mut self, host: Host, now: Time, ahead_ns: i64, rate_ppm: u32) -> bool {
+        let before = self.read(Clock::Date(host), now);
+        let course = Course {
+            since: now,
+            shown: (BEGINNING + now).saturating_add_signed(ahead_ns),
+            rate_ppm,
+        };
+        self.dates.insert(host, course);
+        course.shown.abs_diff(before) >= SMALLEST_JUMP
+    }
+
+    /// Gives a host a new boot ID and uptime.
+    pub(crate) fn boot(&mut self, host: Host, now: Time, draws: KeyedRng) {
+        let key = BOOT_KEY + u64::from(host);
+        let (number, uptime) = match self.boots.get(&host) {
+            Some(earlier) => (earlier.number + 1, BOOT_DURATION),
+            None => (0, UPTIME + draws.below(UPTIME_SPREAD, key, u64::MAX)),
+        };
+        let boot = Boot {
+            number,
+            id: draws.bytes(16, key, number),
+            uptime: Course::steady(now, uptime),
+        };
+        self.boots.insert(host, boot);
+    }
+
+    /// Returns the 16 bytes that identify the latest boot of a host, if it has had one.
+    pub(crate) fn boot_id(&self, host: Host) -> Option<&[u8]> {
+        Some(&self.boots.get(&host)?.id)
     }
 }
 
@@ -41,11 +153,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_is_ahead_by_its_jump_and_what_it_gained_since() {
-        let seconds = |clock: HostClock, now| clock.ahead_ns(now * SECOND) / SECOND as i64;
-        let fast = HostClock::new(10 * SECOND, 5 * SECOND as i64, 2_000_000);
-        assert_eq!((seconds(fast, 10), seconds(fast, 13)), (5, 8));
-        let slow = HostClock::new(0, 0, 500_000);
-        assert_eq!(seconds(slow, 10), -5);
+    fn a_date_is_ahead_by_its_jump_and_what_it_gained_since() {
+        let (mut clocks, date) = (Clocks::default(), Clock::Date(1));
+        assert!(clocks.set_date(1, 10 * SECOND, 5 * SECOND as i64, 2_000_000));
+        assert_eq!(clocks.read(date, 13 * SECOND), BEGINNING + 21 * SECOND);
+        assert_eq!(clocks.when(date, BEGINNING + 25 * SECOND), 15 * SECOND);
+
+        assert!(!clocks.set_date(1, 13 * SECOND, 8 * SECOND as i64, 333_333));
+        let due = clocks.when(date, BEGINNING + 22 * SECOND);
+        assert!(clocks.read(date, due - 1) < BEGINNING + 22 * SECOND);
+        assert_eq!(clocks.read(date, due), BEGINNING + 22 * SECOND);
     }
 }

@@ -6,7 +6,6 @@
 //! 1.000 s, the data arrives when the clock is at 1.000030 s.
 
 mod address;
-mod alarm;
 mod clock;
 mod connection;
 mod datagram;
@@ -26,6 +25,7 @@ mod socket;
 mod stream;
 mod time;
 mod timeouts;
+mod timer;
 mod travel;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -34,8 +34,7 @@ use std::mem::take;
 use nix::errno::Errno;
 
 pub(crate) use address::{Address, FileId};
-pub(crate) use alarm::Alarm;
-pub(crate) use clock::{BEGINNING, HostClock, UPTIME};
+pub(crate) use clock::{BEGINNING, Clock, Clocks, UPTIME};
 pub(crate) use datagram::Datagrams;
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use futex::{Futexes, Waiter, Word};
@@ -49,6 +48,7 @@ pub(crate) use socket::{BUFFER, Socket};
 pub(crate) use stream::{Link, Stream};
 pub(crate) use time::{CALL, NEVER, SECOND, Time};
 pub(crate) use timeouts::KEEPALIVE;
+pub(crate) use timer::{Alarm, Schedule, Timer};
 
 use crate::draw::{self, KeyedRng};
 use crate::hosts::Host;
@@ -95,13 +95,7 @@ pub(crate) enum Kind {
         value: u64,
         is_semaphore: bool,
     },
-    /// A `timerfd`.
-    Timer {
-        clock: i32,
-        next: Option<Time>,
-        every: Time,
-        expired: u64,
-    },
+    Timer(Timer),
     Epoll(Epoll),
     /// A `signalfd`: the signals that can be read from it, and whether the kernel has one of them.
     Signals {
@@ -153,8 +147,7 @@ pub(crate) struct Kernel {
     latencies: KeyedRng,
     pub(crate) network: Network,
     pub(crate) journal: Journal,
-    /// The clocks of hosts whose clocks were set.
-    pub(crate) clocks: BTreeMap<Host, HostClock>,
+    pub(crate) clocks: Clocks,
     /// For each host, how much longer each sync of a file takes.
     pub(crate) sync_delays: BTreeMap<Host, Time>,
 }
@@ -173,7 +166,7 @@ impl Kernel {
             latencies: KeyedRng::new(seed, draw::Domain::Latency),
             network: Network::default(),
             journal: Journal::default(),
-            clocks: BTreeMap::new(),
+            clocks: Clocks::default(),
             sync_delays: BTreeMap::new(),
         }
     }
@@ -313,7 +306,7 @@ impl Kernel {
             Kind::Counter { value, .. } => {
                 ready::when(*value < COUNTER_MAX, ready::WRITE) | readable(*value > 0)
             }
-            Kind::Timer { expired, .. } => readable(*expired > 0),
+            Kind::Timer(timer) => readable(timer.is_readable()),
             Kind::Epoll(epoll) => readable(epoll.is_ready(self)),
             Kind::Signals { is_there, .. } => readable(*is_there),
             Kind::Random | Kind::Text { .. } | Kind::Hosts { .. } => ready::READ | ready::WRITE,
@@ -353,8 +346,8 @@ impl Kernel {
                     Ok(bytes)
                 }
             }
-            Kind::Counter { .. } | Kind::Timer { .. } if most < 8 => Err(Errno::EINVAL),
-            Kind::Counter { value: 0, .. } | Kind::Timer { expired: 0, .. } => Err(Errno::EAGAIN),
+            Kind::Counter { .. } | Kind::Timer(_) if most < 8 => Err(Errno::EINVAL),
+            Kind::Counter { value: 0, .. } => Err(Errno::EAGAIN),
             Kind::Counter {
                 value,
                 is_semaphore,
@@ -368,7 +361,7 @@ impl Kernel {
                 }
                 Ok(taken.to_ne_bytes().to_vec())
             }
-            Kind::Timer { expired, .. } => Ok(take(expired).to_ne_bytes().to_vec()),
+            Kind::Timer(timer) => timer.read().map(|count| count.to_ne_bytes().to_vec()),
             Kind::Text { text, read } | Kind::Hosts { text, read } => {
                 let end = text.len().min(*read + most);
                 let part = text[*read..end].to_vec();
@@ -424,27 +417,6 @@ impl Kernel {
         Ok(bytes.len())
     }
 
-    /// Sets when a `timerfd` first expires, and its period after that, where 0 means never.
-    pub(crate) fn set_timer(&mut self, id: ObjectId, first: Option<Time>, period: Time) {
-        if let Kind::Timer {
-            next,
-            every,
-            expired,
-            ..
-        } = &mut self.object(id).kind
-        {
-            (*next, *every, *expired) = (first, period, 0);
-        }
-        if let Some(first) = first {
-            self.plan(first, Event::Expires(id));
-        }
-    }
-
-    /// Plans an alarm, which [`advance`](Self::advance) then returns.
-    pub(crate) fn plan_alarm(&mut self, at: Time, alarm: AlarmId) {
-        self.plan(at, Event::Alarm(alarm));
-    }
-
     fn plan(&mut self, at: Time, event: Event) {
         self.last_event += 1;
         self.events.insert((at, self.last_event), event);
@@ -462,39 +434,15 @@ impl Kernel {
             if entry.key().0 > self.now {
                 break;
             }
-            let ((at, _), event) = entry.remove_entry();
-            match event {
+            match entry.remove() {
                 Event::Arrives { at, packet } => self.carry(at, packet),
                 Event::Datagram(datagram) => self.deliver(datagram),
                 Event::Timeout(connection) => self.check_timeouts(connection),
-                Event::Expires(timer) => self.expire(timer, at),
+                Event::Expires(timer) => self.expire(timer),
                 Event::Alarm(alarm) => alarms.push(alarm),
             }
         }
         alarms
-    }
-
-    fn expire(&mut self, id: ObjectId, at: Time) {
-        let Some(Kind::Timer {
-            next,
-            every,
-            expired,
-            ..
-        }) = self.objects.get_mut(&id).map(|object| &mut object.kind)
-        else {
-            return;
-        };
-        // The timer may have been set again since.
-        if *next != Some(at) {
-            return;
-        }
-
-        *expired += 1;
-        *next = (*every > 0).then_some(at + *every);
-        if let Some(next) = *next {
-            self.plan(next, Event::Expires(id));
-        }
-        self.change(id);
     }
 }
 
@@ -527,29 +475,5 @@ mod tests {
             kernel.ready(id),
             ready::with_synonyms(ready::READ | ready::WRITE)
         );
-    }
-
-    #[test]
-    fn a_timer_counts_its_periods_until_it_is_set_anew() {
-        let (mut kernel, id) = kernel_with(Kind::Timer {
-            clock: 0,
-            next: None,
-            every: 0,
-            expired: 0,
-        });
-        kernel.set_timer(id, Some(5), 10);
-        kernel.now = 26;
-        kernel.advance();
-        assert_eq!(kernel.read(id, 8), Ok(3_u64.to_ne_bytes().to_vec()));
-
-        kernel.set_timer(id, Some(100), 0);
-        kernel.now = 36;
-        kernel.advance();
-        assert_eq!(
-            kernel.read(id, 8),
-            Err(Errno::EAGAIN),
-            "the old period is over"
-        );
-        assert_eq!(kernel.next_event(), 100);
     }
 }

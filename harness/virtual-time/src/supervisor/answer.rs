@@ -13,7 +13,7 @@ use crate::arch::injected::READING;
 use crate::arch::{NO_CALL, Registers};
 use crate::calls::table::{self, Row};
 use crate::calls::{Call, Reply, status, users};
-use crate::kernel::CALL;
+use crate::kernel::{CALL, Clock};
 
 /// A result that tells the kernel "a signal arrived". The kernel then restarts the call or lets it fail with `EINTR`,
 /// as the program's handler demands. After [`RESTARTS_WITHOUT_HANDLER`], it never restarts a call for which a handler
@@ -171,6 +171,7 @@ impl Supervisor {
         if let Some((number, at, until)) = thread.resumes.take()
             && (number, at) == (call.number, call.at)
             && call.again.is_none()
+            && thread.awaited_date.is_none()
         {
             wait.until = until;
         }
@@ -198,6 +199,7 @@ impl Supervisor {
     fn forget_call(&mut self, id: i32) {
         if let Some(thread) = self.threads.get_mut(&id) {
             (thread.progress, thread.temporary_mask, thread.remainder) = (0, None, None);
+            thread.awaited_date = None;
         }
     }
 
@@ -357,8 +359,9 @@ impl Supervisor {
     /// Prepares the clock page for a turn of a process.
     pub(super) fn set_clock_for(&self, process: i32) {
         let reading = if self.is_watcher(process) { 0 } else { READING };
-        self.clock
-            .set(self.kernel.now, self.beginning(process), reading);
+        let host = self.host_of_process(process);
+        let shown = [Clock::Date(host), Clock::Uptime(host)].map(|it| self.kernel.read_clock(it));
+        self.clock.set(self.kernel.now, shown, reading);
         self.clock.allow_free_readings(self.is_go(process));
     }
 

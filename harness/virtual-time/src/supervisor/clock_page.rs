@@ -7,7 +7,7 @@
 //!
 //! | address | what is there |
 //! |---|---|
-//! | `0x10000` | nanoseconds since the world began; the date then; the uptime then; how long a reading takes |
+//! | `0x10000` | nanoseconds since the world began; the offsets of the date and of the uptime from that; how long a reading takes |
 //! | `0x10020` | how many readings are left until the thread yields |
 //! | `0x10028` | an [`Offer`]: the idle epoll set; the socket; the number of its bytes; how many answers were taken |
 //! | `0x10048` | how many readings of the monotonic clock are still [free](FREE_READINGS) |
@@ -114,10 +114,12 @@ impl ClockPage {
         Ok(Self { words })
     }
 
-    /// Sets the time, the date at which the world began, and how long a reading takes.
-    pub(super) fn set(&self, now: Time, beginning: Time, reading: Time) {
+    /// Sets the world's time, what the clocks of a host show then, and how long a reading takes.
+    pub(super) fn set(&self, now: Time, [date, uptime]: [Time; 2], reading: Time) {
         self.words[0].store(now, Ordering::Relaxed);
-        self.words[1].store(beginning, Ordering::Relaxed);
+        // The offset of the uptime can be negative after a reboot.
+        self.words[1].store(date.wrapping_sub(now), Ordering::Relaxed);
+        self.words[2].store(uptime.wrapping_sub(now), Ordering::Relaxed);
         self.words[READING_AT].store(reading, Ordering::Relaxed);
         self.words[READINGS_LEFT_AT].store(READINGS_PER_TURN, Ordering::Relaxed);
     }

@@ -34,6 +34,8 @@ pub(crate) struct Thread {
     pub(crate) empty_polls: u32,
     /// The call that a signal interrupted, and until when it waited. If no handler ran, it keeps waiting until then.
     pub(crate) resumes: Option<(u64, u64, Time)>,
+    /// The date until which its current call waits, if that is how its deadline was given.
+    pub(crate) awaited_date: Option<Time>,
     /// The number of bytes that its current call has moved before it had to wait.
     pub(crate) progress: usize,
     /// The signal mask that its current call wants while it waits, and the mask's address.
@@ -170,6 +172,7 @@ impl Thread {
             clears,
             empty_polls: 0,
             resumes: None,
+            awaited_date: None,
             progress: 0,
             temporary_mask: None,
             remainder: None,
@@ -206,6 +209,8 @@ pub(crate) struct Process {
     pub(crate) contexts: BTreeMap<u64, aio::Context>,
     /// The signal that it gets when its parent ends, or 0.
     pub(crate) parent_death_signal: i32,
+    /// True if it has asked not to be dumpable.
+    pub(crate) is_undumpable: bool,
     /// The number of calls of all its threads.
     pub(crate) calls: u64,
     pub(crate) refusal: Option<Refusal>,

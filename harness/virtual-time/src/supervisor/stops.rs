@@ -11,7 +11,8 @@ use super::system::{self, Status, Until};
 use super::{Awaited, Process, Stopped, Supervisor, Thread, Wait, start};
 use crate::abi::{CloneArgs, signal_bit};
 use crate::arch::{Registers, instructions};
-use crate::calls::Call;
+use crate::calls::{Call, REAL_TIMER};
+use crate::kernel::Clock;
 use crate::memory::Ptr;
 
 impl Supervisor {
@@ -131,7 +132,9 @@ impl Supervisor {
             return false;
         };
         let mut now = self.kernel.now;
-        let is_read = instructions::read_counter(id, &mut registers, &mut now);
+        let host = self.host_of_process(self.threads.get(&id).map_or(id, |it| it.process));
+        let uptime = self.kernel.read_clock(Clock::Uptime(host));
+        let is_read = instructions::read_counter(id, &mut registers, &mut now, uptime);
         if !self.watches(id) {
             self.kernel.now = now;
         }
@@ -193,6 +196,10 @@ impl Supervisor {
             stack,
             identity,
             fault_handler: self.processes.get(&process).and_then(|it| it.fault_handler),
+            is_undumpable: self
+                .processes
+                .get(&process)
+                .is_some_and(|it| it.is_undumpable),
             ..Process::default()
         };
         self.processes.insert(child, born);
@@ -214,7 +221,8 @@ impl Supervisor {
         let process = self.threads.get(&id).map_or(id, |thread| thread.process);
         let known = self.processes.entry(process).or_default();
         (known.shortcuts, known.monitor, known.fault_handler) = Default::default();
-        known.stack = stack;
+        (known.stack, known.is_undumpable) = (stack, false);
+        known.alarms.retain(|number, _| *number == REAL_TIMER);
         let closed = known
             .descriptors
             .extract_if(.., |_, descriptor| descriptor.closes_on_exec);

@@ -189,6 +189,15 @@ pub(super) fn set_signal_mask(thread: i32, mask: u64) -> io::Result<()> {
 /// A `siginfo_t`, which begins with the signal's number.
 pub(super) type SignalInformation = [u8; 128];
 
+/// Returns whether the last signal of an alarm has not been delivered yet.
+pub(crate) fn is_alarm_queued(process: i32, number: i32, alarm: &Alarm) -> bool {
+    let queued = queued_signals(alarm.thread.unwrap_or(process), alarm.thread.is_none());
+    queued.unwrap_or_default().into_iter().any(|signal| {
+        let signal: TimerSiginfo = zerocopy::transmute!(signal);
+        (signal.signal, signal.code, signal.timer) == (alarm.signal, libc::SI_TIMER, number)
+    })
+}
+
 /// Returns the signals that are queued for a thread or, if they are `shared`, for its process.
 pub(super) fn queued_signals(thread: i32, shared: bool) -> io::Result<Vec<SignalInformation>> {
     let mut signals = Vec::new();
@@ -230,6 +239,7 @@ pub(super) fn send_alarm(process: i32, number: i32, alarm: &Alarm) -> io::Result
         signal: alarm.signal,
         code: libc::SI_TIMER,
         timer: number,
+        overruns: alarm.overruns,
         value: alarm.value,
         ..TimerSiginfo::default()
     };

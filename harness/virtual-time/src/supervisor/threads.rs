@@ -78,7 +78,7 @@ impl Supervisor {
             Some(Kind::Datagrams(_)) => Resource::Datagrams(own()),
             Some(Kind::Pipe(_)) => Resource::Pipe,
             Some(Kind::Epoll(_)) => Resource::Epoll,
-            Some(Kind::Timer { .. }) => Resource::Timer,
+            Some(Kind::Timer(_)) => Resource::Timer,
             _ => Resource::Other,
         }
     }

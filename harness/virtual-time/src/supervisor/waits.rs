@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Awaited, Supervisor, Thread, Wait};
-use crate::kernel::{NEVER, ObjectId, Time};
+use super::{Awaited, Stopped, Supervisor, Thread, Wait};
+use crate::hosts::Host;
+use crate::kernel::{Clock, NEVER, ObjectId, Time};
 
 #[derive(Debug, Default)]
 pub(super) struct Waits {
@@ -101,6 +102,26 @@ impl Supervisor {
         });
         for id in meant.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.end_wait(id);
+        }
+    }
+
+    /// Moves the deadlines of the threads that wait for a date on a host, after its clock was set.
+    pub(crate) fn follow_date(&mut self, host: Host) {
+        let mut moved = Vec::new();
+        for (id, thread) in &mut self.threads {
+            if self.processes.get(&thread.process).map(|it| it.host) == Some(host)
+                && let Some(date) = thread.awaited_date
+                && let Stopped::AtCall(call, _) = &mut thread.stopped
+                && let Some(until) = &mut call.again
+            {
+                *until = self.kernel.clocks.when(Clock::Date(host), date);
+                let until = *until;
+                moved.extend(thread.wait().cloned().map(|it| (*id, Wait { until, ..it })));
+            }
+        }
+
+        for (id, wait) in moved {
+            self.set_wait(id, Some(wait));
         }
     }
 

@@ -59,6 +59,17 @@ impl NetworkHost {
     }
 }
 
+/// Gives a host name to this thread, which has [entered](NetworkHost::enter) a host, and to the programs that it starts.
+pub(super) fn set_host_name(name: &str) -> io::Result<()> {
+    // SAFETY: only this thread's host name is new. It still shares its files with all other threads.
+    unsafe { unshare_unsafe(UnshareFlags::NEWUTS) }?;
+    // SAFETY: the call reads the bytes of the name, which outlive it.
+    if unsafe { libc::sethostname(name.as_ptr().cast(), name.len()) } == -1 {
+        return Err(io::Error::last_os_error());
+    }
+    Ok(())
+}
+
 // From linux/if_tun.h, linux/sockios.h and linux/if.h.
 const TUNSETIFF: Opcode = 0x4004_54ca;
 const SIOCSIFFLAGS: Opcode = 0x8914;

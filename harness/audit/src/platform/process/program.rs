@@ -15,7 +15,7 @@ use tribunal_histories::NodeId;
 use tribunal_virtual_time::containers::{self, Identity};
 
 use super::guard::Guard;
-use super::netns::NetworkHost;
+use super::netns::{self, NetworkHost};
 use super::owner::{Processes, VARIABLE};
 use super::remote;
 use crate::config::topology::{ProcessOwner, RemoteHost};
@@ -46,7 +46,7 @@ pub(crate) struct ProgramStart {
     pub(crate) inside: Inside,
 }
 
-/// The view of a program in a world.
+/// The view of a program in a world. In real time, only the host name applies.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Inside {
     /// The root of its container. The program's folder is then in that, and it inherits no variables.
@@ -92,7 +92,13 @@ impl ProgramStart {
                 // Ctrl-C must reach only us, and we then end the programs.
                 .process_group(0);
             self.place(&mut command)?;
-            NetworkHost::enter(self.host.as_deref(), || command.spawn())
+            let name = self.inside.identity.host_name.as_deref();
+            NetworkHost::enter(self.host.as_deref(), || {
+                if let (Some(_), Some(name)) = (&self.host, name) {
+                    netns::set_host_name(name)?;
+                }
+                command.spawn()
+            })
         };
         let child: io::Result<Child> = spawn();
         let mut child = child.map_err(|error| match (&self.inside.root, error.kind()) {
@@ -112,8 +118,13 @@ impl ProgramStart {
         if let Some(owner) = self.owner {
             self.processes.began(child.id(), owner);
         }
-        let Identity { ids, seed, .. } = &self.inside.identity;
-        if self.processes.in_world && (ids.is_some() || seed.is_some()) {
+        let Identity {
+            host_name,
+            ids,
+            seed,
+            ..
+        } = &self.inside.identity;
+        if self.processes.in_world && (host_name.is_some() || ids.is_some() || seed.is_some()) {
             // This fails only if the program has ended.
             let _ = containers::identify(child.id(), self.inside.identity.clone());
         }

@@ -99,6 +99,7 @@ impl Cut for Cluster {
 
 impl Damage for Cluster {
     fn lose(&mut self, node: NodeId, loss: DiskLoss) {
+        self.damaged(node, self.boot(node));
         if loss == DiskLoss::Disk {
             self.events.restart(node, self.event_time(), true);
             self.damages.recovering.insert(node);
@@ -225,6 +226,9 @@ impl Cluster {
         };
         for order in &orders {
             self.order_disk(node, order);
+        }
+        if is_end {
+            self.damaged(node, self.boot(node));
         }
         self.damages
             .failing

@@ -14,6 +14,7 @@ use super::Cluster;
 use crate::Time;
 use crate::config::claims::needs_disks;
 use crate::config::group::{Group, Probe};
+use crate::config::network_kind::NetworkKind;
 use crate::config::topology::ProcessOwner;
 use crate::platform::container::{Builder, CHANNEL_IN_CONTAINER, Container, SHARED_VOLUMES};
 use crate::platform::disk::NodeDisk;
@@ -31,6 +32,7 @@ impl Cluster {
             move |error| format!("cannot set up the {what} of {name}: {error}")
         };
 
+        self.boot(id).map_err(cannot("machine"))?;
         let disks = self.machine(id).map_err(cannot("disk"))?;
         self.damages
             .disks
@@ -96,6 +98,14 @@ impl Cluster {
             start,
             container,
         })
+    }
+
+    /// In virtual time, gives a node that is down a new boot ID and monotonic clock.
+    pub(super) fn boot(&self, node: NodeId) -> io::Result<()> {
+        if self.plan.time == Time::Virtual {
+            nodes::boot(ProcessOwner::Node(node).host())?;
+        }
+        Ok(())
     }
 
     /// Prepares the machine of a node. Returns its disks, if any fault needs them.
@@ -200,17 +210,24 @@ impl Cluster {
             start
                 .environment
                 .extend(variables(Path::new(CHANNEL_IN_CONTAINER)));
-            let name = container.identity.host_name.clone().unwrap_or_default();
-            start
-                .environment
-                .entry("HOSTNAME".to_owned())
-                .or_insert(name);
         } else if start.remote.is_none() {
             let own = std::mem::replace(
                 &mut start.environment,
                 variables(&self.channels.of(Some(id))),
             );
             start.environment.extend(own);
+            // On loopback, nodes share the address of this machine, and so its name.
+            if self.plan.network == NetworkKind::Namespaces {
+                let names = self.plan.settings.host_names(id);
+                start.inside.identity.host_name = names.into_iter().next();
+            }
+        }
+
+        if let Some(name) = start.inside.identity.host_name.clone() {
+            start
+                .environment
+                .entry("HOSTNAME".to_owned())
+                .or_insert(name);
         }
         Ok(start)
     }
@@ -242,6 +259,7 @@ impl Cluster {
                 } else {
                     // The health check has no owner, so no cut separates it from the node.
                     start.owner = None;
+                    start.inside = node.inside.clone();
                 }
                 return Ok(Arc::new(move |timeout| start.run(timeout)));
             }

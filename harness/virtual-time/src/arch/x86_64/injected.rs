@@ -72,13 +72,15 @@ std::arch::global_asm!(
     "9:",
     ".endm",
     "tribunal_clock_code:",
-    // clock_gettime(edi: clock, rsi: result). For the clocks of processes and threads, it calls the kernel.
-    "10: cmp edi, 2",
-    "je 12f",
-    "cmp edi, 3",
-    "je 12f",
-    "cmp edi, 11",
+    // clock_gettime(edi: clock, rsi: result). For processor time, `CLOCK_REALTIME_ALARM` and unknown clocks, it calls the
+    // kernel.
+    "10: cmp edi, 11",
     "ja 12f",
+    "mov eax, (1 << 2) | (1 << 3) | (1 << 8) | (1 << 10)",
+    "bt eax, edi",
+    "jc 12f",
+    // Four bytes that keep the calls below at their addresses.
+    ".byte 0x0f, 0x1f, 0x40, 0x00",
     "cmp edi, 1",
     "jne 14f",
     "cmp qword ptr [0x10048], 0",

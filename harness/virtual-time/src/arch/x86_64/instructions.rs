@@ -14,7 +14,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::Registers;
-use crate::kernel::{Time, UPTIME};
+use crate::kernel::Time;
 use crate::memory;
 
 pub(super) const CPUID: &[u8] = &[0x0f, 0xa2];
@@ -31,6 +31,7 @@ pub(crate) fn read_counter(
     thread: i32,
     Registers(registers): &mut Registers,
     now: &mut Time,
+    uptime: Time,
 ) -> bool {
     let code = memory::read(thread, registers.rip, RDTSCP.len()).unwrap_or_default();
     let Some(instruction) = [RDTSC, RDTSCP]
@@ -40,7 +41,7 @@ pub(crate) fn read_counter(
         return false;
     };
     *now += READING;
-    let ticks = (UPTIME + *now) * 2;
+    let ticks = (uptime + READING) * 2;
     (registers.rax, registers.rdx) = (ticks & 0xffff_ffff, ticks >> 32);
     if instruction == RDTSCP {
         // The processor's number.

@@ -165,6 +165,7 @@ impl Supervisor {
     pub(crate) fn handle_node_order(&mut self, order: NodeOrder) -> Result<(), Errno> {
         match order {
             NodeOrder::Add(node) => self.nodes.add(node)?,
+            NodeOrder::Boot(host) => self.kernel.clocks.boot(host, self.kernel.now, self.randomness),
             NodeOrder::Begin(timing, hits) => {
                 let watcher = self.processes.get(&self.first).ok_or(Errno::ESRCH)?;
                 let pipe = watcher.descriptors.get(&hits).ok_or(Errno::EBADF)?.object;
