@@ -1,9 +1,11 @@
 //! Large values, which histories and scripts hold in a short form.
 //!
-//! For example, `"17+5B"` in a history is sent as `"17_abcde"`: the number, and five bytes of padding. A server that
-//! returns only `"17_abc"` has read `"17+3B"`, which nobody wrote.
+//! For example, `"17+5B"` in a history is sent as the number, `_`, and five letters of padding. Each letter
+//! depends on the number, the length and its position. A server that returns only three of them, or takes one from
+//! another value, has read `"17+3B, damaged"` or `"17+5B, damaged"`, which nobody wrote.
 
 use tribunal_histories::Value;
+use tribunal_protocols::draw::{Domain, Draw};
 
 use crate::generator::Call;
 
@@ -29,8 +31,14 @@ pub(crate) fn enlarge(call: &mut Call, bytes: u64) -> bool {
     true
 }
 
-fn padding(bytes: usize) -> String {
-    let mut text = "abcdefghijklmnopqrstuvw".repeat(bytes / 23 + 1);
+fn padding(number: i64, bytes: usize) -> String {
+    let mut draw = Draw::keyed(number.cast_unsigned(), Domain::Generator, bytes as u64, 0);
+    let mut text = String::with_capacity(bytes + 8);
+    while text.len() < bytes {
+        for byte in draw.next_u64().to_le_bytes() {
+            text.push(char::from(b'a' + byte % 26));
+        }
+    }
     text.truncate(bytes);
     text
 }
@@ -49,7 +57,7 @@ pub fn expand(value: &Value) -> Value {
         let (number, bytes) = text.strip_suffix('B')?.split_once('+')?;
         Some(Value::text(&format!(
             "{number}_{}",
-            padding(bytes.parse().ok()?)
+            padding(number.parse().ok()?, bytes.parse().ok()?)
         )))
     })
 }
@@ -68,7 +76,7 @@ pub fn is_expanded(value: &Value) -> bool {
 pub fn shorten(value: &Value) -> Value {
     map_texts(value, |text| {
         let (number, rest) = split(text)?;
-        Some(if rest == padding(rest.len()) {
+        Some(if rest == padding(number, rest.len()) {
             padded(number, rest.len() as u64)
         } else {
             Value::text(&format!("{number}+{}B, damaged", rest.len()))
@@ -85,9 +93,20 @@ mod tests {
         let list = Value::list([Value::Int(3), padded(17, 70_000)]);
         assert_eq!(shorten(&expand(&list)), list);
 
-        assert_eq!(expand(&padded(17, 5)), Value::text("17_abcde"));
-        for damaged in ["17_abc", "17_abcdd"] {
-            assert_ne!(shorten(&Value::text(damaged)), padded(17, 5));
+        let own = padding(17, 46);
+        let (head, tail) = own.split_at(23);
+        assert_eq!(expand(&padded(17, 46)), Value::text(&format!("17_{own}")));
+        for damaged in [
+            head.to_owned(),
+            format!("{tail}{head}"),
+            format!("{head}{}", &padding(18, 46)[23..]),
+            format!("{head}{}", &padding(17, 60)[23..46]),
+        ] {
+            let expected = format!("17+{}B, damaged", damaged.len());
+            assert_eq!(
+                shorten(&Value::text(&format!("17_{damaged}"))),
+                Value::text(&expected)
+            );
         }
     }
 }
