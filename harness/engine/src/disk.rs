@@ -10,9 +10,10 @@
 //! |---|---|
 //! | a write, a new length | a sync of the file, or of a range of its blocks |
 //! | a new file or folder | a sync of it, of its folder, or of something new in it |
-//! | a rename, a removal | a sync of the folder |
+//! | a rename, a removal | a sync of the folder; for a move, of the folder that gets the name |
+//! | an extended attribute | a sync of the attributes of its file |
 //!
-//! Names and lengths reach the disk in order, as in a journal. Blocks reach it in any order, and a sector is atomic.
+//! Names, lengths and attributes reach the disk in order, as in a journal. Blocks reach it in any order, and a sector is atomic.
 //!
 //! The model does no I/O. Files always have their latest content, and [`Unsynced`] keeps what is needed to undo a change.
 
@@ -22,7 +23,7 @@ mod memory;
 mod tests;
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io;
 use std::ops::Range;
 
@@ -77,6 +78,12 @@ pub enum Change {
     },
     /// Names change atomically: one for a creation or a removal, and two for a rename.
     Names(Vec<Entry>),
+    /// An extended attribute is set or removed.
+    Attribute {
+        file: FileId,
+        name: OsString,
+        before: Option<Vec<u8>>,
+    },
 }
 
 impl Change {
@@ -84,8 +91,19 @@ impl Change {
     fn file(&self) -> Option<FileId> {
         match self {
             Self::Write { file, .. } | Self::Resize { file, .. } => Some(*file),
-            Self::Names(_) => None,
+            Self::Names(_) | Self::Attribute { .. } => None,
         }
+    }
+
+    fn is_attribute_of(&self, id: FileId) -> bool {
+        matches!(self, Self::Attribute { file, .. } if *file == id)
+    }
+
+    /// Returns whether a sync of a folder saves it. A move needs the folder that gets the name.
+    fn is_saved_with(&self, folder: FileId) -> bool {
+        let is_removal = self.entries().iter().all(|entry| entry.after.is_none());
+        let mut entries = self.entries().iter();
+        entries.any(|entry| entry.folder == folder && (is_removal || entry.after.is_some()))
     }
 
     fn entries(&self) -> &[Entry] {
@@ -139,6 +157,10 @@ pub trait Files {
 
     /// Gives names their earlier meaning.
     fn restore(&mut self, entries: &[Entry]) -> io::Result<()>;
+
+    /// Sets or removes an extended attribute.
+    fn set_attribute(&mut self, file: FileId, name: &OsStr, value: Option<&[u8]>)
+    -> io::Result<()>;
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -189,13 +211,18 @@ impl Unsynced {
         self.sequence
     }
 
-    /// Makes the changes of a file or folder durable, up to `last`.
+    /// Makes the changes of a file or folder durable, up to `last`, apart from its attributes.
     pub fn sync(&mut self, file: FileId, last: Sequence) {
         self.make_durable(last, &|change| {
             change.file() == Some(file)
                 || change.created() == Some(file)
-                || change.entries().iter().any(|entry| entry.folder == file)
+                || change.is_saved_with(file)
         });
+    }
+
+    /// Makes the extended attributes of a file or folder durable, up to `last`.
+    pub fn sync_attributes(&mut self, file: FileId, last: Sequence) {
+        self.make_durable(last, &|change| change.is_attribute_of(file));
     }
 
     /// Like [`sync`](Self::sync), but only for the blocks that a range of bytes touches.
@@ -224,9 +251,10 @@ impl Unsynced {
         self.make_durable(self.sequence, &|change| depends_on(entry, change));
     }
 
-    /// Returns whether a power failure may change the content of a file.
+    /// Returns whether a power failure may change the content or the attributes of a file.
     pub fn is_dirty(&self, file: FileId) -> bool {
-        self.pending.iter().any(|it| it.change.file() == Some(file))
+        let mut changes = self.pending.iter().map(|it| &it.change);
+        changes.any(|it| it.file() == Some(file) || it.is_attribute_of(file))
     }
 
     /// Makes all changes durable, up to `last`.
@@ -253,7 +281,8 @@ impl Unsynced {
 
     /// Forgets the content of a file that can never have a name again.
     pub fn forget(&mut self, file: FileId) {
-        self.pending.retain(|it| it.change.file() != Some(file));
+        self.pending
+            .retain(|it| it.change.file() != Some(file) && !it.change.is_attribute_of(file));
     }
 
     /// Makes the selected changes durable, with the earlier changes of names that they depend on. For example, a new
@@ -314,7 +343,12 @@ impl Unsynced {
         }
 
         for pending in pending[failure.reached..].iter().rev() {
-            files.restore(pending.change.entries())?;
+            match &pending.change {
+                Change::Attribute { file, name, before } => {
+                    files.set_attribute(*file, name, before.as_deref())?
+                }
+                change => files.restore(change.entries())?,
+            }
         }
         Ok(self.lost.len())
     }
@@ -363,7 +397,7 @@ fn undo(files: &mut dyn Files, change: &Change) -> io::Result<Vec<u8>> {
                 files.write(*file, *offset, bytes)?;
             }
         }
-        Change::Names(_) => {}
+        Change::Names(_) | Change::Attribute { .. } => {}
     }
     Ok(Vec::new())
 }
@@ -422,7 +456,7 @@ impl<'a> PowerFailure<'a> {
         let is_synced = pending.state == State::Synced;
         let is_reached = is_synced || index < self.reached;
         match pending.change {
-            Change::Names(_) => {}
+            Change::Names(_) | Change::Attribute { .. } => {}
             Change::Resize { file, to, .. } if is_reached => files.set_length(file, to)?,
             Change::Resize { file, .. } => self.frozen.push(file),
             Change::Write { .. } if pending.state == State::Failed => return Ok(false),

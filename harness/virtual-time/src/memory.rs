@@ -1,6 +1,6 @@
 //! Reads and writes the memory of the programs.
 
-use std::io::{IoSlice, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::marker::PhantomData;
 
 use nix::errno::Errno;
@@ -118,6 +118,17 @@ pub(crate) fn read_some(thread: i32, address: u64, length: usize) -> Result<Vec<
     let read = read_into(thread, address, &mut bytes)?;
     bytes.truncate(read);
     Ok(bytes)
+}
+
+/// Fails if this machine refuses the calls that read and write the memory of a thread.
+pub(crate) fn check_access(thread: i32) -> io::Result<()> {
+    // Nothing is mapped at address 0, which Linux finds out only if it allows the call.
+    for result in [read(thread, 0, 1).map(drop), write(thread, 0, &[0])] {
+        if let Err(error @ (Errno::EPERM | Errno::EACCES | Errno::ENOSYS)) = result {
+            return Err(error.into());
+        }
+    }
+    Ok(())
 }
 
 fn read_exact(thread: i32, address: u64, bytes: &mut [u8]) -> Result<(), Errno> {

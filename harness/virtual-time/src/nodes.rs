@@ -6,6 +6,7 @@
 //!
 //! Times are in microseconds since the test [began](crate::hosts::begin).
 
+use std::ffi::OsStr;
 use std::fmt::Debug;
 use std::fs;
 use std::io;
@@ -58,6 +59,11 @@ pub enum DiskCall<'a> {
         paths: &'a [PathBuf],
         removes: bool,
     },
+    /// An extended attribute of a file or folder is set or removed.
+    Attribute {
+        file: &'a Path,
+        name: &'a OsStr,
+    },
     /// The file is mapped so that changes of memory change it, now or after an `mprotect`.
     Map {
         file: &'a Path,
@@ -70,6 +76,10 @@ pub enum SyncScope<'a> {
     All,
     /// A file or a folder.
     File(&'a Path),
+    /// The same without its extended attributes, as for `fdatasync`.
+    Data(&'a Path),
+    /// Only those attributes.
+    Attributes(&'a Path),
     /// The bytes of a file from `start` to `end`.
     Range {
         file: &'a Path,
@@ -95,6 +105,9 @@ pub trait Disk: Debug {
     /// Prepares for another host's call on a [shared](Node::shared) folder. `is_running` says whether the disk's own node
     /// has processes. Returns false if the changes of the two cannot be told apart, so that no disk may follow the call.
     fn before_foreign(&mut self, call: DiskCall<'_>, is_running: bool) -> bool;
+
+    /// Records that the disk may not learn of all changes, and why.
+    fn miss_changes(&mut self, why: &str);
 
     /// Carries out an [order](order_disk) of the watching program, and returns the reply.
     fn obey(&mut self, order: &str) -> io::Result<String>;

@@ -1,6 +1,6 @@
 //! A disk whose files are in memory. Paths are relative to its top folder, which is the empty path.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io::{self, ErrorKind};
 use std::path::{Component, Path};
 
@@ -36,7 +36,7 @@ impl Tree {
             .ok_or(ErrorKind::IsADirectory)?)
     }
 
-    fn child(&self, folder: FileId, name: &std::ffi::OsStr) -> Option<FileId> {
+    fn child(&self, folder: FileId, name: &OsStr) -> Option<FileId> {
         let found = self.names.iter().find(|it| it.0 == folder && it.1 == name);
         found.map(|it| it.2)
     }
@@ -50,6 +50,11 @@ impl Tree {
 }
 
 impl Files for Tree {
+    /// Files in memory have no attributes.
+    fn set_attribute(&mut self, _: FileId, _: &OsStr, _: Option<&[u8]>) -> io::Result<()> {
+        Err(ErrorKind::Unsupported.into())
+    }
+
     fn read(&mut self, file: FileId, offset: u64, count: u64) -> io::Result<Vec<u8>> {
         let rest = self
             .content_mut(file)?

@@ -96,6 +96,8 @@ fn names_are_durable_after_the_right_sync() {
             "mkdir d, mkdir e, create d/f, sync d/f, rename d/f e/f, remove d, sync .",
             "e/f:",
         ),
+        ("mkdir d, create f, sync ., rename f d/f, sync .", "f:"),
+        ("mkdir d, create f, sync ., rename f d/f, sync d", "d/f:"),
         (
             "create f, sync f, write f 1 a, fail f, write f 1 b, sync f",
             "f:1_1b",

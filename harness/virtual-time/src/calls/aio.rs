@@ -6,6 +6,7 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 
 use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
 use super::buffers::Buffers;
@@ -14,7 +15,7 @@ use super::{Call, CallResult, Reply, errno};
 use crate::abi::{IoEvent, Iocb, Timespec};
 use crate::kernel::{Kind, ObjectId};
 use crate::memory::Ptr;
-use crate::supervisor::{Action, Awaited, DURABLE, SPARE, Supervisor, system};
+use crate::supervisor::{Action, Awaited, DURABLE, SPARE, Supervisor};
 
 /// The operations of an `iocb`.
 const READ: u16 = 0;
@@ -74,9 +75,10 @@ impl Request {
                 descriptor: self.iocb.descriptor,
                 offset: Some(self.iocb.offset),
                 count: self.buffers.as_ref()?.length() as u64,
-                syncs: self.iocb.rw_flags & DURABLE != 0,
+                flags: self.iocb.rw_flags,
             }),
-            SYNC | SYNC_DATA => Some(Action::Sync),
+            SYNC => Some(Action::Sync),
+            SYNC_DATA => Some(Action::SyncData),
             _ => None,
         }
     }
@@ -195,7 +197,16 @@ fn submit_one(
         ));
     };
 
-    let file = File::from(system::copy_descriptor(call.process, descriptor)?);
+    let file = File::from(supervisor.copy_descriptor(call, descriptor)?);
+    let forbidden = match operation {
+        READ | READ_LIST => Some(libc::O_WRONLY),
+        WRITE | WRITE_LIST => Some(libc::O_RDONLY),
+        _ => None,
+    };
+    if forbidden == Some(fcntl(&file, FcntlArg::F_GETFL)? & libc::O_ACCMODE) {
+        return Err(Errno::EBADF);
+    }
+
     let told = request
         .action()
         .map(|action| supervisor.before_request(call, descriptor, action));

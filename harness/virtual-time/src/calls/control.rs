@@ -173,7 +173,7 @@ impl Supervisor {
                             return Err(Errno::EINVAL);
                         }
                         message.passed.push(Passed {
-                            file: Rc::new(system::copy_descriptor(call.process, number)?),
+                            file: Rc::new(self.copy_descriptor(call, number)?),
                             object: self.object_of(call, number),
                         });
                     }
@@ -215,7 +215,8 @@ impl Supervisor {
         arrival: Arrival,
     ) -> CallResult {
         let files = arrival.passed.iter().map(|passed| &*passed.file);
-        let sent = system::copy_descriptor(call.process, call.descriptor())
+        let sent = self
+            .copy_descriptor(call, call.descriptor())
             .and_then(|stand_in| system::send_to_itself(&stand_in, id, files));
         if let Err(error) = sent {
             self.kernel.drop_passed(arrival.passed);

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::fd::{OwnedFd, RawFd};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -13,7 +14,7 @@ use nix::libc;
 use super::Call;
 use super::table::row;
 use crate::Ending;
-use crate::supervisor::{Supervisor, program_name};
+use crate::supervisor::{Supervisor, program_name, system};
 
 /// For how many calls of a process a refusal explains its failure. Programs try many features while they start, and a
 /// later crash is their own. A call that is not in the table explains any later failure.
@@ -21,6 +22,8 @@ const EXPLAINS_FOR: u64 = 200;
 
 /// The signals that end a process without a failure. Shells and the JVM report them as 128 plus their number.
 const STOP_SIGNALS: [i32; 3] = [libc::SIGKILL, libc::SIGTERM, libc::SIGINT];
+
+const NEEDS_COPY: &str = "this machine refuses pidfd_getfd; a container needs --cap-add SYS_PTRACE";
 
 /// The number of refusals for each command line and call.
 pub(crate) type RefusalCounts = BTreeMap<(Vec<u8>, String), u64>;
@@ -70,6 +73,19 @@ impl Supervisor {
             });
         }
         error
+    }
+
+    /// Returns a descriptor for the same open file as one of the caller's. If this machine does not allow that, the call
+    /// is refused.
+    pub(super) fn copy_descriptor(
+        &mut self,
+        call: &Call,
+        descriptor: RawFd,
+    ) -> Result<OwnedFd, Errno> {
+        system::copy_descriptor(call.process, descriptor).map_err(|error| match error {
+            Errno::EPERM | Errno::EACCES | Errno::ENOSYS => self.refuse(call, NEEDS_COPY, error),
+            _ => error,
+        })
     }
 
     /// Returns the world's ending if a refusal explains why the first program, or one that it watches, has failed.

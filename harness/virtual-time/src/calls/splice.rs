@@ -11,7 +11,7 @@ use nix::libc;
 use super::{Call, CallResult, Reply, errno};
 use crate::kernel::{Kind, ObjectId};
 use crate::memory::Ptr;
-use crate::supervisor::{Supervisor, system};
+use crate::supervisor::Supervisor;
 
 /// The most bytes that one call moves.
 const CHUNK: usize = 1 << 20;
@@ -25,9 +25,13 @@ enum End {
     File(File, Ptr<u64>),
 }
 
-fn end(supervisor: &Supervisor, call: &Call, (descriptor, offset_at): Side) -> Result<End, Errno> {
+fn end(
+    supervisor: &mut Supervisor,
+    call: &Call,
+    (descriptor, offset_at): Side,
+) -> Result<End, Errno> {
     let Some(id) = supervisor.object_of(call, descriptor) else {
-        let file = system::copy_descriptor(call.process, descriptor)?;
+        let file = supervisor.copy_descriptor(call, descriptor)?;
         return Ok(End::File(file.into(), offset_at));
     };
     match supervisor.kernel.find(id).map(|object| &object.kind) {

@@ -24,11 +24,13 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use super::clock_page::ClockPage;
 use super::debugger::Debugger;
 use super::disks::DiskServer;
-use super::link::{CLOCK, Link, MOUNT, NAMESPACE, Report, STDERR, STDOUT, TRACE, lost};
+use super::link::{
+    ADDRESSES, CLOCK, Link, MEMORY, MOUNT, NAMESPACE, Report, STDERR, STDOUT, TRACE, lost,
+};
 use super::mounts::{self, NAME};
 use super::{Process, Supervisor, Thread, start, system, watchdog};
 use crate::arch::instructions;
-use crate::{Error, FOLDER, Outcome, REFUSED_CALLS, World};
+use crate::{Error, FOLDER, Outcome, REFUSED_CALLS, World, memory};
 
 /// The user of the programs. It is an ordinary user, because some servers refuse to run as root.
 pub(crate) const USER: u32 = 1000;
@@ -244,10 +246,13 @@ fn start_world(world: &World, trace: Option<File>) -> Result<Supervisor, Report>
         .stdout(file(STDOUT)?)
         .stderr(file(STDERR)?);
     let clock = ClockPage::new().map_err(Report::obstacle(MOUNT))?;
+    // Programs do this too, but their errors cannot be told apart.
+    system::fix_addresses().map_err(Report::obstacle(ADDRESSES))?;
     let first = start::start(&mut command, world).map_err(|error| match error.raw_os_error() {
         Some(nix::libc::EPERM) => Report::obstacle(TRACE)(error),
         _ => Report::failed(error),
     })?;
+    memory::check_access(first).map_err(Report::obstacle(MEMORY))?;
 
     let mut supervisor = Supervisor::new(world, clock, started, trace, first);
     supervisor.processes.insert(first, Process::default());

@@ -31,7 +31,7 @@ const TICK: Timespec = Timespec {
 };
 
 /// The steps that a machine may forbid, and what helps in each case.
-const REMEDIES: [(&str, &str); 4] = [
+const REMEDIES: [(&str, &str); 6] = [
     (
         "cannot create a user namespace",
         "Allow user namespaces with sysctl kernel.unprivileged_userns_clone=1 or kernel.apparmor_restrict_unprivileged_userns=0; a \
@@ -50,11 +50,21 @@ const REMEDIES: [(&str, &str); 4] = [
         "cannot read the clock",
         "Set the machine's clock to a date after 1970",
     ),
+    (
+        "cannot turn off address randomization",
+        "Allow the system call personality; a container needs --security-opt seccomp=unconfined",
+    ),
+    (
+        "cannot access the memory of a process",
+        "Allow the system calls process_vm_readv and process_vm_writev; a container needs --security-opt seccomp=unconfined",
+    ),
 ];
 pub(super) const NAMESPACE: usize = 0;
 pub(super) const MOUNT: usize = 1;
 pub(super) const TRACE: usize = 2;
 pub(super) const CLOCK: usize = 3;
+pub(super) const ADDRESSES: usize = 4;
+pub(super) const MEMORY: usize = 5;
 
 /// The supervisor's last word.
 #[derive(Serialize, Deserialize)]

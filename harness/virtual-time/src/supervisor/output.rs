@@ -56,8 +56,10 @@ impl Supervisor {
 
         // A program may have opened `/dev/stderr`, or a shell may have redirected the output to a node's data.
         let file = |descriptor| fs::read_link(format!("/proc/{}/fd/{descriptor}", call.thread));
-        let is_copy =
-            || !self.is_watcher(call.process) && file(call.descriptor()).ok() == file(2).ok();
+        let is_copy = || {
+            !self.is_watcher(call.process)
+                && matches!([file(call.descriptor()), file(2)], [Ok(own), Ok(log)] if own == log)
+        };
         (is_standard || is_copy()) && !self.changes_disk(call)
     }
 

@@ -69,10 +69,16 @@ pub(super) fn fork_beside_threads(kept: &[RawFd]) -> io::Result<ForkResult> {
     Ok(forked)
 }
 
+/// Turns off address randomization for the programs that this process starts.
+pub(super) fn fix_addresses() -> io::Result<()> {
+    personality::set(personality::get()? | Persona::ADDR_NO_RANDOMIZE)?;
+    Ok(())
+}
+
 /// Starts a program so that it is traced, is always at the same addresses, and has filters for its calls.
 pub(super) fn trace_from_start(command: &mut Command, filters: [BpfProgram; 2]) {
     let prepare = move || {
-        personality::set(personality::get()? | Persona::ADDR_NO_RANDOMIZE)?;
+        fix_addresses()?;
         forbid_time_stamps()?;
         pass_on(CapabilitySet::SYS_CHROOT)?;
         nix::sys::ptrace::traceme()?;

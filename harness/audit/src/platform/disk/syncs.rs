@@ -4,8 +4,10 @@
 
 #![expect(unsafe_code, reason = "seccomp's notifications have no safe interface")]
 
+use std::fs;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError, Weak};
 
@@ -14,8 +16,10 @@ use tribunal_virtual_time::nodes::{Disk, SyncScope};
 
 use super::state::DiskState;
 
-/// The disks, each with the path at which it is mounted.
-static DISKS: Mutex<Vec<(PathBuf, Weak<Mutex<DiskState>>)>> = Mutex::new(Vec::new());
+/// Disks, each with the path at which it is mounted.
+type Disks = Vec<(PathBuf, Weak<Mutex<DiskState>>)>;
+
+static DISKS: Mutex<Disks> = Mutex::new(Vec::new());
 
 /// Tells a disk of all syncs from now on. The error says why that is impossible.
 pub(super) fn watch(folder: &Path, disk: Weak<Mutex<DiskState>>) -> Result<(), String> {
@@ -72,6 +76,20 @@ fn install() -> io::Result<OwnedFd> {
     }
 }
 
+/// Keeps the disks that a `syncfs` of a descriptor covers: the one with its file, or else those whose folders are on the
+/// file system of that file.
+fn keep_file_system(disks: &mut Disks, descriptor: &Path) {
+    let Ok(file) = fs::read_link(descriptor) else {
+        return;
+    };
+    if disks.iter().any(|(folder, _)| file.starts_with(folder)) {
+        disks.retain(|(folder, _)| file.starts_with(folder));
+    } else {
+        let device = |path: &Path| fs::metadata(path).map(|it| it.dev()).ok();
+        disks.retain(|(folder, _)| folder.parent().and_then(device) == device(descriptor));
+    }
+}
+
 /// Waits for a call, syncs the disks that it is about, and lets it continue.
 fn answer(listener: &OwnedFd) -> io::Result<()> {
     // SAFETY: the structure has only numbers, and the call writes one such structure.
@@ -95,17 +113,10 @@ fn answer(listener: &OwnedFd) -> io::Result<()> {
 
     // The audit itself only flushes mapped memory before a power failure.
     if !Path::new(&format!("/proc/self/task/{}", call.pid)).exists() {
-        let file = std::fs::read_link(format!(
-            "/proc/{}/fd/{}",
-            call.pid, call.data.args[0] as i32
-        ));
-        let file = file
-            .ok()
-            .filter(|_| i64::from(call.data.nr) == libc::SYS_syncfs);
         let mut disks = DISKS.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let is_meant = |folder: &Path| file.as_ref().is_some_and(|file| file.starts_with(folder));
-        if disks.iter().any(|(folder, _)| is_meant(folder)) {
-            disks.retain(|(folder, _)| is_meant(folder));
+        if i64::from(call.data.nr) == libc::SYS_syncfs {
+            let link = format!("/proc/{}/fd/{}", call.pid, call.data.args[0] as i32);
+            keep_file_system(&mut disks, Path::new(&link));
         }
         for disk in disks.iter().filter_map(|(_, disk)| disk.upgrade()) {
             let folder = &mut disk.lock().unwrap_or_else(PoisonError::into_inner).folder;

@@ -12,6 +12,7 @@ mod tests;
 mod tree;
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::ops::Range;
@@ -29,7 +30,7 @@ use self::corruption::Corruption;
 use self::mapped::{MappedFile, WHOLE};
 pub(crate) use self::orders::{DiskOrder, DiskReport};
 pub(crate) use self::tree::read;
-use self::tree::{Ids, Tree, data_from};
+use self::tree::{Ids, Tree, attribute, data_from};
 
 /// The folder of a node, and its changes that were not synced.
 #[derive(Debug)]
@@ -50,6 +51,8 @@ pub(crate) struct Folder {
     pub(crate) is_full: bool,
     fails_next_sync: bool,
     ignores_syncs: bool,
+    /// Why the disk may not learn of all changes, if so.
+    misses_changes: Option<String>,
     corruption: Option<Corruption>,
     report: DiskReport,
     /// The last change that the report has counted.
@@ -87,6 +90,7 @@ impl Folder {
             is_full: false,
             fails_next_sync: false,
             ignores_syncs: false,
+            misses_changes: None,
             corruption: None,
             report: DiskReport::default(),
             counted: 0,
@@ -130,6 +134,7 @@ impl Folder {
     fn prepare(&mut self, call: DiskCall<'_>) -> io::Result<()> {
         let path = match call {
             DiskCall::Names { paths, removes } => return self.prepare_names(paths, removes),
+            DiskCall::Attribute { file, name } => return self.prepare_attribute(file, name),
             DiskCall::Write { file, .. }
             | DiskCall::Resize { file, .. }
             | DiskCall::Reserve { file, .. }
@@ -141,6 +146,7 @@ impl Folder {
         }
 
         let (file, length) = (self.ids.of(&metadata), metadata.len());
+        self.report.writes += u64::from(matches!(call, DiskCall::Write { count: 1.., .. }));
         match call {
             // It is found by the next comparison.
             DiskCall::Write { .. } if self.mapped.contains_key(&file) => {}
@@ -179,8 +185,25 @@ impl Folder {
                 self.mapped
                     .insert(file, MappedFile::new(file, &File::open(path)?)?);
             }
-            DiskCall::Map { .. } | DiskCall::Names { .. } => {}
+            DiskCall::Map { .. } | DiskCall::Names { .. } | DiskCall::Attribute { .. } => {}
         }
+        Ok(())
+    }
+
+    fn prepare_attribute(&mut self, path: &Path, name: &OsStr) -> io::Result<()> {
+        let metadata = fs::metadata(path)?;
+        let before = match attribute(path, name) {
+            Ok(before) if metadata.is_file() || metadata.is_dir() => before,
+            // The call fails as well.
+            Ok(_) | Err(Errno::NOTSUP | Errno::RANGE | Errno::INVAL) => return Ok(()),
+            Err(error) => return Err(error.into()),
+        };
+        self.report.writes += 1;
+        self.unsynced.record(Change::Attribute {
+            file: self.ids.of(&metadata),
+            name: name.to_owned(),
+            before,
+        });
         Ok(())
     }
 
@@ -188,7 +211,8 @@ impl Folder {
     fn compare_mapped(&mut self, file: FileId, path: &Path, bytes: Range<u64>) -> io::Result<()> {
         match self.mapped.get_mut(&file) {
             Some(mapped) => mapped.compare(&File::open(path)?, bytes, &mut |it| {
-                self.unsynced.record(it)
+                self.report.writes += 1;
+                self.unsynced.record(it);
             }),
             None => Ok(()),
         }
@@ -278,8 +302,10 @@ impl Folder {
         }
         let last = changing.last().and_then(|(_, entry)| entry.before);
         for (path, entry) in changing {
-            let after = fs::symlink_metadata(path).ok().map(|it| self.ids.of(&it));
+            let metadata = fs::symlink_metadata(path).ok();
+            let after = metadata.as_ref().map(|it| self.ids.of(it));
             if after != entry.before {
+                self.report.writes += u64::from(metadata.is_some_and(|it| it.is_symlink()));
                 entries.push(Entry { after, ..entry });
             }
         }
@@ -370,6 +396,9 @@ impl Folder {
         if std::mem::take(&mut self.unsynced.has_written_back) {
             self.omit(Omission::WrittenBack);
         }
+        if let Some(why) = self.misses_changes.clone() {
+            self.omit(Omission::ChangeNotTracked { why });
+        }
         if !self.exempt.is_empty() {
             self.omit(Omission::SharedMapping);
         }
@@ -388,7 +417,7 @@ impl Disk for Folder {
             DiskCall::Resize { file, length: end } | DiskCall::Reserve { file, end } => {
                 self.ensure_space(file, end)?
             }
-            DiskCall::Names { .. } | DiskCall::Map { .. } => {}
+            DiskCall::Names { .. } | DiskCall::Attribute { .. } | DiskCall::Map { .. } => {}
         }
 
         if let Err(error) = self.prepare(call) {
@@ -413,8 +442,17 @@ impl Disk for Folder {
 
     fn end_sync(&mut self, scope: SyncScope<'_>, last: u64) -> io::Result<()> {
         self.settle();
+        if self.ignores_syncs {
+            return Ok(());
+        }
+        if let SyncScope::File(path) | SyncScope::Attributes(path) = scope
+            && let Some(file) = self.id_of(path)
+        {
+            self.unsynced.sync_attributes(file, last);
+        }
+
         match part_of(scope).map(|(path, bytes)| (fs::metadata(path), bytes)) {
-            _ if self.ignores_syncs => return Ok(()),
+            _ if matches!(scope, SyncScope::Attributes(_)) => {}
             Some((Ok(file), _)) if self.fails_next_sync && file.is_file() => {
                 self.fails_next_sync = false;
                 self.report.evidence.count(Effect::SyncsFailed, 1);
@@ -453,7 +491,19 @@ impl Disk for Folder {
             DiskCall::Write { file, .. }
             | DiskCall::Resize { file, .. }
             | DiskCall::Map { file } => self.release(file, is_running),
+            DiskCall::Attribute { file, .. } => {
+                if let Some(file) = self.id_of(file) {
+                    self.unsynced
+                        .sync_attributes(file, self.unsynced.sequence());
+                }
+                true
+            }
         }
+    }
+
+    fn miss_changes(&mut self, why: &str) {
+        self.give_up(why);
+        self.misses_changes = Some(why.to_owned());
     }
 
     fn obey(&mut self, order: &str) -> io::Result<String> {
@@ -499,7 +549,8 @@ impl Disk for Folder {
 fn part_of(scope: SyncScope<'_>) -> Option<(&Path, Range<u64>)> {
     match scope {
         SyncScope::All => None,
-        SyncScope::File(file) => Some((file, WHOLE)),
+        SyncScope::File(file) | SyncScope::Data(file) => Some((file, WHOLE)),
+        SyncScope::Attributes(file) => Some((file, 0..0)),
         SyncScope::Range { file, start, end } => Some((file, start..end)),
     }
 }

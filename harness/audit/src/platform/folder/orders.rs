@@ -34,6 +34,8 @@ pub(crate) enum DiskOrder {
 pub(crate) struct DiskReport {
     /// The number of changes that the last power failure undid.
     pub(crate) lost: usize,
+    /// The writes of data since the test began: to files, mappings, extended attributes and new links.
+    pub(crate) writes: u64,
     /// What the disk has seen, done and left out since the test began.
     pub(crate) evidence: Evidence,
 }

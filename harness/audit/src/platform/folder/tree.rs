@@ -1,14 +1,15 @@
 //! Finds the files of a folder by their ids, and changes them as a power failure does.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{SeekFrom, seek};
+use rustix::fs::{SeekFrom, XattrFlags, getxattr, removexattr, seek, setxattr};
+use rustix::io::Errno;
 use tribunal_engine::disk::{BLOCK, Change, Entry, FileId, Files};
 use tribunal_virtual_time::nodes::Loss;
 
@@ -90,6 +91,7 @@ impl Tree {
                     };
                     (Loss::Name, 0, self.path(entry.folder).join(&entry.name))
                 }
+                Change::Attribute { file, .. } => (Loss::Write, 0, self.path(*file)),
                 Change::Resize { .. } => continue,
             };
 
@@ -173,6 +175,35 @@ impl Files for Tree {
         }
         Ok(())
     }
+
+    fn set_attribute(
+        &mut self,
+        file: FileId,
+        name: &OsStr,
+        value: Option<&[u8]>,
+    ) -> io::Result<()> {
+        let path = self.path(file);
+        let result = match value {
+            Some(value) => setxattr(path, name, value, XattrFlags::empty()),
+            None => removexattr(path, name),
+        };
+        match result {
+            // The file is gone for good, or the call that was to set the attribute has failed.
+            Err(Errno::NOENT | Errno::NODATA) => Ok(()),
+            result => Ok(result?),
+        }
+    }
+}
+
+/// Returns the value of an extended attribute, if the file has it.
+pub(super) fn attribute(file: &Path, name: &OsStr) -> Result<Option<Vec<u8>>, Errno> {
+    let length = match getxattr(file, name, &mut [0_u8; 0][..]) {
+        Err(Errno::NODATA) => return Ok(None),
+        length => length?,
+    };
+    let mut value = vec![0; length];
+    getxattr(file, name, &mut value[..])?;
+    Ok(Some(value))
 }
 
 /// Returns up to `count` bytes of a file, from an offset on.
@@ -188,7 +219,7 @@ pub(super) fn extents(file: &File, mut within: Range<u64>) -> io::Result<Vec<Ran
     let mut parts = Vec::new();
     while !within.is_empty() {
         let start = match seek(file, SeekFrom::Data(within.start)) {
-            Err(rustix::io::Errno::NXIO) => break,
+            Err(Errno::NXIO) => break,
             Ok(start) if start >= within.end => break,
             start => start?,
         };

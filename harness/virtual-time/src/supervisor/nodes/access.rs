@@ -1,19 +1,20 @@
 //! Finds out which file a call changes or syncs, and how.
 
-use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::io::Seek;
+use std::ffi::{OsStr, OsString};
+use std::fs;
+use std::io;
 use std::ops::Range;
 use std::os::fd::RawFd;
-use std::os::unix::ffi::OsStrExt;
-use std::path::PathBuf;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
-use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
+use crate::FOLDER;
 use crate::calls::{Buffers, Call, aio, resolve_path};
 use crate::nodes::SyncScope;
-use crate::supervisor::{Supervisor, system};
+use crate::supervisor::Supervisor;
 
 /// The flags with which a single write asks for a sync.
 pub(crate) const DURABLE: i32 = libc::RWF_DSYNC | libc::RWF_SYNC;
@@ -35,8 +36,8 @@ pub(crate) enum Action {
         descriptor: i32,
         offset: Option<u64>,
         count: u64,
-        /// True if the call itself asks for a sync.
-        syncs: bool,
+        /// The `RWF_` flags of the call itself.
+        flags: i32,
     },
     Resize(u64),
     Allocate {
@@ -49,10 +50,16 @@ pub(crate) enum Action {
         from: Option<PathBuf>,
         removes: bool,
     },
+    /// Sets or removes the extended attribute with this name.
+    Attribute(OsString),
     Map,
     Sync,
+    SyncData,
     SyncRange(Range<u64>),
-    SyncAll,
+    /// Syncs the disk that has the file.
+    SyncDisk,
+    /// Syncs all disks of the caller's machine.
+    SyncMachine,
 }
 
 impl Access {
@@ -62,7 +69,8 @@ impl Access {
         match self.action {
             Action::Sync => Some(SyncScope::File(file)),
             Action::SyncRange(Range { start, end }) => Some(SyncScope::Range { file, start, end }),
-            Action::SyncAll => Some(SyncScope::All),
+            Action::SyncData => Some(SyncScope::Data(file)),
+            Action::SyncDisk | Action::SyncMachine => Some(SyncScope::All),
             _ => None,
         }
     }
@@ -79,6 +87,12 @@ pub(super) fn named(call: &Call, folder: u64, path: u64) -> Option<PathBuf> {
     )
 }
 
+/// Returns the file that the path in an argument leads to.
+fn followed(call: &Call, path: u64) -> Option<PathBuf> {
+    let text = call.pointer(path).read_string().ok()?;
+    fs::canonicalize(resolve_path(call, libc::AT_FDCWD, &text)).ok()
+}
+
 /// Returns the file of a line of `/proc/PID/maps` and its bytes at some addresses, if they are in a shared mapping.
 fn mapped_part<'a>(line: &'a [u8], addresses: &Range<u64>) -> Option<(&'a [u8], Range<u64>)> {
     let (head, path) = line.split_at(line.iter().position(|byte| *byte == b'/')?);
@@ -92,7 +106,7 @@ fn mapped_part<'a>(line: &'a [u8], addresses: &Range<u64>) -> Option<(&'a [u8], 
     (is_shared && from < to).then(|| (path, from - start + offset..to - start + offset))
 }
 
-/// Returns what an `msync` covers. If it spans the mappings of several files, that is the whole disk.
+/// Returns what an `msync` covers. If it spans the mappings of several files, that is everything.
 fn synced_memory(call: &Call, address: u64, length: u64) -> Option<(PathBuf, Action)> {
     let maps = fs::read(format!("/proc/{}/maps", call.thread)).ok()?;
     let lines = maps.split(|byte| *byte == b'\n');
@@ -105,18 +119,25 @@ fn synced_memory(call: &Call, address: u64, length: u64) -> Option<(PathBuf, Act
     });
     Some((
         OsStr::from_bytes(path).into(),
-        range.map_or(Action::SyncAll, Action::SyncRange),
+        range.map_or(Action::SyncMachine, Action::SyncRange),
     ))
+}
+
+/// Returns what a call does to an extended attribute. Only those of users hold data; the others are like modes.
+fn attribute(call: &Call) -> Option<Action> {
+    let name = call.pointer(call.arguments[1]).read_string().ok()?;
+    name.starts_with(b"user.")
+        .then(|| Action::Attribute(OsString::from_vec(name)))
 }
 
 /// Returns the descriptor that a call changes or syncs, and what it does.
 fn on_descriptor(call: &Call) -> Option<(i32, Action)> {
-    let write = |descriptor, offset, count, syncs| {
+    let write = |descriptor, offset, count, flags| {
         let action = Action::Write {
             descriptor,
             offset,
             count,
-            syncs,
+            flags,
         };
         (descriptor, action)
     };
@@ -124,33 +145,36 @@ fn on_descriptor(call: &Call) -> Option<(i32, Action)> {
     let file = call.descriptor();
 
     Some(match (call.canonical, call.arguments) {
-        (libc::SYS_write, [_, _, count, ..]) => write(file, None, count, false),
-        (libc::SYS_writev, _) => write(file, None, vectored()?, false),
-        (libc::SYS_pwrite64, [_, _, count, offset, ..]) => write(file, Some(offset), count, false),
-        (libc::SYS_pwritev, [_, _, _, offset, ..]) => write(file, Some(offset), vectored()?, false),
+        (libc::SYS_write, [_, _, count, ..]) => write(file, None, count, 0),
+        (libc::SYS_writev, _) => write(file, None, vectored()?, 0),
+        (libc::SYS_pwrite64, [_, _, count, offset, ..]) => write(file, Some(offset), count, 0),
+        (libc::SYS_pwritev, [_, _, _, offset, ..]) => write(file, Some(offset), vectored()?, 0),
         (libc::SYS_pwritev2, [_, _, _, offset, _, flags]) => {
             let offset = Some(offset).filter(|offset| *offset != u64::MAX);
-            write(file, offset, vectored()?, flags as i32 & DURABLE != 0)
+            write(file, offset, vectored()?, flags as i32)
         }
-        (libc::SYS_sendfile, [_, _, _, count, ..]) => write(file, None, count, false),
+        (libc::SYS_sendfile, [_, _, _, count, ..]) => write(file, None, count, 0),
         (libc::SYS_splice | libc::SYS_copy_file_range, [_, _, output, offset, count, _]) => {
             let offset = call.pointer(offset).read_optional().ok().flatten();
-            write(output as RawFd, offset, count, false)
+            write(output as RawFd, offset, count, 0)
         }
         (libc::SYS_ftruncate, [_, length, ..]) => (file, Action::Resize(length)),
         (libc::SYS_fallocate, [_, mode, offset, length, ..]) => {
             let (end, grows) = (offset.saturating_add(length), mode as i32 == 0);
             match mode as i32 {
                 0 | libc::FALLOC_FL_KEEP_SIZE => (file, Action::Allocate { end, grows }),
-                _ => write(file, Some(offset), length, false),
+                _ => write(file, Some(offset), length, 0),
             }
         }
-        (libc::SYS_fsync | libc::SYS_fdatasync, _) => (file, Action::Sync),
+        (libc::SYS_fsync, _) => (file, Action::Sync),
+        (libc::SYS_fdatasync, _) => (file, Action::SyncData),
+        (libc::SYS_syncfs, _) => (file, Action::SyncDisk),
+        (libc::SYS_fsetxattr | libc::SYS_fremovexattr, _) => (file, attribute(call)?),
         (libc::SYS_mmap, [.., flags, file, _])
             if flags as i32 & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == libc::MAP_SHARED =>
         {
             // The protection does not matter, because `mprotect` can change it unseen.
-            let (flags, _) = status_of(call.process, file as RawFd)?;
+            let (flags, _) = status_of(call.thread, file as RawFd).ok()?;
             (flags & libc::O_ACCMODE == libc::O_RDWR).then_some((file as RawFd, Action::Map))?
         }
         (libc::SYS_io_submit, [_, count, list, ..]) => {
@@ -180,9 +204,16 @@ fn on_path(call: &Call) -> Option<(PathBuf, Action)> {
                 Err(_) => (path, names("creating", None, false)),
             }
         }
-        (libc::SYS_truncate, [path, length, ..]) => {
-            let path = at(libc::AT_FDCWD as u64, path)?;
-            (fs::canonicalize(path).ok()?, Action::Resize(length))
+        (libc::SYS_truncate, [path, length, ..]) => (followed(call, path)?, Action::Resize(length)),
+        (libc::SYS_setxattr | libc::SYS_removexattr, [path, ..]) => {
+            (followed(call, path)?, attribute(call)?)
+        }
+        // A link cannot have such an attribute.
+        (libc::SYS_lsetxattr | libc::SYS_lremovexattr, [path, ..]) => {
+            if at(libc::AT_FDCWD as u64, path).is_some_and(|it| it.is_symlink()) {
+                return None;
+            }
+            (followed(call, path)?, attribute(call)?)
         }
         (libc::SYS_mkdirat, [folder, path, ..]) => {
             (at(folder, path)?, names("creating", None, false))
@@ -212,16 +243,31 @@ impl Supervisor {
             return None;
         }
         if let Some((descriptor, action)) = on_descriptor(call) {
-            return self.access_through(call, descriptor, action);
+            let access = self.access_through(call, descriptor, action)?;
+            if !self.syncs_around_disks(call, &access) {
+                return Some(access);
+            }
+        } else if call.canonical != libc::SYS_sync {
+            let (name, action) = on_path(call)?;
+            return Some(self.behind_mounts(name.clone(), name, action));
         }
 
-        let (name, action) = match call.canonical {
-            libc::SYS_sync | libc::SYS_syncfs => {
-                (self.folder_of(self.host_of(call))?, Action::SyncAll)
-            }
-            _ => on_path(call)?,
-        };
-        Some(self.behind_mounts(name.clone(), name, action))
+        let folder = self.folder_of(self.host_of(call)).unwrap_or(FOLDER.into());
+        Some(Access {
+            name: folder.clone(),
+            file: folder,
+            action: Action::SyncMachine,
+        })
+    }
+
+    /// Returns whether an access is a `syncfs` of a file that is on no disk, but has the same device as the nodes' folders.
+    /// A program may conclude from that that they are one file system.
+    fn syncs_around_disks(&self, call: &Call, access: &Access) -> bool {
+        let device = |path: &Path| fs::metadata(path).map(|it| it.dev()).ok();
+        matches!(access.action, Action::SyncDisk)
+            && self.root_of(call).is_none()
+            && self.place_of(call, access).is_none()
+            && device(&access.file) == device(Path::new(FOLDER))
     }
 
     /// Returns the access to the file of a descriptor, unless that is a socket or another object.
@@ -263,12 +309,17 @@ impl Supervisor {
 }
 
 /// Returns the flags and the position of an open file.
-pub(super) fn status_of(process: i32, descriptor: i32) -> Option<(i32, u64)> {
-    let mut file = File::from(system::copy_descriptor(process, descriptor).ok()?);
-    Some((
-        fcntl(&file, FcntlArg::F_GETFL).ok()?,
-        file.stream_position().ok()?,
-    ))
+pub(super) fn status_of(thread: i32, descriptor: i32) -> io::Result<(i32, u64)> {
+    // Unlike `pidfd_getfd`, this is allowed in containers. The text begins with `pos:\t512\nflags:\t0100002\n`.
+    let text = fs::read_to_string(format!("/proc/{thread}/fdinfo/{descriptor}"))?;
+    let field = |name: &str, radix| {
+        let value = text.lines().find_map(|line| line.strip_prefix(name))?;
+        u64::from_str_radix(value.trim(), radix).ok()
+    };
+    let (flags, position) = field("flags:", 8)
+        .zip(field("pos:", 10))
+        .ok_or(io::ErrorKind::InvalidData)?;
+    Ok((flags as i32, position))
 }
 
 #[cfg(test)]

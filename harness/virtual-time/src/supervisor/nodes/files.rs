@@ -4,6 +4,7 @@
 //! shared disk of its writer, so a power failure there loses only what that node wrote.
 
 use std::fs;
+use std::io;
 use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -11,10 +12,12 @@ use std::path::{Path, PathBuf};
 use nix::errno::Errno;
 use nix::libc;
 
-use super::access::{Access, Action, status_of};
+use super::access::{Access, Action, DURABLE, status_of};
 use super::points::Point;
+use super::sight::refused;
 use super::{MICROSECOND, Nodes, errno};
 use crate::calls::Call;
+use crate::hosts::{Host, NOWHERE};
 use crate::journal::Kind;
 use crate::kernel::Time;
 use crate::nodes::{Disk, DiskCall, DiskKind, SyncScope};
@@ -23,7 +26,7 @@ use crate::supervisor::Supervisor;
 const SECTOR: u64 = 512;
 
 /// The node that a change belongs to, and which of its disks has the file.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place {
     /// The index of the node.
     pub(super) node: usize,
@@ -39,6 +42,16 @@ pub(crate) struct LateSync {
     place: Place,
     file: PathBuf,
     bytes: Range<u64>,
+}
+
+/// What a change makes durable without a sync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Saves {
+    Nothing,
+    /// Its own bytes, as with `O_DSYNC`.
+    Data,
+    /// Also the extended attributes of its file, as with `O_SYNC`.
+    DataAndAttributes,
 }
 
 /// Makes a sync that takes no time.
@@ -82,8 +95,13 @@ impl Nodes {
             Action::Write { .. } => "writing",
             Action::Resize(_) | Action::Allocate { .. } => "resizing",
             Action::Names { verb, .. } => verb,
+            Action::Attribute(_) => "changing an attribute of",
             Action::Map => return None,
-            Action::Sync | Action::SyncRange(_) | Action::SyncAll => "syncing",
+            Action::Sync
+            | Action::SyncData
+            | Action::SyncRange(_)
+            | Action::SyncDisk
+            | Action::SyncMachine => "syncing",
         };
         let name = access.name.strip_prefix(self.root_of(place)).ok()?;
         let can_tear = access.scope().is_some() && self.nodes[place.node].can_tear;
@@ -97,7 +115,7 @@ impl Nodes {
             Action::Write { .. } => self.timing.write_us,
             // Changes of memory are not counted.
             Action::SyncRange(_) => self.timing.sync_us,
-            Action::Sync | Action::SyncAll if state.synced < state.changes => self.timing.sync_us,
+            _ if access.scope().is_some() && state.synced < state.changes => self.timing.sync_us,
             _ => 0,
         };
         let mean = mean_us * MICROSECOND;
@@ -114,7 +132,7 @@ impl Nodes {
         (last, self.nodes[place.node].changes)
     }
 
-    /// Ends a sync. It covers a shared file whoever wrote it, and a sync of everything covers both disks of its node.
+    /// Ends a sync. It covers a shared file whoever wrote it.
     fn end_sync(
         &mut self,
         name: &Path,
@@ -131,17 +149,31 @@ impl Nodes {
             }
 
             others.retain(|other| other.node != place.node);
-            if matches!(scope, SyncScope::All) {
-                others.push(Place {
-                    kind: DiskKind::Shared,
-                    ..place
-                });
-            }
         }
         others.into_iter().try_for_each(|other| {
             self.disk(other)
                 .map_or(Ok(()), |disk| sync_now(disk, scope))
         })
+    }
+
+    /// Syncs the disks of a host's machine, apart from the one that is `done`. Those are the disks of its node, and any that
+    /// it has written to. Programs without a host, such as a setup, are on all machines.
+    fn sync_machine(&mut self, host: Host, done: Option<Place>) -> Result<(), Errno> {
+        for node in 0..self.nodes.len() {
+            let state = &self.nodes[node];
+            if host != NOWHERE && host != state.node.host && !state.writers.contains(&host) {
+                continue;
+            }
+            for kind in [DiskKind::Own, DiskKind::Shared] {
+                let place = Place { node, kind };
+                if done != Some(place)
+                    && let Some(disk) = self.disk(place)
+                {
+                    sync_now(disk, SyncScope::All)?;
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -194,11 +226,16 @@ impl Supervisor {
         place: Option<Place>,
         covers: Covers,
     ) -> Result<Option<LateSync>, Errno> {
-        let mut late = None;
+        let (host, mut late) = (self.host_of(call), None);
         if let Some(scope) = access.scope() {
             self.nodes.end_sync(&access.name, scope, place, covers)?;
+            if matches!(access.action, Action::SyncMachine) {
+                self.nodes.sync_machine(host, place)?;
+            }
         } else if let Some(place) = place {
-            self.nodes.nodes[place.node].changes += 1;
+            let state = &mut self.nodes.nodes[place.node];
+            state.changes += 1;
+            state.writers.insert(host);
             if self.nodes.disk(place).is_some() {
                 late = self.notify_change(call, access, Some(place))?;
             }
@@ -227,8 +264,15 @@ impl Supervisor {
             paths.extend(from.clone().filter(is_inside));
             paths.push(access.name.clone());
         }
-        let Some((change, is_durable)) = change_of(call, access, &paths) else {
-            return Ok(None);
+        let (change, saves) = match change_of(call, access, &paths) {
+            Ok(Some(change)) => change,
+            Ok(None) => return Ok(None),
+            Err(error) => {
+                if let Some(disk) = place.and_then(|place| self.nodes.disk(place)) {
+                    disk.miss_changes(&refused("to read /proc/PID/fdinfo", &error));
+                }
+                return Ok(None);
+            }
         };
         let can_follow = self.notify_others(&access.name, change, place);
         let Some(place) = place.filter(|_| can_follow) else {
@@ -241,6 +285,10 @@ impl Supervisor {
             return Ok(None);
         };
         let (start, end) = (offset, offset.saturating_add(count));
+        if saves == Saves::DataAndAttributes {
+            sync_now(disk, SyncScope::Attributes(file))?;
+        }
+        let is_durable = saves != Saves::Nothing;
         let is_late = is_durable && disk.is_mapped(file);
         if is_durable && !is_late {
             sync_now(disk, SyncScope::Range { file, start, end })?;
@@ -285,7 +333,12 @@ impl Supervisor {
         let (kind, length) = match &access.action {
             Action::Write { count, .. } => (Kind::Write, *count),
             Action::Resize(end) | Action::Allocate { end, .. } => (Kind::Resize, *end),
-            Action::Sync | Action::SyncRange(_) | Action::SyncAll => (Kind::Sync, 0),
+            Action::Attribute(_) => (Kind::Write, 0),
+            Action::Sync
+            | Action::SyncData
+            | Action::SyncRange(_)
+            | Action::SyncDisk
+            | Action::SyncMachine => (Kind::Sync, 0),
             Action::Names {
                 from: Some(from), ..
             } => {
@@ -300,12 +353,12 @@ impl Supervisor {
     }
 }
 
-/// Describes a change for a disk, and returns whether it is durable at once. `paths` has the names that it changes.
+/// Describes a change for a disk, and returns what it makes durable. `paths` has the names that it changes.
 fn change_of<'a>(
     call: &Call,
     access: &'a Access,
     paths: &'a [PathBuf],
-) -> Option<(DiskCall<'a>, bool)> {
+) -> io::Result<Option<(DiskCall<'a>, Saves)>> {
     let file = &*access.file;
     let length = || fs::metadata(file).map_or(0, |metadata| metadata.len());
     let change = match access.action {
@@ -313,28 +366,31 @@ fn change_of<'a>(
             descriptor,
             offset,
             count,
-            syncs,
+            flags: own_flags,
         } => {
-            let (flags, position) = status_of(call.process, descriptor)?;
-            let appends = match (call.canonical, call.arguments) {
-                (libc::SYS_fallocate, _) => false,
-                (libc::SYS_pwritev2, [.., flags]) if flags as i32 & libc::RWF_APPEND != 0 => true,
-                _ => flags & libc::O_APPEND != 0,
-            };
+            let (flags, position) = status_of(call.thread, descriptor)?;
+            let appends = call.canonical != libc::SYS_fallocate
+                && (flags & libc::O_APPEND != 0 || own_flags & libc::RWF_APPEND != 0);
             let offset = if appends {
                 length()
             } else {
                 offset.unwrap_or(position)
             };
-            let is_durable = syncs || flags & libc::O_DSYNC != 0;
-            return Some((
+            let saves = if count == 0 || flags & libc::O_DSYNC == 0 && own_flags & DURABLE == 0 {
+                Saves::Nothing
+            } else if flags & libc::O_SYNC == libc::O_SYNC || own_flags & libc::RWF_SYNC != 0 {
+                Saves::DataAndAttributes
+            } else {
+                Saves::Data
+            };
+            return Ok(Some((
                 DiskCall::Write {
                     file,
                     offset,
                     count,
                 },
-                is_durable && count > 0,
-            ));
+                saves,
+            )));
         }
         Action::Resize(length) => DiskCall::Resize { file, length },
         Action::Allocate { end, grows: true } if end > length() => {
@@ -343,7 +399,12 @@ fn change_of<'a>(
         Action::Allocate { end, .. } => DiskCall::Reserve { file, end },
         Action::Names { removes, .. } => DiskCall::Names { paths, removes },
         Action::Map => DiskCall::Map { file },
-        Action::Sync | Action::SyncRange(_) | Action::SyncAll => return None,
+        Action::Attribute(ref name) => DiskCall::Attribute { file, name },
+        Action::Sync
+        | Action::SyncData
+        | Action::SyncRange(_)
+        | Action::SyncDisk
+        | Action::SyncMachine => return Ok(None),
     };
-    Some((change, false))
+    Ok(Some((change, Saves::Nothing)))
 }

@@ -8,6 +8,7 @@
 //! | `access` | finds out what a call does to a file |
 //! | `files` | tells the disks about that |
 //! | `outside` | notices data that no disk has |
+//! | `sight` | notices when the machine hides a change |
 //! | `points` | names the context of a call |
 //! | `traps` | decides at which calls threads are held, and remembers what was reached |
 //! | `preemption` | holds threads between two instructions |
@@ -17,8 +18,10 @@ mod files;
 mod outside;
 mod points;
 mod preemption;
+mod sight;
 mod traps;
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use nix::errno::Errno;
@@ -78,6 +81,8 @@ struct NodeState {
     disk: Option<Box<dyn Disk>>,
     shared: Option<Box<dyn Disk>>,
     outside: OutsideFiles,
+    /// The hosts that have changed its folder.
+    writers: BTreeSet<Host>,
     /// The number of calls that have changed its folder, and that number when its last complete sync began.
     changes: u64,
     synced: u64,
@@ -137,6 +142,7 @@ impl Nodes {
             disk,
             shared,
             outside: OutsideFiles::default(),
+            writers: BTreeSet::new(),
             changes: 0,
             synced: 0,
             file_changes: 0,
@@ -165,7 +171,11 @@ impl Supervisor {
     pub(crate) fn handle_node_order(&mut self, order: NodeOrder) -> Result<(), Errno> {
         match order {
             NodeOrder::Add(node) => self.nodes.add(node)?,
-            NodeOrder::Boot(host) => self.kernel.clocks.boot(host, self.kernel.now, self.randomness),
+            NodeOrder::Boot(host) => {
+                self.kernel
+                    .clocks
+                    .boot(host, self.kernel.now, self.randomness)
+            }
             NodeOrder::Begin(timing, hits) => {
                 let watcher = self.processes.get(&self.first).ok_or(Errno::ESRCH)?;
                 let pipe = watcher.descriptors.get(&hits).ok_or(Errno::EBADF)?.object;
@@ -315,7 +325,11 @@ impl Supervisor {
             Some(access) if call.canonical != libc::SYS_io_submit => self
                 .notify_disks(call, &access, place, covers)
                 .map_or_else(Intercept::Fail, Intercept::Answer),
-            _ => Intercept::Answer(None),
+            Some(_) => Intercept::Answer(None),
+            None => {
+                self.confirm_no_change(call);
+                Intercept::Answer(None)
+            }
         }
     }
 
