@@ -39,6 +39,12 @@ pub enum Omission {
     },
     /// A run had only some of the faults of its schedule.
     ScheduleIncomplete { injected: usize, planned: usize },
+    /// A graceful stop ended in a kill, at this time of its run.
+    StopTimedOut {
+        node: String,
+        timeout_ms: u64,
+        at_us: u64,
+    },
     /// A signal could not be sent to a node on another machine.
     SignalNotSent { why: String },
     /// The audit fell back from virtual time to real time.
@@ -62,6 +68,8 @@ pub enum Omission {
     LogTruncated { has_properties: bool },
     /// A node reported a defect, which does not count because a disk was full or failed.
     DefectExcused { line: String },
+    /// A node exited with this status, which does not count because its restart policy started it again.
+    RestartedByPolicy { node: String, status: String },
     /// The cluster did not recover from a fault after which it needs an operator, so a run had no final reads.
     OperatorNeeded { fault: String },
     /// A run began although no program had reported the end of the setup.
@@ -128,6 +136,8 @@ impl Omission {
             | Self::SyncsNotSeen { .. }
             | Self::SharedFileSynced
             | Self::DefectExcused { .. }
+            | Self::StopTimedOut { .. }
+            | Self::RestartedByPolicy { .. }
             | Self::OperatorNeeded { .. }
             | Self::RealTime { .. }
             | Self::Loopback

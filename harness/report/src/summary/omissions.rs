@@ -44,6 +44,10 @@ pub(super) fn describe(omission: &Omission) -> String {
             "a run had only {injected} of its {}: raise --time-limit or --ops, and check that they do not overlap",
             counted(*planned as u64, "scheduled fault")
         ),
+        Omission::StopTimedOut { node, timeout_ms, .. } => format!(
+            "{node} was killed {} ms after its stop signal, so that stop was not graceful: check its handler, or raise timeout_ms in [stop] or stop_grace_period",
+            grouped(*timeout_ms)
+        ),
         Omission::SignalNotSent { why } => format!("a node could not be killed or paused: {why}"),
         Omission::RealTime { why } => format!("the audit fell back to real time, which varies the timing less: {why}"),
         Omission::Loopback => "without network namespaces, faults affect only TCP: see `tribunal doctor`".to_owned(),
@@ -69,6 +73,9 @@ pub(super) fn describe(omission: &Omission) -> String {
             "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`".to_owned()
         }
         Omission::DefectExcused { line } => format!("a run had disk errors, so this report was ignored: {line}"),
+        Omission::RestartedByPolicy { node, status } => {
+            format!("{node} exited ({status}) and was restarted by its policy: without `restart`, that is a failure")
+        }
         Omission::OperatorNeeded { fault } => {
             format!("the cluster did not recover from `{fault}`, which needs an operator, so a run lacks final reads")
         }
