@@ -64,6 +64,20 @@ pub enum Omission {
     OperationsUnread { read: usize },
     /// No client got an answer to one of the final operations.
     FinalOperationFailed { operation: String },
+    /// A kind of operation that worked before did not succeed after the faults, at one node or at any.
+    OperationNotRecovered {
+        operation: String,
+        node: Option<String>,
+        error: String,
+    },
+    /// After the faults, a kind of operation was only refused, with an error that it also had before them.
+    OperationRefused { operation: String, error: String },
+    /// The workload had no operation of a kind left after the faults. `has_other_update` is true if another kind of
+    /// update succeeded then.
+    OperationNotRetried {
+        operation: String,
+        has_other_update: bool,
+    },
     /// A node emptied its log. `has_properties` is true if the user has properties about its lines.
     LogTruncated { has_properties: bool },
     /// A node reported a defect, which does not count because a disk was full or failed.
@@ -123,6 +137,10 @@ impl Omission {
             | Self::TriggerNotReached { .. }
             | Self::ScheduleIncomplete { .. } => Some(Topic::Faults),
             Self::FinalOperationFailed { .. } | Self::NodeNotRecovered { .. } => Some(Topic::Nodes),
+            Self::OperationNotRecovered { .. } => Some(Topic::Nodes),
+            Self::OperationNotRetried {
+                has_other_update, ..
+            } => (!has_other_update).then_some(Topic::Operations),
             Self::LogTruncated { has_properties } => has_properties.then_some(Topic::Operations),
             Self::FaultsUnavailable { is_requested, .. } => is_requested.then_some(Topic::Faults),
             Self::CatalogUnread { .. } | Self::AssertionsOverwritten => Some(Topic::Operations),
@@ -139,6 +157,7 @@ impl Omission {
             | Self::StopTimedOut { .. }
             | Self::RestartedByPolicy { .. }
             | Self::OperatorNeeded { .. }
+            | Self::OperationRefused { .. }
             | Self::RealTime { .. }
             | Self::Loopback
             | Self::IoUringRefused

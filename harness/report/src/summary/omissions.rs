@@ -69,6 +69,16 @@ pub(super) fn describe(omission: &Omission) -> String {
         Omission::FinalOperationFailed { operation } => {
             format!("after the faults, no client got an answer to `{operation}`")
         }
+        Omission::OperationNotRecovered { operation, node, error } => {
+            let place = node.as_ref().map_or(String::new(), |node| format!(" at {node}"));
+            format!("`{operation}` no longer succeeded{place} after the faults ({error}): if that takes longer, raise faults.recovery_ms")
+        }
+        Omission::OperationRefused { operation, error } => {
+            format!("after the faults, `{operation}` was only refused ({error}), as it sometimes was before them")
+        }
+        Omission::OperationNotRetried { operation, .. } => {
+            format!("no `{operation}` was left to try after the faults: let the workload list more of them")
+        }
         Omission::LogTruncated { .. } => {
             "a node emptied its log, so some lines were not checked: append to /dev/stderr with `>>`".to_owned()
         }
